@@ -15,9 +15,9 @@ static int64_t tokens_after(int64_t now_ms, int64_t period_ms)
 }
 
 /* A request may shorten a configured period; 0 or less asks for all of it. */
-static int64_t tokens_period(int64_t configured_ms, int64_t asked_ms)
+static int64_t tokens_period(int64_t configured_ms, int64_t requested_ms)
 {
-    return asked_ms > 0 ? tokens_min(configured_ms, asked_ms) : configured_ms;
+    return requested_ms > 0 ? tokens_min(configured_ms, requested_ms) : configured_ms;
 }
 
 static bool tokens_has_expired(const struct delegation_token_record *token, int64_t now_ms)
@@ -244,11 +244,11 @@ static bool tokens_is_shown(const struct token_viewer *viewer, const struct desc
                             const struct delegation_token_record *token)
 {
     bool is_own = tokens_involves(token, viewer->principal->type, viewer->principal->name);
-    bool is_asked_for = request->owners.count < 0 || (request->owners.count == 0 && is_own);
-    for (int32_t i = 0; !is_asked_for && i < request->owners.count; i++)
-        is_asked_for =
+    bool is_requested = request->owners.count < 0 || (request->owners.count == 0 && is_own);
+    for (int32_t i = 0; !is_requested && i < request->owners.count; i++)
+        is_requested =
             tokens_involves(token, request->owners.items[i].principal_type, request->owners.items[i].principal_name);
-    return is_asked_for && (is_own || viewer->may_describe(viewer, token));
+    return is_requested && (is_own || viewer->may_describe(viewer, token));
 }
 
 static void tokens_split(struct slice principal, struct slice *type, struct slice *name)

@@ -39,34 +39,34 @@ static const struct default_setting metrics_settings[] = {
     {"metrics", NULL, "", CONFIG_LIST},
 };
 
-static bool is_asked_for(const struct describe_configs_request_describe_configs_resource *asked, const char *name)
+static bool is_requested(const struct describe_configs_request_describe_configs_resource *requested, const char *name)
 {
-    for (int32_t i = 0; i < asked->configuration_keys.count; i++)
-        if (slice_equal_string(asked->configuration_keys.items[i], name))
+    for (int32_t i = 0; i < requested->configuration_keys.count; i++)
+        if (slice_equal_string(requested->configuration_keys.items[i], name))
             return true;
-    return asked->configuration_keys.count <= 0;
+    return requested->configuration_keys.count <= 0;
 }
 
 /* `own`: the value that is set for this group, or NULL. */
-static bool tell_setting(const struct image *image, struct arena *arena, const struct default_setting *setting,
-                         const char *own, bool has_synonyms, entry *told)
+static bool describe_default(const struct image *image, struct arena *arena, const struct default_setting *setting,
+                             const char *own, bool has_synonyms, entry *reported)
 {
     const struct config_key *twin = setting->twin == NULL ? NULL : config_broker_key(slice_from_string(setting->twin));
     enum config_source source = CONFIG_SOURCE_DEFAULT;
     const char *value = twin == NULL ? setting->value : config_effective(&image->layers, twin, &source);
-    *told = (entry){.name = slice_from_string(setting->name),
-                    .value = slice_from_string(own != NULL ? own : value),
-                    .config_source = (int8_t)(own != NULL ? CONFIG_SOURCE_DYNAMIC_GROUP : (int)source),
-                    .config_type = (int8_t)setting->type};
+    *reported = (entry){.name = slice_from_string(setting->name),
+                        .value = slice_from_string(own != NULL ? own : value),
+                        .config_source = (int8_t)(own != NULL ? CONFIG_SOURCE_DYNAMIC_GROUP : (int)source),
+                        .config_type = (int8_t)setting->type};
     if (!has_synonyms)
         return true;
-    told->synonyms.items = ARENA_ARRAY(arena, synonym, 2);
-    if (told->synonyms.items == NULL)
+    reported->synonyms.items = ARENA_ARRAY(arena, synonym, 2);
+    if (reported->synonyms.items == NULL)
         return false;
     if (own != NULL)
-        told->synonyms.items[told->synonyms.count++] =
-            (synonym){.name = told->name, .value = told->value, .source = CONFIG_SOURCE_DYNAMIC_GROUP};
-    told->synonyms.items[told->synonyms.count++] =
+        reported->synonyms.items[reported->synonyms.count++] =
+            (synonym){.name = reported->name, .value = reported->value, .source = CONFIG_SOURCE_DYNAMIC_GROUP};
+    reported->synonyms.items[reported->synonyms.count++] =
         (synonym){.name = slice_from_string(twin == NULL ? setting->name : setting->twin),
                   .value = slice_from_string(value),
                   .source = (int8_t)source};
@@ -74,24 +74,24 @@ static bool tell_setting(const struct image *image, struct arena *arena, const s
 }
 
 struct verdict describe_defaults(const struct image *image, struct arena *arena,
-                                 const struct describe_configs_request_describe_configs_resource *asked,
+                                 const struct describe_configs_request_describe_configs_resource *requested,
                                  bool with_synonyms, struct describe_configs_response_describe_configs_result *result)
 {
-    bool is_group = asked->resource_type == CONFIG_RESOURCE_GROUP;
+    bool is_group = requested->resource_type == CONFIG_RESOURCE_GROUP;
     const struct default_setting *settings = is_group ? group_settings : metrics_settings;
     size_t count = is_group ? COUNT_OF(group_settings) : COUNT_OF(metrics_settings);
-    if (asked->resource_name.length == 0)
+    if (requested->resource_name.length == 0)
         return (struct verdict){KAFKA_ERROR_INVALID_REQUEST,
                                 is_group ? "Group name must not be empty"
                                          : "Client metrics subscription name must not be empty"};
     const struct image_resource *own =
-        is_group ? image_resource_of(image, CONFIG_RESOURCE_GROUP, asked->resource_name) : NULL;
+        is_group ? image_resource_of(image, CONFIG_RESOURCE_GROUP, requested->resource_name) : NULL;
     result->configs.items = ARENA_ARRAY(arena, entry, count);
     for (size_t i = 0; result->configs.items != NULL && i < count; i++)
-        if (is_asked_for(asked, settings[i].name) &&
-            !tell_setting(image, arena, &settings[i],
-                          own == NULL ? NULL : config_setting(&own->settings, settings[i].name),
-                          with_synonyms && is_group, &result->configs.items[result->configs.count++]))
+        if (is_requested(requested, settings[i].name) &&
+            !describe_default(image, arena, &settings[i],
+                              own == NULL ? NULL : config_setting(&own->settings, settings[i].name),
+                              with_synonyms && is_group, &result->configs.items[result->configs.count++]))
             return NO_MEMORY;
     return result->configs.items == NULL ? NO_MEMORY : GOOD;
 }

@@ -4,10 +4,10 @@
 
 #include "core/controller/internal.h"
 
-typedef struct assign_replicas_to_dirs_request_directory_data asked_directory;
-typedef struct assign_replicas_to_dirs_request_topic_data asked_topic;
-typedef struct assign_replicas_to_dirs_response_directory_data told_directory;
-typedef struct assign_replicas_to_dirs_response_topic_data told_topic;
+typedef struct assign_replicas_to_dirs_request_directory_data request_directory;
+typedef struct assign_replicas_to_dirs_request_topic_data request_topic;
+typedef struct assign_replicas_to_dirs_response_directory_data response_directory;
+typedef struct assign_replicas_to_dirs_response_topic_data response_topic;
 
 static bool has_directory(const struct image_broker *broker, struct uuid id)
 {
@@ -65,22 +65,22 @@ static enum err assign_one(struct controller *controller, const struct image_bro
     return partition_change_write(&change, controller, &record);
 }
 
-static enum err assign_topic(struct controller *controller, const struct image_broker *broker, const asked_topic *asked,
-                             struct uuid directory, told_topic *told)
+static enum err assign_topic(struct controller *controller, const struct image_broker *broker,
+                             const request_topic *requested, struct uuid directory, response_topic *reported)
 {
-    const struct image_topic *topic = image_topic_by_id(controller->image, asked->topic_id);
+    const struct image_topic *topic = image_topic_by_id(controller->image, requested->topic_id);
     enum err err = ERR_OK;
-    told->topic_id = asked->topic_id;
-    told->partitions.items = ARENA_ARRAY(controller->arena, struct assign_replicas_to_dirs_response_partition_data,
-                                         (size_t)asked->partitions.count + 1);
-    if (told->partitions.items == NULL)
+    reported->topic_id = requested->topic_id;
+    reported->partitions.items = ARENA_ARRAY(controller->arena, struct assign_replicas_to_dirs_response_partition_data,
+                                             (size_t)requested->partitions.count + 1);
+    if (reported->partitions.items == NULL)
         return ERR_NO_MEMORY;
-    for (int32_t i = 0; i < asked->partitions.count && err == ERR_OK; i++) {
-        int32_t index = asked->partitions.items[i].partition_index;
+    for (int32_t i = 0; i < requested->partitions.count && err == ERR_OK; i++) {
+        int32_t index = requested->partitions.items[i].partition_index;
         int16_t error = KAFKA_ERROR_UNKNOWN_TOPIC_ID;
         if (topic != NULL)
             err = assign_one(controller, broker, topic, index, directory, &error);
-        told->partitions.items[told->partitions.count++] =
+        reported->partitions.items[reported->partitions.count++] =
             (struct assign_replicas_to_dirs_response_partition_data){.partition_index = index, .error_code = error};
     }
     return err;
@@ -102,19 +102,19 @@ enum err controller_assign_directories(struct controller *controller,
         response->error_code = KAFKA_ERROR_STALE_BROKER_EPOCH;
         return ERR_OK;
     }
-    response->directories.items = ARENA_ARRAY(arena, told_directory, (size_t)request->directories.count + 1);
+    response->directories.items = ARENA_ARRAY(arena, response_directory, (size_t)request->directories.count + 1);
     if (response->directories.items == NULL)
         return ERR_NO_MEMORY;
     for (int32_t d = 0; d < request->directories.count && err == ERR_OK; d++) {
-        const asked_directory *asked = &request->directories.items[d];
-        told_directory *told = &response->directories.items[response->directories.count++];
-        told->id = asked->id;
-        told->topics.items = ARENA_ARRAY(arena, told_topic, (size_t)asked->topics.count + 1);
-        if (told->topics.items == NULL)
+        const request_directory *requested = &request->directories.items[d];
+        response_directory *reported = &response->directories.items[response->directories.count++];
+        reported->id = requested->id;
+        reported->topics.items = ARENA_ARRAY(arena, response_topic, (size_t)requested->topics.count + 1);
+        if (reported->topics.items == NULL)
             return ERR_NO_MEMORY;
-        for (int32_t t = 0; t < asked->topics.count && err == ERR_OK; t++)
-            err = assign_topic(controller, broker, &asked->topics.items[t], asked->id,
-                               &told->topics.items[told->topics.count++]);
+        for (int32_t t = 0; t < requested->topics.count && err == ERR_OK; t++)
+            err = assign_topic(controller, broker, &requested->topics.items[t], requested->id,
+                               &reported->topics.items[reported->topics.count++]);
     }
     return err;
 }

@@ -34,9 +34,9 @@ static bool is_same(const struct id_list *list, const int32_t *ids, int32_t coun
     return list->count == count && (count == 0 || memcmp(list->items, ids, (size_t)count * sizeof *ids) == 0);
 }
 
-static bool copy_ids(struct arena *arena, struct id_list *list, const int32_t *ids, int32_t count, int32_t room)
+static bool copy_ids(struct arena *arena, struct id_list *list, const int32_t *ids, int32_t count, int32_t extra_count)
 {
-    list->items = ARENA_ARRAY(arena, int32_t, (size_t)(count + room) + 1);
+    list->items = ARENA_ARRAY(arena, int32_t, (size_t)(count + extra_count) + 1);
     list->count = count;
     if (list->items != NULL && count > 0)
         memcpy(list->items, ids, (size_t)count * sizeof *ids);
@@ -324,7 +324,7 @@ static bool write_lists(const struct choosing *choosing, struct controller *cont
     return true;
 }
 
-static bool says_nothing(const struct partition_change_record *record)
+static bool changes_nothing(const struct partition_change_record *record)
 {
     return record->leader == -2 && record->leader_recovery_state == -1 && record->isr.count < 0 &&
            record->replicas.count < 0 && record->adding_replicas.count < 0 && record->removing_replicas.count < 0 &&
@@ -364,19 +364,19 @@ enum err partition_change_write(const struct partition_change *change, struct co
     struct meta_record *record = meta_records_add(&controller->records, controller->arena, META_PARTITION_CHANGE);
     if (record == NULL)
         return ERR_NO_MEMORY;
-    struct partition_change_record *says = &record->partition_change;
-    write_leader(&choosing, says);
-    if (!write_last_known_elr(&choosing, controller->arena, says) || !write_lists(&choosing, controller, says))
+    struct partition_change_record *fields = &record->partition_change;
+    write_leader(&choosing, fields);
+    if (!write_last_known_elr(&choosing, controller->arena, fields) || !write_lists(&choosing, controller, fields))
         return ERR_NO_MEMORY;
     if (recovery_state != choosing.now->leader_recovery_state)
-        says->leader_recovery_state = recovery_state;
-    if (says_nothing(says)) {
+        fields->leader_recovery_state = recovery_state;
+    if (changes_nothing(fields)) {
         controller->records.count--;
         return ERR_OK;
     }
-    says->topic_id = change->topic->id;
-    says->partition_id = change->index;
-    *result = says;
+    fields->topic_id = change->topic->id;
+    fields->partition_id = change->index;
+    *result = fields;
     return ERR_OK;
 }
 

@@ -4,8 +4,8 @@
 
 #include "core/controller/internal.h"
 
-typedef struct alter_partition_reassignments_request_reassignable_topic asked_topic;
-typedef struct alter_partition_reassignments_request_reassignable_partition asked_partition;
+typedef struct alter_partition_reassignments_request_reassignable_topic request_topic;
+typedef struct alter_partition_reassignments_request_reassignable_partition request_partition;
 
 static bool is_reassigning(const struct image_partition *partition)
 {
@@ -89,25 +89,25 @@ struct verdict controller_begin_reassignment(struct controller *controller, cons
 }
 
 static struct verdict reassignment_decide(struct controller *controller, struct slice name,
-                                          const asked_partition *asked, bool may_change_factor)
+                                          const request_partition *requested, bool may_change_factor)
 {
     struct arena *arena = controller->arena;
     const struct image_topic *topic = image_topic_by_name(controller->image, name);
     if (topic == NULL)
         return refuse(arena, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION, "Unable to find a topic named %.*s.",
                       (int)size_min(name.length, 256), (const char *)name.data);
-    if (image_partition_at(topic, asked->partition_index) == NULL)
+    if (image_partition_at(topic, requested->partition_index) == NULL)
         return refuse(arena, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION, "Unable to find partition %s:%d.", topic->name,
-                      asked->partition_index);
-    if (asked->replicas.count < 0)
-        return reassignment_cancel(controller, topic, asked->partition_index);
-    const struct image_partition *now = &topic->partitions[asked->partition_index];
-    struct verdict verdict = may_change_factor ? GOOD : check_factor(controller, now, asked->replicas.count);
+                      requested->partition_index);
+    if (requested->replicas.count < 0)
+        return reassignment_cancel(controller, topic, requested->partition_index);
+    const struct image_partition *now = &topic->partitions[requested->partition_index];
+    struct verdict verdict = may_change_factor ? GOOD : check_factor(controller, now, requested->replicas.count);
     if (!is_bad(verdict))
-        verdict = check_replicas(controller, asked->replicas.items, asked->replicas.count, 0);
+        verdict = check_replicas(controller, requested->replicas.items, requested->replicas.count, 0);
     return is_bad(verdict) ? verdict
-                           : controller_begin_reassignment(controller, topic, asked->partition_index,
-                                                           asked->replicas.items, asked->replicas.count);
+                           : controller_begin_reassignment(controller, topic, requested->partition_index,
+                                                           requested->replicas.items, requested->replicas.count);
 }
 
 enum err controller_alter_reassignments(struct controller *controller,
@@ -126,23 +126,24 @@ enum err controller_alter_reassignments(struct controller *controller,
     if (response->responses.items == NULL)
         return ERR_NO_MEMORY;
     for (int32_t i = 0; i < count; i++) {
-        const asked_topic *asked = &request->topics.items[i];
+        const request_topic *requested = &request->topics.items[i];
         struct alter_partition_reassignments_response_reassignable_topic_response *result =
             &response->responses.items[i];
-        int32_t partitions = asked->partitions.count < 0 ? 0 : asked->partitions.count;
-        result->name = asked->name;
+        int32_t partitions = requested->partitions.count < 0 ? 0 : requested->partitions.count;
+        result->name = requested->name;
         result->partitions.items =
             ARENA_ARRAY(arena, struct alter_partition_reassignments_response_reassignable_partition_response,
                         (size_t)partitions + 1);
         if (result->partitions.items == NULL)
             return ERR_NO_MEMORY;
         for (int32_t p = 0; p < partitions; p++) {
-            struct verdict verdict = late ? TOO_LATE
-                                          : reassignment_decide(controller, asked->name, &asked->partitions.items[p],
-                                                                request->allow_replication_factor_change);
+            struct verdict verdict =
+                late ? TOO_LATE
+                     : reassignment_decide(controller, requested->name, &requested->partitions.items[p],
+                                           request->allow_replication_factor_change);
             result->partitions.items[p] =
                 (struct alter_partition_reassignments_response_reassignable_partition_response){
-                    .partition_index = asked->partitions.items[p].partition_index,
+                    .partition_index = requested->partitions.items[p].partition_index,
                     .error_code = verdict.code,
                     .error_message = slice_from_string(verdict.message)};
         }

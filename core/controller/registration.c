@@ -115,13 +115,14 @@ enum err controller_register(struct controller *controller, struct sessions *ses
     response->error_code = check_registration(image, sessions, request, now_ms);
     if (response->error_code != KAFKA_ERROR_NONE)
         return ERR_OK;
-    bool is_same_life = known != NULL && uuid_equal(known->incarnation, request->incarnation_id);
-    if (known != NULL && !is_same_life && !known->fenced && !sessions_may_remove(sessions, image, known->id, now_ms)) {
+    bool is_same_incarnation = known != NULL && uuid_equal(known->incarnation, request->incarnation_id);
+    if (known != NULL && !is_same_incarnation && !known->fenced &&
+        !sessions_may_remove(sessions, image, known->id, now_ms)) {
         response->error_code = KAFKA_ERROR_NOT_CONTROLLER; /* every broker retries this one, and logs nothing */
         return ERR_OK;
     }
-    int64_t epoch = is_same_life ? known->epoch : controller_next_offset(controller);
-    if (known != NULL && !is_same_life) {
+    int64_t epoch = is_same_incarnation ? known->epoch : controller_next_offset(controller);
+    if (known != NULL && !is_same_incarnation) {
         sessions_forget(sessions, known->id);
         err = controller_replace_incarnation(controller, known, request);
     } else if (known == NULL) { /* it may reuse the id of an unregistered broker, whose records it lacks */
@@ -136,8 +137,8 @@ enum err controller_register(struct controller *controller, struct sessions *ses
     broker->incarnation_id = request->incarnation_id;
     broker->broker_epoch = epoch;
     broker->rack = request->rack;
-    broker->fenced = !is_same_life || known->fenced;
-    broker->in_controlled_shutdown = is_same_life && known->in_controlled_shutdown;
+    broker->fenced = !is_same_incarnation || known->fenced;
+    broker->in_controlled_shutdown = is_same_incarnation && known->in_controlled_shutdown;
     response->broker_epoch = epoch;
     return known == NULL ? controller_grow_internal_topics(controller, request->broker_id) : ERR_OK;
 }
@@ -170,21 +171,21 @@ enum err controller_register_controller(struct controller *controller,
     response->error_message = SLICE_NULL;
     if (record == NULL)
         return ERR_NO_MEMORY;
-    struct register_controller_record *says = &record->register_controller;
-    says->controller_id = request->controller_id;
-    says->incarnation_id = request->incarnation_id;
-    says->end_points.items = ARENA_ARRAY(arena, struct register_broker_record_broker_endpoint, (size_t)listeners + 1);
-    says->features.items = ARENA_ARRAY(arena, struct register_broker_record_broker_feature, (size_t)features + 1);
-    if (says->end_points.items == NULL || says->features.items == NULL)
+    struct register_controller_record *fields = &record->register_controller;
+    fields->controller_id = request->controller_id;
+    fields->incarnation_id = request->incarnation_id;
+    fields->end_points.items = ARENA_ARRAY(arena, struct register_broker_record_broker_endpoint, (size_t)listeners + 1);
+    fields->features.items = ARENA_ARRAY(arena, struct register_broker_record_broker_feature, (size_t)features + 1);
+    if (fields->end_points.items == NULL || fields->features.items == NULL)
         return ERR_NO_MEMORY;
     for (int32_t i = 0; i < listeners; i++) {
         const struct controller_registration_request_listener *from = &request->listeners.items[i];
-        says->end_points.items[says->end_points.count++] = (struct register_broker_record_broker_endpoint){
+        fields->end_points.items[fields->end_points.count++] = (struct register_broker_record_broker_endpoint){
             .name = from->name, .host = from->host, .port = from->port, .security_protocol = from->security_protocol};
     }
     for (int32_t i = 0; i < features; i++) {
         const struct controller_registration_request_feature *from = &request->features.items[i];
-        says->features.items[says->features.count++] =
+        fields->features.items[fields->features.count++] =
             (struct register_broker_record_broker_feature){.name = from->name,
                                                            .min_supported_version = from->min_supported_version,
                                                            .max_supported_version = from->max_supported_version};

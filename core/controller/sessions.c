@@ -5,7 +5,7 @@
 
 enum broker_state { BROKER_FENCED, BROKER_SERVING, BROKER_STOPPING, BROKER_MAY_STOP /* fenced, and told so */ };
 
-enum { QUICK_COUNT = 4, STEADY_MAX = 1024, DOUBT_PART = 8 /* of quick_timeout_ms */ };
+enum { QUICK_COUNT = 4, STEADY_MAX = 1024, SUSPECT_PART = 8 /* of quick_timeout_ms */ };
 
 void sessions_init(struct sessions *sessions, struct mem *mem, int64_t timeout_ms, int64_t quick_timeout_ms)
 {
@@ -13,21 +13,21 @@ void sessions_init(struct sessions *sessions, struct mem *mem, int64_t timeout_m
         (struct sessions){.mem = mem, .timeout_ms = timeout_ms, .quick_timeout_ms = quick_timeout_ms, .failure_ms = -1};
 }
 
-static int64_t patience_ms(const struct sessions *sessions, const struct session *session)
+static int64_t session_timeout_ms(const struct sessions *sessions, const struct session *session)
 {
     bool is_quick = session->quick_count >= QUICK_COUNT && sessions->quick_timeout_ms < sessions->timeout_ms;
     return is_quick ? sessions->quick_timeout_ms : sessions->timeout_ms;
 }
 
-static void session_hear(const struct sessions *sessions, struct session *session, int64_t now_ms)
+static void session_touch(const struct sessions *sessions, struct session *session, int64_t now_ms)
 {
-    if (session->missed_ms >= 0 && now_ms - session->missed_ms < sessions->quick_timeout_ms)
+    if (session->expired_contact_ms >= 0 && now_ms - session->expired_contact_ms < sessions->quick_timeout_ms)
         session->steady_count = session->steady_count * 4 < STEADY_MAX ? session->steady_count * 4 : STEADY_MAX;
-    session->missed_ms = -1;
-    bool is_quick = session->heard_ms >= 0 && (now_ms - session->heard_ms) * 2 < sessions->quick_timeout_ms;
+    session->expired_contact_ms = -1;
+    bool is_quick = session->contact_ms >= 0 && (now_ms - session->contact_ms) * 2 < sessions->quick_timeout_ms;
     session->quick_count = !is_quick ? 0 : session->quick_count < STEADY_MAX ? session->quick_count + 1 : STEADY_MAX;
-    session->heard_ms = session->alive_ms = now_ms;
-    session->is_doubted = false;
+    session->contact_ms = session->alive_ms = now_ms;
+    session->is_suspect = false;
 }
 
 void sessions_fini(struct sessions *sessions)
@@ -64,9 +64,9 @@ static struct session *session_add(struct sessions *sessions, const struct image
         return session;
     *session = (struct session){.id = broker->id,
                                 .epoch = broker->epoch,
-                                .heard_ms = -1,
+                                .contact_ms = -1,
                                 .steady_count = QUICK_COUNT,
-                                .missed_ms = -1,
+                                .expired_contact_ms = -1,
                                 .alive_ms = -1,
                                 .checked_ms = -1,
                                 .applied = -1,
@@ -84,7 +84,7 @@ enum err sessions_begin(struct sessions *sessions, const struct image *image, in
         struct session *session = session_add(sessions, &image->brokers[i]);
         if (session == NULL)
             return ERR_NO_MEMORY;
-        session->heard_ms = now_ms;
+        session->contact_ms = now_ms;
     }
     return ERR_OK;
 }
@@ -92,7 +92,8 @@ enum err sessions_begin(struct sessions *sessions, const struct image *image, in
 bool sessions_is_alive(const struct sessions *sessions, int32_t id, int64_t now_ms)
 {
     const struct session *session = session_of(sessions, id);
-    return session != NULL && session->heard_ms >= 0 && now_ms - session->heard_ms < patience_ms(sessions, session);
+    return session != NULL && session->contact_ms >= 0 &&
+           now_ms - session->contact_ms < session_timeout_ms(sessions, session);
 }
 
 bool sessions_is_cordoned(const struct sessions *sessions, int32_t id)
@@ -101,10 +102,10 @@ bool sessions_is_cordoned(const struct sessions *sessions, int32_t id)
     return session != NULL && session->is_cordoned;
 }
 
-int64_t sessions_heard_ms(const struct sessions *sessions, int32_t id)
+int64_t sessions_contact_ms(const struct sessions *sessions, int32_t id)
 {
     const struct session *session = session_of(sessions, id);
-    return session == NULL ? -1 : session->heard_ms;
+    return session == NULL ? -1 : session->contact_ms;
 }
 
 void sessions_forget(struct sessions *sessions, int32_t id)
@@ -114,13 +115,13 @@ void sessions_forget(struct sessions *sessions, int32_t id)
         *session = sessions->items[--sessions->count];
 }
 
-void sessions_miss(struct sessions *sessions, int32_t id)
+void sessions_expire_early(struct sessions *sessions, int32_t id)
 {
     struct session *session = session_of(sessions, id);
     if (session == NULL)
         return;
-    session->missed_ms = session->heard_ms;
-    session->heard_ms = -1;
+    session->expired_contact_ms = session->contact_ms;
+    session->contact_ms = -1;
     session->quick_count = 0;
 }
 
@@ -140,45 +141,45 @@ void sessions_confirm(struct sessions *sessions, int32_t id, int64_t now_ms)
 static bool needs_check(const struct sessions *sessions, const struct image_broker *broker)
 {
     const struct session *session = session_of(sessions, broker->id);
-    return !broker->fenced && session != NULL && session->heard_ms >= 0 && session->alive_ms < sessions->failure_ms &&
+    return !broker->fenced && session != NULL && session->contact_ms >= 0 && session->alive_ms < sessions->failure_ms &&
            session->checked_ms != sessions->failure_ms;
 }
 
 /* When its heartbeat becomes late. -1: it is suspect already, or its heartbeats are not frequent enough. */
-static int64_t doubt_ms(const struct sessions *sessions, const struct image *image, const struct image_broker *broker)
+static int64_t suspect_ms(const struct sessions *sessions, const struct image *image, const struct image_broker *broker)
 {
     const struct session *session = session_of(sessions, broker->id);
     if (broker->id != image->node_id && needs_check(sessions, broker))
         return sessions->failure_ms;
-    if (broker->fenced || broker->id == image->node_id || session == NULL || session->heard_ms < 0 ||
-        session->is_doubted || session->quick_count < session->steady_count ||
+    if (broker->fenced || broker->id == image->node_id || session == NULL || session->contact_ms < 0 ||
+        session->is_suspect || session->quick_count < session->steady_count ||
         sessions->quick_timeout_ms >= sessions->timeout_ms)
         return -1;
-    return session->heard_ms + sessions->quick_timeout_ms / DOUBT_PART;
+    return session->contact_ms + sessions->quick_timeout_ms / SUSPECT_PART;
 }
 
-const struct image_broker *sessions_doubt(struct sessions *sessions, const struct image *image, int64_t now_ms)
+const struct image_broker *sessions_next_suspect(struct sessions *sessions, const struct image *image, int64_t now_ms)
 {
     for (int32_t i = 0; i < image->broker_count; i++) {
-        int64_t at_ms = doubt_ms(sessions, image, &image->brokers[i]);
+        int64_t at_ms = suspect_ms(sessions, image, &image->brokers[i]);
         if (at_ms < 0 || now_ms < at_ms)
             continue;
         struct session *session = session_of(sessions, image->brokers[i].id);
         if (needs_check(sessions, &image->brokers[i]))
             session->checked_ms = sessions->failure_ms;
         else
-            session->is_doubted = true;
+            session->is_suspect = true;
         return &image->brokers[i];
     }
     return NULL;
 }
 
-void sessions_excuse(struct sessions *sessions, int64_t hung_ms, int64_t now_ms)
+void sessions_extend(struct sessions *sessions, int64_t hung_ms, int64_t now_ms)
 {
     for (int32_t i = 0; i < sessions->count; i++) {
         struct session *session = &sessions->items[i];
-        if (session->heard_ms >= 0)
-            session->heard_ms = session->heard_ms + hung_ms < now_ms ? session->heard_ms + hung_ms : now_ms;
+        if (session->contact_ms >= 0)
+            session->contact_ms = session->contact_ms + hung_ms < now_ms ? session->contact_ms + hung_ms : now_ms;
     }
 }
 
@@ -255,7 +256,7 @@ enum err controller_heartbeat(struct controller *controller, struct sessions *se
     struct session *session = session_add(sessions, broker);
     if (session == NULL)
         return ERR_NO_MEMORY;
-    session_hear(sessions, session, now_ms);
+    session_touch(sessions, session, now_ms);
     session->applied = request->current_metadata_offset;
     enum broker_state next = next_state(sessions, session, image, broker, request);
     enum err err = enter_state(controller, broker, next);
@@ -268,7 +269,7 @@ enum err controller_heartbeat(struct controller *controller, struct sessions *se
     if (next == BROKER_STOPPING && session->stops_behind < 0)
         session->stops_behind = controller_next_offset(controller) + controller->records.count - 1;
     if (next == BROKER_MAY_STOP) /* its next process need not wait for this session to expire (KAFKA-19047) */
-        session->heard_ms = -1;
+        session->contact_ms = -1;
     response->is_caught_up = request->current_metadata_offset >= broker->registered_at;
     response->is_fenced = next == BROKER_FENCED || next == BROKER_MAY_STOP;
     response->should_shut_down = next == BROKER_MAY_STOP;
@@ -282,7 +283,7 @@ static int64_t ends_ms(const struct sessions *sessions, const struct image_broke
     const struct session *session = session_of(sessions, broker->id);
     if (broker->fenced)
         return -1;
-    return session == NULL || session->heard_ms < 0 ? 0 : session->heard_ms + patience_ms(sessions, session);
+    return session == NULL || session->contact_ms < 0 ? 0 : session->contact_ms + session_timeout_ms(sessions, session);
 }
 
 /* Some partition would be left with an ISR of which no member is known to have outlived the failure. */
@@ -327,7 +328,8 @@ bool sessions_may_remove(struct sessions *sessions, const struct image *image, i
     return !must_defer(sessions, image, &(struct id_list){&id, 1}, now_ms);
 }
 
-enum err controller_fence_silent(struct controller *controller, struct sessions *sessions, int64_t now_ms, bool *fenced)
+enum err controller_fence_expired(struct controller *controller, struct sessions *sessions, int64_t now_ms,
+                                  bool *fenced)
 {
     const struct image *image = controller->image;
     struct id_list failed = {0};
@@ -353,7 +355,8 @@ int64_t sessions_next_deadline(const struct sessions *sessions, const struct ima
 {
     int64_t first = -1;
     for (int32_t i = 0; i < image->broker_count; i++) {
-        int64_t end_ms = ends_ms(sessions, &image->brokers[i]), late_ms = doubt_ms(sessions, image, &image->brokers[i]);
+        int64_t end_ms = ends_ms(sessions, &image->brokers[i]),
+                late_ms = suspect_ms(sessions, image, &image->brokers[i]);
         if (sessions->failure_ms >= 0 && end_ms <= sessions->deferred_ms)
             continue; /* it waits for news of the others, not for a time */
         int64_t at_ms = late_ms >= 0 && late_ms < end_ms ? late_ms : end_ms;

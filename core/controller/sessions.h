@@ -10,9 +10,9 @@
  *     +------------------------------------------------------------------------  STOPPING
  *
  * Kafka's brokers send a heartbeat every 2 s and expire after 9 s. A broker with frequent heartbeats, like
- * Ringmain's, expires earlier: when one is late, the caller probes it (sessions_doubt), and it is fenced at once if
- * that fails (sessions_miss). If it returns within its session timeout, it must be steady four times as long before
- * it is suspected again, so that an overloaded node does not lose its partitions repeatedly.
+ * Ringmain's, expires earlier: when one is late, the caller probes it (sessions_next_suspect), and it is fenced at once
+ * if that fails (sessions_expire_early). If it returns within its session timeout, it must be steady four times as long
+ * before it is suspected again, so that an overloaded node does not lose its partitions repeatedly.
  *
  * A failed broker leaves an ISR only when one of the remaining members is known to have outlived it, or has failed as
  * well; brokers that failed together are fenced together. Otherwise a power failure would shrink the ISR onto one dead
@@ -33,16 +33,16 @@
 struct session {
     int32_t id;
     int64_t epoch;
-    int64_t heard_ms;     /* -1: not yet */
-    int32_t quick_count;  /* heartbeats in a row that came much earlier than quick_timeout_ms */
-    int32_t steady_count; /* this many are needed before a late heartbeat counts */
-    int64_t missed_ms;    /* its last contact before an early expiry; -1: none */
-    int64_t alive_ms;     /* of the last heartbeat or response to a probe; -1: none in this term */
-    int64_t checked_ms;   /* the failure_ms for which it was last named by sessions_doubt */
-    bool is_cordoned;     /* all of its log directories are, by its last heartbeat */
-    bool is_doubted;      /* since its last contact */
-    int64_t applied;      /* the last metadata offset that it has applied */
-    int64_t stops_behind; /* STOPPING: the offset at which that was decided; -1: not stopping */
+    int64_t contact_ms;         /* -1: not yet */
+    int32_t quick_count;        /* heartbeats in a row that came much earlier than quick_timeout_ms */
+    int32_t steady_count;       /* this many are needed before a late heartbeat counts */
+    int64_t expired_contact_ms; /* its last contact before an early expiry; -1: none */
+    int64_t alive_ms;           /* of the last heartbeat or response to a probe; -1: none in this term */
+    int64_t checked_ms;         /* the failure_ms for which it was last named by sessions_next_suspect */
+    bool is_cordoned;           /* all of its log directories are, by its last heartbeat */
+    bool is_suspect;            /* since its last contact */
+    int64_t applied;            /* the last metadata offset that it has applied */
+    int64_t stops_behind;       /* STOPPING: the offset at which that was decided; -1: not stopping */
 };
 
 struct sessions {
@@ -61,21 +61,21 @@ void sessions_fini(struct sessions *sessions);
 enum err sessions_begin(struct sessions *sessions, const struct image *image, int64_t now_ms) MUST_CHECK;
 bool sessions_is_alive(const struct sessions *sessions, int32_t id, int64_t now_ms);
 bool sessions_is_cordoned(const struct sessions *sessions, int32_t id);
-int64_t sessions_heard_ms(const struct sessions *sessions, int32_t id); /* -1: never */
+int64_t sessions_contact_ms(const struct sessions *sessions, int32_t id); /* -1: never */
 /* A broker that is not fenced and has no session is fenced next. */
 void sessions_forget(struct sessions *sessions, int32_t id);
 /* The same for a broker that has failed a probe, and may still be alive. */
-void sessions_miss(struct sessions *sessions, int32_t id);
+void sessions_expire_early(struct sessions *sessions, int32_t id);
 /* The broker is alive now, although this is not a heartbeat. */
 void sessions_confirm(struct sessions *sessions, int32_t id, int64_t now_ms);
 /* The broker has sent a heartbeat or responded to a probe since this controller became active. */
 bool sessions_is_confirmed(const struct sessions *sessions, int32_t id);
-/* Whether a failed broker may leave its ISRs now; if not, sessions_doubt names the brokers to check. */
+/* Whether a failed broker may leave its ISRs now; if not, sessions_next_suspect names the brokers to check. */
 bool sessions_may_remove(struct sessions *sessions, const struct image *image, int32_t id, int64_t now_ms);
 /* A broker to probe: its heartbeat is late, or another broker has failed. Each is named once. NULL: none. */
-const struct image_broker *sessions_doubt(struct sessions *sessions, const struct image *image, int64_t now_ms);
+const struct image_broker *sessions_next_suspect(struct sessions *sessions, const struct image *image, int64_t now_ms);
 /* This node itself was stalled for so long and could receive no heartbeats. */
-void sessions_excuse(struct sessions *sessions, int64_t hung_ms, int64_t now_ms);
+void sessions_extend(struct sessions *sessions, int64_t hung_ms, int64_t now_ms);
 
 /* Registers a broker, which stays fenced until it has caught up, or unregisters it. */
 enum err controller_register(struct controller *controller, struct sessions *sessions,
@@ -90,8 +90,8 @@ enum err controller_heartbeat(struct controller *controller, struct sessions *se
                               struct broker_heartbeat_response *response) MUST_CHECK;
 /* The broker's process has ended for certain (its connections are closed and its port refuses), or its session is over:
  * fenced, together with all others that are in this state. False: there is nobody to fence. */
-enum err controller_fence_silent(struct controller *controller, struct sessions *sessions, int64_t now_ms,
-                                 bool *fenced) MUST_CHECK;
+enum err controller_fence_expired(struct controller *controller, struct sessions *sessions, int64_t now_ms,
+                                  bool *fenced) MUST_CHECK;
 /* When the next broker is to be fenced or probed; -1: never. */
 int64_t sessions_next_deadline(const struct sessions *sessions, const struct image *image);
 

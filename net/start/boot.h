@@ -28,7 +28,7 @@ enum boot_stage {
 };
 
 /* A call that runs one step of the start or shutdown on a data shard. */
-struct errand {
+struct shard_call {
     struct io_call call;
     struct io_msg end; /* separate, because the call may be in flight at the deadline */
     struct boot *boot;
@@ -45,7 +45,7 @@ struct join {
     struct arena arena; /* what the quorum and the registration point to */
     struct quorum_options quorum;
     struct broker_registration_request registration;
-    struct controller_registration_request enrolment;
+    struct controller_registration_request controller_registration;
     struct metadata_watcher watcher;
     bool has_new_disk; /* missing_dirs_were_replaced, of the image at the start */
 };
@@ -69,13 +69,13 @@ struct boot {
     struct arena secrets; /* holds those, and the credentials of broker.to_brokers and broker.to_controllers */
     struct metadata_change change;
     struct controller_places places;
-    int32_t lost_count;        /* partitions of directories that are missing */
-    struct shard_data **datas; /* by data shard, for the coordinators */
-    struct io_msg begin;       /* continues the start in the control shard's event loop */
-    struct errand *errands;    /* one per data shard, and one for the control shard */
-    struct io_scatter stops;   /* to every data shard: its connections, then its logs */
+    int32_t lost_count;             /* partitions of directories that are missing */
+    struct shard_data **datas;      /* by data shard, for the coordinators */
+    struct io_msg begin;            /* continues the start in the control shard's event loop */
+    struct shard_call *shard_calls; /* one per data shard, and one for the control shard */
+    struct io_scatter stops;        /* to every data shard: its connections, then its logs */
     struct io_timer deadline;
-    struct io_timer patience; /* polls the control shard's work during the shutdown */
+    struct io_timer poll_timer; /* polls the control shard's work during the shutdown */
     struct log_dirs_unwatch unwatch;
     struct bucket_leave last_backup;
     enum boot_stage stage;

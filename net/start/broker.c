@@ -162,11 +162,11 @@ static void register_broker(struct boot *boot)
 
 static void listen_back(struct io_call *call)
 {
-    struct errand *errand = CONTAINER_OF(call, struct errand, call);
-    struct boot *boot = errand->boot;
+    struct shard_call *shard_call = CONTAINER_OF(call, struct shard_call, call);
+    struct boot *boot = shard_call->boot;
     if (boot->stage != BOOT_LISTENING)
         return;
-    if (errand->err != ERR_OK) {
+    if (shard_call->err != ERR_OK) {
         char what[400] = "cannot listen on";
         for (int i = 0; i < boot->config->listener_count; i++) {
             const struct config_listener *listener = &boot->config->listeners_parsed[i];
@@ -176,8 +176,8 @@ static void listen_back(struct io_call *call)
         }
         size_t used = strlen(what);
         snprintf(what + used, sizeof what - used, " (%ssee `listeners`)",
-                 errand->err == ERR_BUSY ? "is another broker running? " : "");
-        boot_fail(boot, what, errand->err);
+                 shard_call->err == ERR_BUSY ? "is another broker running? " : "");
+        boot_fail(boot, what, shard_call->err);
         return;
     }
     boot->listening_count++;
@@ -186,8 +186,8 @@ static void listen_back(struct io_call *call)
 
 static void listen_here(struct io_call *call)
 {
-    struct errand *errand = CONTAINER_OF(call, struct errand, call);
-    errand->err = conn_server_listen(&errand->shard->server, errand->boot->broker.ports);
+    struct shard_call *shard_call = CONTAINER_OF(call, struct shard_call, call);
+    shard_call->err = conn_server_listen(&shard_call->shard->server, shard_call->boot->broker.ports);
     io_call_release(call);
 }
 
@@ -203,8 +203,8 @@ void boot_listen(struct boot *boot)
             register_broker(boot);
         return;
     }
-    boot->errands[next].call = (struct io_call){.run = listen_here, .back = listen_back};
-    io_call_start(boot_io(boot), next, &boot->errands[next].call);
+    boot->shard_calls[next].call = (struct io_call){.run = listen_here, .back = listen_back};
+    io_call_start(boot_io(boot), next, &boot->shard_calls[next].call);
 }
 
 /* No replica of this broker may be taken for a stray because a shard was short of memory for it. */
@@ -535,7 +535,7 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
             return err;
         init_server(boot, shard);
         shard->image = metadata_latest(boot->control.metadata);
-        boot->errands[i] = (struct errand){.boot = boot, .shard = shard};
+        boot->shard_calls[i] = (struct shard_call){.boot = boot, .shard = shard};
     }
     for (int i = 0; i < broker->data_shards; i++)
         boot->datas[i] = broker->shards[i].data;
@@ -543,7 +543,7 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
     metrics_init(&control->metrics, io_mem(control->io));
     control->image = metadata_latest(boot->control.metadata);
     control->control = &boot->control;
-    boot->errands[broker->data_shards] = (struct errand){.boot = boot, .shard = control};
+    boot->shard_calls[broker->data_shards] = (struct shard_call){.boot = boot, .shard = control};
     struct groups_options groups = {.datas = boot->datas,
                                     .data_shards = broker->data_shards,
                                     .node_id = broker->node_id,
@@ -568,7 +568,7 @@ static void free_boot(struct boot *boot, struct mem *mem)
     struct broker *broker = &boot->broker;
     size_t shards = (size_t)broker->data_shards + 1;
     mem_free(mem, broker->ports, (size_t)boot->config->listener_count * sizeof *broker->ports);
-    mem_free(mem, boot->errands, shards * sizeof *boot->errands);
+    mem_free(mem, boot->shard_calls, shards * sizeof *boot->shard_calls);
     mem_free(mem, boot->datas, (size_t)broker->data_shards * sizeof *boot->datas);
     if (boot->control.publications != NULL)
         control_fini(&boot->control);
@@ -684,10 +684,10 @@ enum err broker_boot(const struct broker_options *options, struct broker **out, 
     uint64_t high = io_random(io);
     broker->incarnation = uuid_from_random(high, io_random(io));
     broker->shards = mem_alloc_zero(mem, (size_t)options->count * sizeof *broker->shards);
-    boot->errands = mem_alloc_zero(mem, (size_t)options->count * sizeof *boot->errands);
+    boot->shard_calls = mem_alloc_zero(mem, (size_t)options->count * sizeof *boot->shard_calls);
     broker->ports = mem_alloc_zero(mem, (size_t)options->config->listener_count * sizeof *broker->ports);
     boot->datas = mem_alloc_zero(mem, (size_t)broker->data_shards * sizeof *boot->datas);
-    enum err err = boot->datas == NULL || broker->shards == NULL || boot->errands == NULL || broker->ports == NULL
+    enum err err = boot->datas == NULL || broker->shards == NULL || boot->shard_calls == NULL || broker->ports == NULL
                        ? ERR_NO_MEMORY
                        : ERR_OK;
     if (err == ERR_OK) {

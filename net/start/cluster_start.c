@@ -126,7 +126,7 @@ static bool copy_directories(struct boot *boot, struct broker_registration_reque
     return ids != NULL;
 }
 
-static bool make_registration(struct boot *boot)
+static bool join_build_registration(struct boot *boot)
 {
     struct broker_registration_request *request = &boot->join.registration;
     const char *rack = boot->config->broker_rack;
@@ -141,12 +141,12 @@ static bool make_registration(struct boot *boot)
 }
 
 /* Builds the ControllerRegistration request. */
-static bool make_enrolment(struct boot *boot)
+static bool join_build_controller_registration(struct boot *boot)
 {
     int count;
     const struct feature *known = features_to_join(&count);
     const struct broker_config *config = boot->config;
-    struct controller_registration_request *request = &boot->join.enrolment;
+    struct controller_registration_request *request = &boot->join.controller_registration;
     struct arena *arena = &boot->join.arena;
     WIRE_DEFAULTS(controller_registration_request_schema, request);
     request->controller_id = config->node;
@@ -224,11 +224,11 @@ void join_listened(struct boot *boot)
     boot->join.watcher.changed = metadata_changed;
     metadata_watch(boot->control.metadata, &boot->join.watcher);
     quorum_start(metadata_quorum(boot->control.metadata));
-    if (config->controller_listener >= 0 && !make_enrolment(boot))
+    if (config->controller_listener >= 0 && !join_build_controller_registration(boot))
         boot_fail(boot, "the controller cannot register itself", ERR_NO_MEMORY);
     else if (!config->is_broker)
         boot_apply(boot);
-    else if (make_registration(boot))
+    else if (join_build_registration(boot))
         lifecycle_register(&boot->control.member.lifecycle, &boot->join.registration, join_moved);
     else
         boot_fail(boot, "the broker cannot register itself", ERR_NO_MEMORY);

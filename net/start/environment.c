@@ -277,7 +277,7 @@ bool environment_format(char *const *variables, struct io *io, struct arena *are
     struct format_dirs format = {
         .io = io, .arena = arena, .config = config, .cluster_id = id != NULL ? id : ENVIRONMENT_DEFAULT_CLUSTER_ID};
     char why[512] = "CLUSTER_ID is too long or has invalid characters; `ringmain format random-uuid` prints a valid id";
-    enum err err = environment_is_cluster_id(format.cluster_id) ? format_dirs_look(&format, why) : ERR_INVALID;
+    enum err err = environment_is_cluster_id(format.cluster_id) ? format_dirs_scan(&format, why) : ERR_INVALID;
     if (err == ERR_OK && !is_formatted)
         err = environment_write_identity(&format, why);
     if (err != ERR_OK)

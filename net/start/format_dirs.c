@@ -8,7 +8,7 @@
 
 /* ---- directories ------------------------------------------------------------------------------------------------- */
 
-static enum err look_at(struct format_dirs *format, int index, char why[512])
+static enum err format_dirs_scan_one(struct format_dirs *format, int index, char why[512])
 {
     enum { LIMIT = 64 << 10 };
     struct io *io = format->io;
@@ -42,7 +42,7 @@ static enum err look_at(struct format_dirs *format, int index, char why[512])
     return err;
 }
 
-enum err format_dirs_look(struct format_dirs *format, char why[512])
+enum err format_dirs_scan(struct format_dirs *format, char why[512])
 {
     const struct broker_config *config = format->config;
     bool has_metadata = false;
@@ -59,7 +59,7 @@ enum err format_dirs_look(struct format_dirs *format, char why[512])
         format->paths[format->count++] = config->metadata_dir;
     for (int i = 0; i < format->count; i++) {
         format->is_formatted[i] = false;
-        enum err err = look_at(format, i, why);
+        enum err err = format_dirs_scan_one(format, i, why);
         if (err != ERR_OK)
             return err;
     }
@@ -220,8 +220,8 @@ bool format_levels(int16_t version, const char *const *wanted, int count, struct
 {
     int known_count;
     const struct feature *known = features(&known_count);
-    long asked = wanted_level(metadata_version, wanted, count);
-    version = asked >= 0 ? (int16_t)asked : version;
+    long requested = wanted_level(metadata_version, wanted, count);
+    version = requested >= 0 ? (int16_t)requested : version;
     for (int i = 0; i < count; i++)
         if (!is_feature(wanted[i])) {
             snprintf(why, 512, "--feature %.200s: the feature is unknown, or it is not written as name=level",

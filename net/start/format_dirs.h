@@ -24,13 +24,13 @@ struct format_dirs {
     int voter_count;                      /* 0: none are written */
     const struct meta_record *levels;     /* of features, followed by SCRAM credentials */
     int level_count;
-    const char *paths[FORMAT_DIRS_MAX]; /* filled in by format_dirs_look */
+    const char *paths[FORMAT_DIRS_MAX]; /* filled in by format_dirs_scan */
     bool is_formatted[FORMAT_DIRS_MAX];
     int count;
 };
 
 /* Finds the directories and which of them are formatted; one of another node or cluster is an error. */
-enum err format_dirs_look(struct format_dirs *format, char why[512]) MUST_CHECK;
+enum err format_dirs_scan(struct format_dirs *format, char why[512]) MUST_CHECK;
 /* Formats those that are not. */
 enum err format_dirs_write(struct format_dirs *format, char why[512]) MUST_CHECK;
 

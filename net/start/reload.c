@@ -14,8 +14,8 @@ static void reload_note_change(struct reload *reload, const char *name)
     const struct config_key *key = config_broker_key(slice_from_string(name));
     if (key == NULL || strcmp(name, RELOAD_LEVEL_KEY) == 0)
         return;
-    size_t used = strlen(reload->_changed_keys), room = sizeof reload->_changed_keys - used;
-    if (snprintf(reload->_changed_keys + used, room, "%s%s", used > 0 ? "," : "", key->name) >= (int)room)
+    size_t used = strlen(reload->_changed_keys), capacity = sizeof reload->_changed_keys - used;
+    if (snprintf(reload->_changed_keys + used, capacity, "%s%s", used > 0 ? "," : "", key->name) >= (int)capacity)
         memcpy(reload->_changed_keys + sizeof reload->_changed_keys - 4, "...", 4);
 }
 

@@ -26,7 +26,7 @@ struct slice scram_random_text(struct io *io, struct arena *arena)
 }
 
 /* Takes what precedes the first separator off the front, and the separator. Null: there is none. */
-static struct slice scram_argument_cut(struct slice *rest, char separator)
+static struct slice scram_argument_take_until(struct slice *rest, char separator)
 {
     const uint8_t *at = rest->length == 0 ? NULL : memchr(rest->data, separator, rest->length);
     if (at == NULL)
@@ -46,7 +46,7 @@ static struct slice scram_argument_take_value(struct slice *rest)
             *rest = slice_of(value.data + taken, value.length - taken);
             return slice_of(value.data + 1, end - 1);
         }
-    struct slice front = scram_argument_cut(rest, ',');
+    struct slice front = scram_argument_take_until(rest, ',');
     if (!slice_is_null(front))
         return front;
     rest->length = 0;
@@ -71,12 +71,12 @@ static const char *scram_argument_split(struct slice text, struct scram_argument
         text = slice_of(text.data + 1, text.length - 1);
     while (text.length > 0 && isspace(text.data[text.length - 1]))
         text.length--;
-    argument->mechanism = scram_mechanism_parse(scram_argument_cut(&text, '='));
+    argument->mechanism = scram_mechanism_parse(scram_argument_take_until(&text, '='));
     if (argument->mechanism == SCRAM_UNKNOWN || text.length < 2 || text.data[0] != '[' ||
         text.data[text.length - 1] != ']')
         return SCRAM_ARGUMENT_FORM;
     for (text = slice_of(text.data + 1, text.length - 2); text.length > 0;) {
-        struct slice *field = scram_argument_field(argument, scram_argument_cut(&text, '='));
+        struct slice *field = scram_argument_field(argument, scram_argument_take_until(&text, '='));
         if (field == NULL)
             return "the keys are name, password, iterations, salt and saltedpassword; put a value that contains a "
                    "comma in double quotes";

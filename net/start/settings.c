@@ -23,8 +23,8 @@ static void print_visibly(const char *text)
 {
     static const struct {
         uint32_t first, last;
-    } hidden[] = {{0, 0x1f},        {0x7f, 0xa0},     {0xad, 0xad},    {0x2000, 0x200f},
-                  {0x2028, 0x202f}, {0x205f, 0x2064}, {0xfeff, 0xfeff}};
+    } invisible[] = {{0, 0x1f},        {0x7f, 0xa0},     {0xad, 0xad},    {0x2000, 0x200f},
+                     {0x2028, 0x202f}, {0x205f, 0x2064}, {0xfeff, 0xfeff}};
     for (const uint8_t *c = (const uint8_t *)text; *c != 0; c++) {
         uint32_t code = *c;
         int more = 0;
@@ -35,10 +35,10 @@ static void print_visibly(const char *text)
             code = (c[0] & 0x0fu) << 12 | (c[1] & 0x3fu) << 6 | (c[2] & 0x3fu);
             more = 2;
         }
-        bool is_hidden = false;
-        for (size_t i = 0; i < COUNT_OF(hidden) && (*c < 0x80 || more > 0); i++)
-            is_hidden = is_hidden || (code >= hidden[i].first && code <= hidden[i].last);
-        if (is_hidden)
+        bool is_invisible = false;
+        for (size_t i = 0; i < COUNT_OF(invisible) && (*c < 0x80 || more > 0); i++)
+            is_invisible = is_invisible || (code >= invisible[i].first && code <= invisible[i].last);
+        if (is_invisible)
             fprintf(stderr, "\\u%04x", code);
         else
             fprintf(stderr, "%s%.*s", code == '"' || code == '\\' ? "\\" : "", more + 1, (const char *)c);
@@ -46,7 +46,7 @@ static void print_visibly(const char *text)
     }
 }
 
-static void say_problems(const struct config_problems *problems, const char *file)
+static void settings_print_problems(const struct config_problems *problems, const char *file)
 {
     for (int i = 0; i < problems->count; i++) {
         const struct config_problem *problem = &problems->items[i];
@@ -167,7 +167,7 @@ int settings_load(struct io *io, const struct settings_source *source, struct ar
     enum err err = read_settings(io, source, arena, settings, &problems);
     if (err == ERR_OK)
         err = resolve(io, source, arena, settings, &problems, config);
-    say_problems(&problems, source->file == NULL ? "command line" : source->file);
+    settings_print_problems(&problems, source->file == NULL ? "command line" : source->file);
     if (source->may_pass != NULL)
         *source->may_pass = settings_failure_may_pass(err, &problems);
     if (err == ERR_OK || problems.error_count > 0)

@@ -12,7 +12,7 @@
 
 #include <stdio.h>
 
-enum { LOOK_AGAIN_NS = 1000000 }; /* for conditions that have no callback */
+enum { STOP_POLL_NS = 1000000 }; /* for conditions that have no callback */
 
 static void end_loop(struct io_msg *msg, struct io *io)
 {
@@ -25,10 +25,10 @@ void boot_end(struct boot *boot)
         return;
     boot->stage = BOOT_ENDED;
     io_timer_stop(boot_io(boot), &boot->deadline);
-    io_timer_stop(boot_io(boot), &boot->patience);
+    io_timer_stop(boot_io(boot), &boot->poll_timer);
     for (int i = 0; i <= boot->broker.data_shards; i++) {
-        boot->errands[i].end.run = end_loop;
-        io_post(boot_io(boot), i, &boot->errands[i].end);
+        boot->shard_calls[i].end.run = end_loop;
+        io_post(boot_io(boot), i, &boot->shard_calls[i].end);
     }
 }
 
@@ -57,17 +57,17 @@ bool boot_is_idle(const struct boot *boot)
 /* A metadata change may still be in flight after its proposer has gone. This waits for it, within the deadline. */
 static void stop_control(struct boot *boot);
 
-static void look_again(struct io_timer *timer)
+static void stop_poll_control(struct io_timer *timer)
 {
-    stop_control(CONTAINER_OF(timer, struct boot, patience));
+    stop_control(CONTAINER_OF(timer, struct boot, poll_timer));
 }
 
 static void stop_control(struct boot *boot)
 {
     struct io *io = boot_io(boot);
-    boot->patience.fire = look_again;
+    boot->poll_timer.fire = stop_poll_control;
     if (!boot_is_idle(boot) && !quorum_failed(metadata_quorum(boot->control.metadata)) &&
-        io_timer_start(io, &boot->patience, io_now_ns(io) + LOOK_AGAIN_NS) == ERR_OK)
+        io_timer_start(io, &boot->poll_timer, io_now_ns(io) + STOP_POLL_NS) == ERR_OK)
         return;
     if (!boot_is_idle(boot) || quorum_failed(metadata_quorum(boot->control.metadata))) {
         DIAG(io, DIAG_WARN, "the metadata log cannot be closed cleanly; the next start recovers it", "failed=%s",
@@ -84,7 +84,7 @@ static void logs_are_stopped(struct io_scatter *scatter)
     if (boot->stage != BOOT_STOPPING)
         return;
     for (int i = 0; i < boot->broker.data_shards; i++)
-        boot->clean &= boot->errands[i].err == ERR_OK;
+        boot->clean &= boot->shard_calls[i].err == ERR_OK;
     metadata_forgo_shards(boot->control.metadata);
     if (!boot->is_joining)
         quorum_stop(metadata_quorum(boot->control.metadata));
@@ -93,19 +93,19 @@ static void logs_are_stopped(struct io_scatter *scatter)
 
 static void logs_stopped(struct shard_data_stop *stop)
 {
-    struct errand *errand = CONTAINER_OF(stop, struct errand, stop);
-    errand->err = stop->err;
-    errand->are_logs_stopped = true;
-    if (!errand->has_fetchers)
-        io_call_release(&errand->call);
+    struct shard_call *shard_call = CONTAINER_OF(stop, struct shard_call, stop);
+    shard_call->err = stop->err;
+    shard_call->are_logs_stopped = true;
+    if (!shard_call->has_fetchers)
+        io_call_release(&shard_call->call);
 }
 
 static void stop_logs_here(struct io_call *call)
 {
-    struct errand *errand = CONTAINER_OF(call, struct errand, call);
-    errand->stop =
-        (struct shard_data_stop){.done = logs_stopped, .may_close_early = boot_of(errand->shard->broker)->is_loaded};
-    shard_data_stop(errand->shard->data, &errand->stop);
+    struct shard_call *shard_call = CONTAINER_OF(call, struct shard_call, call);
+    shard_call->stop = (struct shard_data_stop){.done = logs_stopped,
+                                                .may_close_early = boot_of(shard_call->shard->broker)->is_loaded};
+    shard_data_stop(shard_call->shard->data, &shard_call->stop);
 }
 
 static void stop_on_all(struct boot *boot, void (*run)(struct io_call *call), void (*done)(struct io_scatter *scatter))
@@ -113,8 +113,8 @@ static void stop_on_all(struct boot *boot, void (*run)(struct io_call *call), vo
     struct io *io = boot_io(boot);
     io_scatter_begin(&boot->stops, done);
     for (int i = 0; i < boot->broker.data_shards; i++) {
-        boot->errands[i].call = (struct io_call){.run = run};
-        io_scatter_call(&boot->stops, io, i, &boot->errands[i].call);
+        boot->shard_calls[i].call = (struct io_call){.run = run};
+        io_scatter_call(&boot->stops, io, i, &boot->shard_calls[i].call);
     }
     io_scatter_end(&boot->stops, io);
 }
@@ -129,9 +129,9 @@ static void connections_are_stopped(struct io_scatter *scatter)
         stop_logs(boot);
 }
 
-static void look_for_image(struct io_timer *timer)
+static void stop_poll_image(struct io_timer *timer)
 {
-    stop_logs(CONTAINER_OF(timer, struct boot, patience));
+    stop_logs(CONTAINER_OF(timer, struct boot, poll_timer));
 }
 
 /* Images come from other nodes at any time: the shards finish with the last one first. The monitor or an
@@ -139,51 +139,51 @@ static void look_for_image(struct io_timer *timer)
 static void stop_logs(struct boot *boot)
 {
     struct io *io = boot_io(boot);
-    boot->patience.fire = look_for_image;
+    boot->poll_timer.fire = stop_poll_image;
     if ((metadata_stop(boot->control.metadata) && control_monitor_is_idle(&boot->control) &&
          tiering_is_stopped(boot->broker.tiering) && bucket_is_stopped(boot->control.bucket)) ||
-        io_timer_start(io, &boot->patience, io_now_ns(io) + LOOK_AGAIN_NS) != ERR_OK)
+        io_timer_start(io, &boot->poll_timer, io_now_ns(io) + STOP_POLL_NS) != ERR_OK)
         stop_on_all(boot, stop_logs_here, logs_are_stopped);
 }
 
 static void fetchers_stopped(void *context)
 {
-    struct errand *errand = context;
-    bool is_awaited = errand->stall_timer.fire != NULL || errand->are_logs_stopped;
-    io_timer_stop(errand->shard->io, &errand->stall_timer);
-    errand->has_fetchers = false;
+    struct shard_call *shard_call = context;
+    bool is_awaited = shard_call->stall_timer.fire != NULL || shard_call->are_logs_stopped;
+    io_timer_stop(shard_call->shard->io, &shard_call->stall_timer);
+    shard_call->has_fetchers = false;
     if (is_awaited)
-        io_call_release(&errand->call);
+        io_call_release(&shard_call->call);
 }
 
 /* A fetcher may wait for an fsync on a hung drive. The logs then stop without it, and refuse what it still appends. */
 static void check_for_stall(struct io_timer *timer)
 {
     enum { CHECK_NS = 500000000 };
-    struct errand *errand = CONTAINER_OF(timer, struct errand, stall_timer);
-    struct io *io = errand->shard->io;
-    if (log_dirs_stalled(errand->shard->broker->dirs) == 0) {
+    struct shard_call *shard_call = CONTAINER_OF(timer, struct shard_call, stall_timer);
+    struct io *io = shard_call->shard->io;
+    if (log_dirs_stalled(shard_call->shard->broker->dirs) == 0) {
         (void)!io_timer_start(io, timer, io_now_ns(io) + CHECK_NS);
         return;
     }
     timer->fire = NULL;
-    io_call_release(&errand->call);
+    io_call_release(&shard_call->call);
 }
 
 static void connections_stopped(struct conn_server *server)
 {
     struct shard *shard = server->shard;
-    struct errand *errand = &boot_of(shard->broker)->errands[shard->index];
+    struct shard_call *shard_call = &boot_of(shard->broker)->shard_calls[shard->index];
     alter_partition_stop(&shard->isr);
-    errand->has_fetchers = true;
-    errand->stall_timer.fire = check_for_stall;
-    fetchers_stop(shard->fetchers, fetchers_stopped, errand);
-    check_for_stall(&errand->stall_timer);
+    shard_call->has_fetchers = true;
+    shard_call->stall_timer.fire = check_for_stall;
+    fetchers_stop(shard->fetchers, fetchers_stopped, shard_call);
+    check_for_stall(&shard_call->stall_timer);
 }
 
 static void stop_connections_here(struct io_call *call)
 {
-    struct shard *shard = CONTAINER_OF(call, struct errand, call)->shard;
+    struct shard *shard = CONTAINER_OF(call, struct shard_call, call)->shard;
     shard_data_resign(shard->data);
     conn_server_stop(&shard->server, connections_stopped);
 }
@@ -214,7 +214,7 @@ void boot_stop(struct boot *boot)
     if (!start_deadline(boot))
         return;
     boot->stage = BOOT_STOPPING;
-    io_timer_stop(boot_io(boot), &boot->patience);
+    io_timer_stop(boot_io(boot), &boot->poll_timer);
     conn_gate_stop(&boot->control.gate);
     boot->clean = true;
     bucket_stop(boot->control.bucket);
@@ -230,9 +230,9 @@ void boot_stop(struct boot *boot)
     stop_on_all(boot, stop_connections_here, connections_are_stopped);
 }
 
-static void look_for_successor(struct io_timer *timer)
+static void stop_poll_successor(struct io_timer *timer)
 {
-    boot_hand_over(CONTAINER_OF(timer, struct boot, patience));
+    boot_hand_over(CONTAINER_OF(timer, struct boot, poll_timer));
 }
 
 void boot_hand_over(struct boot *boot)
@@ -241,8 +241,8 @@ void boot_hand_over(struct boot *boot)
     bool is_done = quorum_hand_over(metadata_quorum(boot->control.metadata));
     if (boot->stage != BOOT_LEAVING) /* its metadata log has failed just now */
         return;
-    boot->patience.fire = look_for_successor;
-    if (is_done || io_timer_start(io, &boot->patience, io_now_ns(io) + LOOK_AGAIN_NS) != ERR_OK)
+    boot->poll_timer.fire = stop_poll_successor;
+    if (is_done || io_timer_start(io, &boot->poll_timer, io_now_ns(io) + STOP_POLL_NS) != ERR_OK)
         boot_stop(boot);
 }
 

@@ -75,7 +75,8 @@ void active_controller_note_registration(struct active_controller *active,
 
 static void active_probe_late(struct active_controller *active, const struct image *image, int64_t now_ms)
 {
-    for (const struct image_broker *broker; (broker = sessions_doubt(&active->_sessions, image, now_ms)) != NULL;)
+    for (const struct image_broker *broker;
+         (broker = sessions_next_suspect(&active->_sessions, image, now_ms)) != NULL;)
         broker_probes_suspect(&active->_probes, broker->id);
 }
 
@@ -124,7 +125,7 @@ static enum err active_decide(struct active_controller *active, struct controlle
     const struct image_broker *own = image_broker_by_id(controller->image, active->node->id);
     if (own != NULL && own->epoch == active->own_broker->epoch)
         sessions_confirm(&active->_sessions, own->id, now_ms);
-    enum err err = controller_fence_silent(controller, &active->_sessions, now_ms, &fenced);
+    enum err err = controller_fence_expired(controller, &active->_sessions, now_ms, &fenced);
     if (err == ERR_OK && fenced)
         active_log_fenced(active, controller);
     if (err == ERR_OK && controller->records.count == 0 && now_ms >= active->_balance_ms) {
@@ -170,7 +171,7 @@ static void active_run(struct io_hook *hook)
     const struct image *image = metadata_latest(metadata);
     int64_t now_ms = active_now_ms(active);
     if (active->_has_sessions && active->_next_ms >= 0 && now_ms - active->_next_ms > ACTIVE_HUNG_MS)
-        sessions_excuse(&active->_sessions, now_ms - active->_next_ms, now_ms);
+        sessions_extend(&active->_sessions, now_ms - active->_next_ms, now_ms);
     active->_next_ms = -1;
     io_timer_stop(active_io(active), &active->_timer);
     bool is_empty = (image->feature_count == 0 && active->level_count > 0) || metadata_is_in_transaction(metadata);

@@ -129,7 +129,7 @@ static bool isr_add_partition(struct alter_partition_manager *manager, struct is
 }
 
 /* False: nothing is pending, or there is no memory now. */
-static bool isr_make_request(struct alter_partition_manager *manager)
+static bool isr_build_request(struct alter_partition_manager *manager)
 {
     size_t count = 0;
     LIST_EACH(link, &manager->wanted)
@@ -301,7 +301,7 @@ static void isr_send(struct io_hook *hook)
     struct alter_partition_manager *manager = CONTAINER_OF(hook, struct alter_partition_manager, hook);
     if (manager->is_in_flight || manager->is_stopping || list_empty(&manager->wanted))
         return;
-    if (!isr_make_request(manager)) {
+    if (!isr_build_request(manager)) {
         if (!list_empty(&manager->wanted))
             isr_retry_in(manager, AGAIN_MS);
         return;

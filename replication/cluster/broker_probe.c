@@ -89,7 +89,7 @@ static bool probe_is_suspect(const struct probe *probe)
     const struct image_broker *broker = image_broker_by_id(metadata_latest(active->node->metadata), probe->broker_id);
     return probe->suspicion.is_open && metadata_is_active(active->node->metadata) && broker != NULL &&
            !broker->fenced && broker->epoch == probe->broker_epoch &&
-           sessions_heard_ms(&active->_sessions, probe->broker_id) <= probe->suspicion.begun_ms;
+           sessions_contact_ms(&active->_sessions, probe->broker_id) <= probe->suspicion.begun_ms;
 }
 
 /* A fifth of the short session timeout. A node that has just lost the quorum's leadership because it did not respond
@@ -97,9 +97,10 @@ static bool probe_is_suspect(const struct probe *probe)
 static int32_t probe_timeout_ms(const struct probe *probe)
 {
     int32_t ms = (int32_t)(probe->all->_active->_sessions.quick_timeout_ms / 5);
-    bool was_missed = quorum_missed(metadata_quorum(probe_node(probe)->metadata)) == probe->broker_id;
+    bool is_failed_leader = quorum_missed(metadata_quorum(probe_node(probe)->metadata)) == probe->broker_id;
     int round_trips = stream_uses_tls(probe->peer.endpoint.security) ? 4 : 2;
-    return (ms < PROBE_TIMEOUT_MIN_MS || was_missed ? PROBE_TIMEOUT_MIN_MS : ms) + round_trips * probe->round_trip_ms;
+    return (ms < PROBE_TIMEOUT_MIN_MS || is_failed_leader ? PROBE_TIMEOUT_MIN_MS : ms) +
+           round_trips * probe->round_trip_ms;
 }
 
 static void probe_suspect(struct probe *probe, int64_t grace_ms)
@@ -137,7 +138,7 @@ static void probe_end_session(struct probe *probe, enum err why)
              "broker=%d at=%s:%u error=\"%s\"", (int)probe->broker_id, probe->peer.endpoint.host,
              (unsigned)probe->peer.endpoint.port, err_text(why));
     probe->is_reachable = probe->suspicion.is_open = false; /* if a new firewall was the cause, it costs one fencing */
-    sessions_miss(&active->_sessions, probe->broker_id);
+    sessions_expire_early(&active->_sessions, probe->broker_id);
     active_controller_check(active);
     probe_wait(probe, PROBE_PAUSE_MS);
 }
@@ -354,7 +355,7 @@ void broker_probes_note_registration(struct broker_probes *probes, const struct 
     if (probe == NULL || broker == NULL || !slice_equal_string(request->cluster_id, image->cluster_id) ||
         sessions_is_confirmed(&probes->_active->_sessions, broker->id) || !probe_has_successor(probe, broker, request))
         return;
-    if (sessions_heard_ms(&probes->_active->_sessions, broker->id) < 0)
+    if (sessions_contact_ms(&probes->_active->_sessions, broker->id) < 0)
         return; /* its session has ended already, and the fencing waits for other brokers */
     probe->is_reachable = true;
     probe_suspect(probe, 0);

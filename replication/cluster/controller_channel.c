@@ -3,8 +3,8 @@
 #include "core/wire/codes.h"
 
 enum {
-    CHANNEL_PAUSE_MS = 100,     /* between two attempts */
-    CHANNEL_SILENCE_MS = 30000, /* a connection without a response for this long is closed */
+    CHANNEL_PAUSE_MS = 100,             /* between two attempts */
+    CHANNEL_REQUEST_TIMEOUT_MS = 30000, /* a connection without a response for this long is closed */
     CHANNEL_ARENA_BYTES = 64 << 20,
 };
 
@@ -190,9 +190,11 @@ static bool channel_queue_send(struct channel_queue *queue, int64_t now_ns)
     struct channel_call *call = queue->open;
     if (!quorum_leader_address(metadata_quorum(queue->channel->node->metadata), &host, &port))
         return false;
-    int64_t left_ms = call->_until_ns == INT64_MAX ? CHANNEL_SILENCE_MS : (call->_until_ns - now_ns) / 1000000 + 1;
+    int64_t left_ms =
+        call->_until_ns == INT64_MAX ? CHANNEL_REQUEST_TIMEOUT_MS : (call->_until_ns - now_ns) / 1000000 + 1;
     queue->was_used = queue->is_remote = true;
-    queue->link.connect_timeout_ms = (int32_t)(left_ms < CHANNEL_SILENCE_MS ? left_ms : CHANNEL_SILENCE_MS);
+    queue->link.connect_timeout_ms =
+        (int32_t)(left_ms < CHANNEL_REQUEST_TIMEOUT_MS ? left_ms : CHANNEL_REQUEST_TIMEOUT_MS);
     queue->remote = (struct node_call){.done = channel_queue_responded,
                                        .api_key = call->api_key,
                                        .timeout_ms = queue->link.connect_timeout_ms,

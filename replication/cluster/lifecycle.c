@@ -15,7 +15,7 @@ enum {
     LIFECYCLE_CATCH_UP_MS = 10,
     LIFECYCLE_UNFENCE_MS = 50, /* while clients or a stop wait for the controller */
     LIFECYCLE_LEAVE_MS = 300000,
-    LIFECYCLE_SILENCE_MS = 5000, /* without a controller a leaving broker waits no longer */
+    LIFECYCLE_NO_RESPONSE_MS = 5000, /* without a controller a leaving broker waits no longer */
     LIFECYCLE_LEAVE_REQUEST_MS = 1000,
 };
 
@@ -98,7 +98,7 @@ void lifecycle_begin(struct lifecycle *lifecycle, int64_t epoch)
     lifecycle->state = LIFECYCLE_SERVING;
     lifecycle->epoch = epoch;
     lifecycle->_wants_to_serve = true;
-    lifecycle->_begun_ms = lifecycle->_heard_ms = lifecycle_now_ms(lifecycle);
+    lifecycle->_begun_ms = lifecycle->_response_ms = lifecycle_now_ms(lifecycle);
 }
 
 void lifecycle_serve(struct lifecycle *lifecycle)
@@ -124,7 +124,7 @@ bool lifecycle_leave(struct lifecycle *lifecycle, void (*moved)(struct lifecycle
         return false;
     lifecycle->moved = moved;
     lifecycle->state = LIFECYCLE_LEAVING;
-    lifecycle->_begun_ms = lifecycle->_heard_ms = lifecycle_now_ms(lifecycle);
+    lifecycle->_begun_ms = lifecycle->_response_ms = lifecycle_now_ms(lifecycle);
     lifecycle_send_in(lifecycle, 0);
     return true;
 }
@@ -146,9 +146,9 @@ void lifecycle_apply(struct lifecycle *lifecycle, const struct image *image)
 
 bool lifecycle_is_fenced(const struct lifecycle *lifecycle)
 {
-    int64_t silent_ms = lifecycle_now_ms(lifecycle) - lifecycle->_heard_ms;
+    int64_t elapsed_ms = lifecycle_now_ms(lifecycle) - lifecycle->_response_ms;
     return lifecycle->_is_fenced ||
-           (lifecycle->_has_others && silent_ms > lifecycle_config(lifecycle)->broker_session_timeout_ms);
+           (lifecycle->_has_others && elapsed_ms > lifecycle_config(lifecycle)->broker_session_timeout_ms);
 }
 
 void lifecycle_stop(struct lifecycle *lifecycle)
@@ -250,19 +250,19 @@ static void lifecycle_note_fence(struct lifecycle *lifecycle, bool is_fenced)
 
 static void lifecycle_note_stale(struct lifecycle *lifecycle)
 {
-    if (!lifecycle->_was_told_stale)
+    if (!lifecycle->_has_logged_stale)
         DIAG(lifecycle_io(lifecycle), DIAG_ERROR,
              "the broker epoch is stale: this broker was unregistered, or another process registered with its "
              "node.id; restart it to register again",
              "epoch=%lld", (long long)lifecycle->epoch);
-    lifecycle->_was_told_stale = true;
+    lifecycle->_has_logged_stale = true;
 }
 
 /* Updates the state, and returns the time until the next heartbeat. */
 static int64_t lifecycle_take_response(struct lifecycle *lifecycle, const struct broker_heartbeat_response *response)
 {
-    int64_t usual_ms = lifecycle_interval_ms(lifecycle);
-    lifecycle->_heard_ms = lifecycle_now_ms(lifecycle);
+    int64_t interval_ms = lifecycle_interval_ms(lifecycle);
+    lifecycle->_response_ms = lifecycle_now_ms(lifecycle);
     liveness_note_heartbeat(lifecycle->liveness);
     /* A registration of the previous process may have arrived after ours. */
     if (response->error_code == KAFKA_ERROR_STALE_BROKER_EPOCH && lifecycle->state == LIFECYCLE_CATCHING_UP)
@@ -270,27 +270,27 @@ static int64_t lifecycle_take_response(struct lifecycle *lifecycle, const struct
     else if (response->error_code == KAFKA_ERROR_STALE_BROKER_EPOCH)
         lifecycle_note_stale(lifecycle);
     if (response->error_code != KAFKA_ERROR_NONE)
-        return usual_ms;
+        return interval_ms;
     lifecycle_note_fence(lifecycle, response->is_fenced);
     if (lifecycle->state == LIFECYCLE_SERVING &&
-        watchdog_sample(&lifecycle->_watchdog, lifecycle->channel->node, usual_ms, response->is_fenced))
+        watchdog_sample(&lifecycle->_watchdog, lifecycle->channel->node, interval_ms, response->is_fenced))
         return 0;
     switch (lifecycle->state) {
     case LIFECYCLE_CATCHING_UP:
         if (!response->is_caught_up)
             return LIFECYCLE_CATCH_UP_MS;
         lifecycle_enter_state(lifecycle, LIFECYCLE_LOADING);
-        return usual_ms;
+        return interval_ms;
     case LIFECYCLE_LOADING:
         if (!lifecycle->_beat.want_fence && !response->is_fenced)
             lifecycle_enter_state(lifecycle, LIFECYCLE_SERVING);
-        return lifecycle->state == LIFECYCLE_LOADING && lifecycle->_wants_to_serve ? LIFECYCLE_UNFENCE_MS : usual_ms;
+        return lifecycle->state == LIFECYCLE_LOADING && lifecycle->_wants_to_serve ? LIFECYCLE_UNFENCE_MS : interval_ms;
     case LIFECYCLE_LEAVING:
         if (response->should_shut_down)
             lifecycle_enter_state(lifecycle, LIFECYCLE_LEFT);
         return LIFECYCLE_UNFENCE_MS;
     default:
-        return usual_ms;
+        return interval_ms;
     }
 }
 
@@ -305,8 +305,8 @@ static bool lifecycle_is_over(struct lifecycle *lifecycle)
         lifecycle_enter_state(lifecycle, LIFECYCLE_LEFT);
         return true;
     }
-    if (lifecycle->state != LIFECYCLE_LEAVING ||
-        (now_ms - lifecycle->_heard_ms < LIFECYCLE_SILENCE_MS && now_ms - lifecycle->_begun_ms < LIFECYCLE_LEAVE_MS))
+    if (lifecycle->state != LIFECYCLE_LEAVING || (now_ms - lifecycle->_response_ms < LIFECYCLE_NO_RESPONSE_MS &&
+                                                  now_ms - lifecycle->_begun_ms < LIFECYCLE_LEAVE_MS))
         return false;
     DIAG(lifecycle_io(lifecycle), DIAG_WARN, "controlled shutdown timed out; stopping anyway", "waited_ms=%lld",
          (long long)(now_ms - lifecycle->_begun_ms));

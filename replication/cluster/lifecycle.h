@@ -49,9 +49,9 @@ struct lifecycle {
     struct channel_call _call;
     struct arena _arena; /* for its response */
     struct io_timer _timer;
-    int64_t _begun_ms, _heard_ms; /* when the state began, and the controller's last response */
-    int32_t _leaving_count;       /* other brokers that are about to stop */
-    bool _is_in_flight, _is_urgent, _wants_to_serve, _has_others, _is_stopped, _was_told_stale, _is_fenced;
+    int64_t _begun_ms, _response_ms; /* when the state began, and the controller's last response */
+    int32_t _leaving_count;          /* other brokers that are about to stop */
+    bool _is_in_flight, _is_urgent, _wants_to_serve, _has_others, _is_stopped, _has_logged_stale, _is_fenced;
     int16_t _last_error;
     struct watchdog _watchdog;
 };

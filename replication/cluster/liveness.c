@@ -32,13 +32,13 @@ static void liveness_wait(struct liveness *liveness, int64_t from_ns)
 }
 
 /* Heartbeats are T/10 apart, and a controller fences no broker that it has heard from within T/5. */
-static void liveness_extend(struct liveness *liveness, int64_t now_ns, int64_t heard_ns)
+static void liveness_extend(struct liveness *liveness, int64_t now_ns, int64_t contact_ns)
 {
     int64_t session_ms = metadata_latest(liveness->node->metadata)->config->ringmain_session_timeout_ms;
     int64_t until_ns = atomic_load(&liveness->_current_until_ns);
     if (until_ns != 0 && now_ns > until_ns)
         atomic_store(&liveness->_current_from_ns, now_ns + session_ms * 1000000);
-    atomic_store(&liveness->_current_until_ns, heard_ns + session_ms * 1000000 / 5);
+    atomic_store(&liveness->_current_until_ns, contact_ns + session_ms * 1000000 / 5);
 }
 
 bool liveness_may_be_replaced(const struct liveness *liveness, int64_t now_ns)
@@ -51,14 +51,14 @@ bool liveness_may_be_replaced(const struct liveness *liveness, int64_t now_ns)
 void liveness_note_heartbeat(struct liveness *liveness)
 {
     int64_t followed_ms = quorum_majority_heard_ms(metadata_quorum(liveness->node->metadata));
-    int64_t now_ns = io_now_ns(liveness_io(liveness)), heard_ns = followed_ms < 0 ? now_ns : followed_ms * 1000000;
-    bool is_late = now_ns - heard_ns >= liveness_round_ns(liveness);
-    liveness_extend(liveness, now_ns, heard_ns);
+    int64_t now_ns = io_now_ns(liveness_io(liveness)), contact_ns = followed_ms < 0 ? now_ns : followed_ms * 1000000;
+    bool is_late = now_ns - contact_ns >= liveness_round_ns(liveness);
+    liveness_extend(liveness, now_ns, contact_ns);
     if (liveness->_is_stopped || (is_late && io_timer_running(&liveness->_timer)))
         return;
     liveness->_queried_count = 0;
     liveness_conclude(liveness, false);
-    liveness_wait(liveness, heard_ns);
+    liveness_wait(liveness, contact_ns);
 }
 
 static void liveness_query(struct io_timer *timer)
@@ -78,7 +78,7 @@ static void liveness_query(struct io_timer *timer)
     liveness_wait(liveness, io_now_ns(liveness_io(liveness)));
 }
 
-static const void *liveness_make_request(struct broker_queue *queue)
+static const void *liveness_build_request(struct broker_queue *queue)
 {
     list_splice(&queue->sent, &queue->waiting);
     return &CONTAINER_OF(queue->sender, struct liveness, others)->_request;
@@ -109,7 +109,7 @@ void liveness_init(struct liveness *liveness, const struct cluster_node *node)
     *liveness = (struct liveness){.node = node,
                                   .others = {.api_key = API_METADATA,
                                              .version_min = WITHOUT_TOPICS,
-                                             .build = liveness_make_request,
+                                             .build = liveness_build_request,
                                              .responded = liveness_responded},
                                   ._timer.fire = liveness_query};
     for (int i = 0; i < LIVENESS_BROKERS_MAX; i++)

@@ -51,7 +51,7 @@ static bool replica_dirs_is_lost(const struct cluster_node *node, const struct i
             !uuid_equal(controller_directory_of(known, node->id), CONTROLLER_DIRECTORY_LOST));
 }
 
-static void replica_list_make(struct io_call *call)
+static void replica_list_build(struct io_call *call)
 {
     struct replica_list *list = CONTAINER_OF(call, struct replica_list, call);
     const struct cluster_node *node = list->dirs->channel->node;
@@ -136,7 +136,7 @@ void replica_dirs_check(struct replica_dirs *dirs)
     for (int i = 0; i < node->shard_count; i++)
         dirs->_lists[i].dirs = dirs;
     arena_init(&dirs->_arena, io_mem(node->io), REPLICA_ARENA_BYTES);
-    replica_dirs_call_all(dirs, replica_list_make, replica_dirs_listed);
+    replica_dirs_call_all(dirs, replica_list_build, replica_dirs_listed);
 }
 
 bool replica_dirs_is_idle(const struct replica_dirs *dirs)
@@ -196,7 +196,7 @@ static bool replica_dirs_add_place(struct replica_dirs *dirs, const struct repli
 }
 
 /* The number of replicas in the request; 0: nothing to report, or no memory. */
-static int32_t replica_dirs_make_request(struct replica_dirs *dirs)
+static int32_t replica_dirs_build_request(struct replica_dirs *dirs)
 {
     const struct cluster_node *node = dirs->channel->node;
     struct assign_replicas_to_dirs_request *request = &dirs->_request;
@@ -236,7 +236,7 @@ static void replica_dirs_freed(struct io_scatter *scatter)
 static void replica_dirs_listed(struct io_scatter *scatter)
 {
     struct replica_dirs *dirs = CONTAINER_OF(scatter, struct replica_dirs, _scatter);
-    if (replica_dirs_make_request(dirs) == 0)
+    if (replica_dirs_build_request(dirs) == 0)
         dirs->_request.directories.count = 0;
     bool lacks_memory = dirs->_arena.failed;
     for (int i = 0; i < dirs->channel->node->shard_count; i++)

@@ -38,7 +38,7 @@ static int16_t refuse_early(const struct quorum *quorum, const struct quorum_cha
         *why = "Request timed out waiting for leader to handle previous voter change request.";
         return KAFKA_ERROR_REQUEST_TIMED_OUT;
     }
-    if (raft_told_watermark(&quorum->raft) < 0) {
+    if (raft_reported_watermark(&quorum->raft) < 0) {
         *why = "Request timed out waiting for leader to establish HWM and fence previous voter changes.";
         return KAFKA_ERROR_REQUEST_TIMED_OUT;
     }
@@ -239,7 +239,7 @@ void quorum_update_voter(struct quorum *quorum, struct quorum_change *change)
                     change->lowest >= 0 && change->highest >= change->lowest;
     if (error == KAFKA_ERROR_NONE && !is_valid)
         error = KAFKA_ERROR_INVALID_REQUEST;
-    if (error == KAFKA_ERROR_NONE && (quorum->change != NULL || raft_told_watermark(&quorum->raft) < 0))
+    if (error == KAFKA_ERROR_NONE && (quorum->change != NULL || raft_reported_watermark(&quorum->raft) < 0))
         error = KAFKA_ERROR_REQUEST_TIMED_OUT;
     int32_t at = 0;
     while (at < quorum->raft.voters.count && quorum->raft.voters.keys[at].id != change->key.id)
@@ -273,8 +273,8 @@ void quorum_update_own_address(struct quorum *quorum)
     const struct quorum_address *own = &quorum->options.own;
     if (quorum->raft.state != RAFT_LEADER || quorum->kraft_version == 0 || own->host.length == 0 ||
         own->host.length >= NODE_LINK_HOST_SIZE || quorum->change != NULL || quorum->raft.is_stopping ||
-        !raft_is_voter(&quorum->raft) || raft_told_watermark(&quorum->raft) <= voters->offset ||
-        raft_told_watermark(&quorum->raft) < 0)
+        !raft_is_voter(&quorum->raft) || raft_reported_watermark(&quorum->raft) <= voters->offset ||
+        raft_reported_watermark(&quorum->raft) < 0)
         return;
     int32_t at = 0;
     while (voters->keys.keys[at].id != quorum->node_id)

@@ -45,7 +45,7 @@ bool quorum_history_is_trusted(const struct quorum *quorum)
 
 void quorum_history_accept(struct quorum *quorum, int32_t epoch)
 {
-    quorum->raft.todo.tell_leader |= !quorum_history_is_trusted(quorum);
+    quorum->raft.todo.notify_leader |= !quorum_history_is_trusted(quorum);
     quorum->history.verified_epoch = epoch;
     quorum->history.was_verified = true;
 }

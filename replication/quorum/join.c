@@ -19,7 +19,7 @@ struct join {
     struct add_raft_voter_request_listener listener;
 };
 
-static void told(struct node_call *call)
+static void join_done(struct node_call *call)
 {
     struct join *join = CONTAINER_OF(call, struct join, call);
     struct quorum *quorum = join->quorum;
@@ -34,7 +34,7 @@ static void told(struct node_call *call)
     quorum_event(quorum);
 }
 
-static bool is_told(const struct quorum *quorum, const struct quorum_voters *voters, int32_t at)
+static bool join_is_reported(const struct quorum *quorum, const struct quorum_voters *voters, int32_t at)
 {
     if (quorum->kraft_version == 0)
         return quorum->described_epoch == quorum->raft.election.epoch;
@@ -43,7 +43,7 @@ static bool is_told(const struct quorum *quorum, const struct quorum_voters *vot
 }
 
 /* False: no request is needed. */
-static bool make(struct join *join)
+static bool join_build_request(struct join *join)
 {
     const struct quorum *quorum = join->quorum;
     const struct quorum_voters *voters = quorum_voters(quorum);
@@ -62,7 +62,7 @@ static bool make(struct join *join)
                                                           .listeners = {&join->where, 1},
                                                           .kraft_version_feature.max_supported_version = 1};
         join->call.api_key = API_UPDATE_RAFT_VOTER;
-        return !is_told(quorum, voters, at);
+        return !join_is_reported(quorum, voters, at);
     }
     if (!quorum->options.is_controller || quorum->kraft_version == 0 ||
         !quorum->options.config->controller_quorum_auto_join_enable)
@@ -103,14 +103,14 @@ void quorum_join(struct quorum *quorum)
         return;
     join->quorum = quorum;
     join->epoch = quorum->raft.election.epoch;
-    bool says_something = make(join) && quorum_address_of(quorum, quorum->raft.election.leader, &leader);
-    struct quorum_node *node = says_something ? quorum_node_at(quorum, &leader) : NULL;
+    bool has_request = join_build_request(join) && quorum_address_of(quorum, quorum->raft.election.leader, &leader);
+    struct quorum_node *node = has_request ? quorum_node_at(quorum, &leader) : NULL;
     if (node == NULL) {
         MEM_DELETE(quorum->mem, join);
         return;
     }
     arena_init(&join->arena, quorum->mem, 1 << 20);
-    join->call.done = told;
+    join->call.done = join_done;
     join->call.request = &join->update;
     join->call.arena = &join->arena;
     join->call.timeout_ms = quorum->raft.settings.request_timeout_ms;

@@ -16,7 +16,7 @@ void quorum_event(struct quorum *quorum)
 
 /* ---- what is committed ------------------------------------------------------------------------------------------ */
 
-static void tell_entry(struct quorum *quorum, const struct quorum_entry *entry)
+static void poll_apply_entry(struct quorum *quorum, const struct quorum_entry *entry)
 {
     struct arena arena;
     char why[512] = "";
@@ -33,15 +33,15 @@ static void tell_entry(struct quorum *quorum, const struct quorum_entry *entry)
 
 void quorum_commit(struct quorum *quorum, int64_t end_offset)
 {
-    bool was_told = false;
+    bool has_applied = false;
     while (!list_empty(&quorum->entries) && !quorum->failed) {
         struct quorum_entry *entry = CONTAINER_OF(quorum->entries.next, struct quorum_entry, link);
         if (batch_last_offset(&entry->header) >= end_offset)
             break;
         struct quorum_proposal *proposal = entry->proposal;
-        if (proposal != NULL && was_told) { /* its image builds on the applied records */
+        if (proposal != NULL && has_applied) { /* its image builds on the applied records */
             quorum->replay->settled(quorum->replay, quorum->committed, quorum->committed_epoch);
-            was_told = false;
+            has_applied = false;
         }
         list_remove(&entry->link);
         quorum->committed = batch_last_offset(&entry->header);
@@ -49,8 +49,8 @@ void quorum_commit(struct quorum *quorum, int64_t end_offset)
         quorum->committed_ms = entry->header.max_timestamp;
         quorum_history_commit(quorum, &entry->header);
         if (proposal == NULL) {
-            tell_entry(quorum, entry);
-            was_told = true;
+            poll_apply_entry(quorum, entry);
+            has_applied = true;
         }
         quorum_free_entry(quorum, entry);
         if (proposal != NULL) {
@@ -60,7 +60,7 @@ void quorum_commit(struct quorum *quorum, int64_t end_offset)
             proposal->done(proposal);
         }
     }
-    if (was_told)
+    if (has_applied)
         quorum->replay->settled(quorum->replay, quorum->committed, quorum->committed_epoch);
     quorum_note_later(quorum);
 }
@@ -70,13 +70,14 @@ void quorum_commit(struct quorum *quorum, int64_t end_offset)
 enum err quorum_append_controls(struct quorum *quorum, const struct quorum_control *records, int count)
 {
     quorum_append_queued(quorum); /* their offsets are already assigned */
-    uint8_t *made = mem_alloc(quorum->mem, CONTROL_BATCH_MAX);
-    struct slice batch = made == NULL ? SLICE_NULL : quorum_make_control(made, io_wall_ms(quorum->io), records, count);
-    uint8_t *data = made == NULL ? NULL : mem_alloc(quorum->mem, batch.length);
+    uint8_t *scratch = mem_alloc(quorum->mem, CONTROL_BATCH_MAX);
+    struct slice batch =
+        scratch == NULL ? SLICE_NULL : quorum_make_control(scratch, io_wall_ms(quorum->io), records, count);
+    uint8_t *data = scratch == NULL ? NULL : mem_alloc(quorum->mem, batch.length);
     if (data != NULL)
         memcpy(data, batch.data, batch.length);
-    if (made != NULL)
-        mem_free(quorum->mem, made, CONTROL_BATCH_MAX);
+    if (scratch != NULL)
+        mem_free(quorum->mem, scratch, CONTROL_BATCH_MAX);
     ASSERT(data == NULL || quorum_batch_is_sound(data, batch.length));
     struct quorum_entry *entry = data == NULL ? NULL : quorum_new_entry(quorum, data, batch.length);
     if (entry == NULL)
@@ -149,11 +150,11 @@ static void lead(struct quorum *quorum)
 static void note_role(struct quorum *quorum)
 {
     bool is_active = quorum_is_active(quorum);
-    bool has_changed = quorum->raft.todo.tell_leader || is_active != quorum->was_active;
+    bool has_changed = quorum->raft.todo.notify_leader || is_active != quorum->was_active;
     if (quorum->was_active && !is_active)
         quorum_give_up_proposals(quorum, ERR_NOT_LEADER);
     quorum->was_active = is_active;
-    quorum->raft.todo.tell_leader = false;
+    quorum->raft.todo.notify_leader = false;
     if (!has_changed)
         return;
     quorum->next_offset = is_active ? quorum->next_offset : log_end_offset(quorum->log);
@@ -162,11 +163,11 @@ static void note_role(struct quorum *quorum)
 
 /* ---- the poll ---------------------------------------------------------------------------------------------------- */
 
-static void tell_answers(struct quorum *quorum)
+static void poll_send_responses(struct quorum *quorum)
 {
-    struct raft_call *answer;
-    while (raft_next_answer(&quorum->raft, &answer)) {
-        struct quorum_call *call = CONTAINER_OF(answer, struct quorum_call, raft);
+    struct raft_call *response;
+    while (raft_next_response(&quorum->raft, &response)) {
+        struct quorum_call *call = CONTAINER_OF(response, struct quorum_call, raft);
         call->done(call);
     }
 }
@@ -175,9 +176,9 @@ static void set_timer(struct quorum *quorum)
 {
     int64_t at_ms = raft_next_deadline(&quorum->raft), now_ns = io_now_ns(quorum->io);
     int64_t at_ns = at_ms < 0 ? INT64_MAX : at_ms * 1000000;
-    int64_t patience_ns = quorum_next_patience_ns(quorum);
-    if (patience_ns >= 0 && patience_ns < at_ns)
-        at_ns = patience_ns;
+    int64_t fetch_deadline_ns = quorum_next_patience_ns(quorum);
+    if (fetch_deadline_ns >= 0 && fetch_deadline_ns < at_ns)
+        at_ns = fetch_deadline_ns;
     if (quorum->join_ms >= 0 && quorum->join_ms * 1000000 < at_ns)
         at_ns = quorum->join_ms * 1000000;
     if (quorum->change != NULL && quorum->change->_until_ms * 1000000 < at_ns)
@@ -195,7 +196,7 @@ static void set_timer(struct quorum *quorum)
         MAYBE(false); /* without memory for the timer, the next event polls again */
 }
 
-static void carry_out(struct quorum *quorum)
+static void poll_run_effects(struct quorum *quorum)
 {
     struct raft *raft = &quorum->raft;
     if (raft->todo.truncate && !quorum->is_cutting)
@@ -213,7 +214,7 @@ static void carry_out(struct quorum *quorum)
     quorum_look_at_mending(quorum);
     quorum_join(quorum);
     note_role(quorum); /* the commit may have made this node the active controller */
-    tell_answers(quorum);
+    poll_send_responses(quorum);
     quorum_ask_others(quorum);
     quorum_leave(quorum);
 }
@@ -238,13 +239,13 @@ void quorum_turn_end(struct io_hook *hook)
     struct raft *raft = &quorum->raft;
     raft_now(raft, quorum_now_ms(quorum));
     raft_tick(raft);
-    int64_t patience_ns = quorum_next_patience_ns(quorum);
-    raft->todo.wake_fetches |= patience_ns >= 0 && patience_ns <= io_now_ns(quorum->io);
-    carry_out(quorum);
+    int64_t fetch_deadline_ns = quorum_next_patience_ns(quorum);
+    raft->todo.wake_fetches |= fetch_deadline_ns >= 0 && fetch_deadline_ns <= io_now_ns(quorum->io);
+    poll_run_effects(quorum);
     for (int i = 0; i < ROUNDS && raft->todo.wake_fetches; i++) {
         raft->todo.wake_fetches = false;
         quorum_serve_parked(quorum, false);
-        carry_out(quorum);
+        poll_run_effects(quorum);
     }
     raft_check(raft);
     quorum_report(quorum);

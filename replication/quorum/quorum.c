@@ -152,7 +152,7 @@ static void init_raft(struct quorum *quorum, const struct raft_election *stored)
     quorum_view_init(quorum);
     struct raft_options options = {.self = {quorum->node_id, quorum->options.directory_id},
                                    .is_controller = quorum->options.is_controller || quorum->is_alone,
-                                   .is_mending = quorum->has_damaged,
+                                   .is_repairing = quorum->has_damaged,
                                    .started_empty = quorum->options.config->ringmain_quorum_wait_for_all_voters &&
                                                     log_end_offset(quorum->log) == 0,
                                    .settings = settings_of(quorum->options.config),
@@ -404,12 +404,12 @@ int32_t quorum_epoch(const struct quorum *quorum)
 
 int32_t quorum_missed(const struct quorum *quorum)
 {
-    return quorum->raft.state != RAFT_LEADER ? -1 : quorum->raft.missed;
+    return quorum->raft.state != RAFT_LEADER ? -1 : quorum->raft.failed_leader;
 }
 
 int64_t quorum_majority_heard_ms(const struct quorum *quorum)
 {
-    return raft_majority_heard_ms(&quorum->raft);
+    return raft_majority_fetched_ms(&quorum->raft);
 }
 
 int64_t quorum_leader_high_watermark(const struct quorum *quorum)

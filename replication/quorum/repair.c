@@ -13,7 +13,7 @@
 
 enum { NAME_SIZE = 256, PATH_SIZE = FS_PATH_MAX + 2 * NAME_SIZE };
 
-static void aside_path(const struct quorum *quorum, const char *name, char path[PATH_SIZE])
+static void repair_path(const struct quorum *quorum, const char *name, char path[PATH_SIZE])
 {
     snprintf(path, PATH_SIZE, "%s/" LOG_DIRS_DAMAGED "%s%s", quorum->directory, name[0] == '\0' ? "" : "/", name);
 }
@@ -47,7 +47,7 @@ bool quorum_may_mend(const struct quorum_options *options)
 enum err quorum_mark_damaged(const struct quorum *quorum, struct fs *fs, const char *why)
 {
     char path[PATH_SIZE];
-    aside_path(quorum, "", path);
+    repair_path(quorum, "", path);
     DIAG(quorum->io, DIAG_ERROR, "the metadata log on this node is corrupt", "reason=\"%s\"", why);
     return fs_make_directories(fs, path);
 }
@@ -56,7 +56,7 @@ enum err quorum_set_damaged_aside(struct quorum *quorum, struct fs *fs)
 {
     char name[NAME_SIZE], from[PATH_SIZE], to[PATH_SIZE];
     struct fs_info info;
-    aside_path(quorum, "", to);
+    repair_path(quorum, "", to);
     enum err err = fs_info(fs, to, &info);
     if (err != ERR_OK)
         return err == ERR_NOT_FOUND ? ERR_OK : err;
@@ -69,7 +69,7 @@ enum err quorum_set_damaged_aside(struct quorum *quorum, struct fs *fs)
     err = fs_sync_directory(fs, quorum->directory);
     while (err == ERR_OK && (err = next_file(fs, quorum->directory, name)) == ERR_OK) {
         snprintf(from, sizeof from, "%s/%s", quorum->directory, name);
-        aside_path(quorum, name, to);
+        repair_path(quorum, name, to);
         err =
             fs_info(fs, to, &info) == ERR_OK ? fs_unlink(fs, from) : fs_rename(fs, from, to); /* keep the first copy */
     }
@@ -78,14 +78,14 @@ enum err quorum_set_damaged_aside(struct quorum *quorum, struct fs *fs)
 
 /* ---- afterwards -------------------------------------------------------------------------------------------------- */
 
-static void clearing_work(struct io_job *job, struct fs *fs)
+static void repair_delete(struct io_job *job, struct fs *fs)
 {
     struct quorum *quorum = CONTAINER_OF(job, struct quorum, clearing);
     char name[NAME_SIZE], folder[PATH_SIZE], path[PATH_SIZE];
     enum err err = ERR_OK;
-    aside_path(quorum, "", folder);
+    repair_path(quorum, "", folder);
     while (err == ERR_OK && (err = next_file(fs, folder, name)) == ERR_OK) {
-        aside_path(quorum, name, path);
+        repair_path(quorum, name, path);
         err = fs_unlink(fs, path);
     }
     if (err == ERR_NOT_FOUND)
@@ -93,7 +93,7 @@ static void clearing_work(struct io_job *job, struct fs *fs)
     quorum->clearing_err = err == ERR_OK ? fs_sync_directory(fs, quorum->directory) : err;
 }
 
-static void clearing_done(struct io_job *job)
+static void repair_delete_done(struct io_job *job)
 {
     struct quorum *quorum = CONTAINER_OF(job, struct quorum, clearing);
     quorum->is_clearing = false;
@@ -104,11 +104,11 @@ static void clearing_done(struct io_job *job)
 
 void quorum_look_at_mending(struct quorum *quorum)
 {
-    if (!quorum->has_damaged || quorum->raft.is_mending || quorum->is_stopping)
+    if (!quorum->has_damaged || quorum->raft.is_repairing || quorum->is_stopping)
         return;
     DIAG_EVENT(quorum->io, DIAG_INFO, "the metadata log on this node is repaired");
     quorum->has_damaged = false;
     quorum->is_clearing = true;
-    quorum->clearing = (struct io_job){.work = clearing_work, .done = clearing_done};
+    quorum->clearing = (struct io_job){.work = repair_delete, .done = repair_delete_done};
     io_job_start(quorum->io, &quorum->clearing);
 }

@@ -11,14 +11,14 @@
 
 #include <stdio.h>
 
-enum { LOOK_EVERY_MS = 60000, GO_ON_AFTER_MS = 1000 };
+enum { RETAIN_INTERVAL_MS = 60000, RETAIN_CONTINUE_MS = 1000 };
 
 /* ---- at the start ----------------------------------------------------------------------------------------------- */
 
 struct finding {
     struct quorum *quorum;
     bool failed, has_log;
-    char rest[FS_PATH_MAX]; /* a partly written or partly deleted snapshot; empty: none */
+    char partial[FS_PATH_MAX]; /* a partly written or partly deleted snapshot; empty: none */
 };
 
 /* <20 digits>-<10 digits>.checkpoint. Any other suffix marks a file that was being written or deleted. */
@@ -52,7 +52,7 @@ static bool see_file(void *context, const char *name, bool is_directory)
     if (is_directory || !parse_name(name, &id, &is_whole) || (is_whole && id.offset == 0))
         return true; /* the snapshot at offset 0 names the first voters */
     if (!is_whole) {
-        snprintf(finding->rest, sizeof finding->rest, "%.900s/%s", finding->quorum->directory, name);
+        snprintf(finding->partial, sizeof finding->partial, "%.900s/%s", finding->quorum->directory, name);
         return true;
     }
     struct quorum_kept *kept = MEM_NEW(finding->quorum->mem, struct quorum_kept);
@@ -79,7 +79,7 @@ int64_t quorum_snapshot_ms(struct slice bytes)
 }
 
 /* Reads the size and timestamp. An unreadable snapshot never expires by age. */
-static void look_into(const struct quorum *quorum, struct fs *fs, struct quorum_kept *kept)
+static void retain_read_header(const struct quorum *quorum, struct fs *fs, struct quorum_kept *kept)
 {
     uint8_t head[512];
     char path[FS_PATH_MAX];
@@ -102,15 +102,15 @@ enum err quorum_find_snapshots(struct quorum *quorum, struct fs *fs, bool *has_l
     enum err err;
     struct finding finding = {.quorum = quorum};
     do { /* each crash leaves at most one partial file */
-        finding.rest[0] = '\0';
+        finding.partial[0] = '\0';
         quorum_free_kept(quorum, &quorum->kept);
         err = fs_list(fs, quorum->directory, see_file, &finding);
         if (err == ERR_OK && finding.failed)
             err = ERR_NO_MEMORY;
-    } while (err == ERR_OK && finding.rest[0] != '\0' && fs_unlink(fs, finding.rest) == ERR_OK);
+    } while (err == ERR_OK && finding.partial[0] != '\0' && fs_unlink(fs, finding.partial) == ERR_OK);
     for (struct list *link = quorum->kept.next; link != &quorum->kept && err == ERR_OK; link = link->next) {
         struct quorum_kept *kept = CONTAINER_OF(link, struct quorum_kept, link);
-        look_into(quorum, fs, kept);
+        retain_read_header(quorum, fs, kept);
         quorum->snapshot = kept->id;
         quorum->committed_ms = kept->time_ms;
     }
@@ -157,7 +157,7 @@ static void start_removal(struct quorum *quorum)
     io_job_start(quorum->io, &quorum->removal);
 }
 
-static void drop(struct quorum *quorum, struct quorum_kept *kept)
+static void retain_drop(struct quorum *quorum, struct quorum_kept *kept)
 {
     list_remove(&kept->link);
     list_push_back(&quorum->dropped, &kept->link);
@@ -180,7 +180,7 @@ bool quorum_has_snapshot(const struct quorum *quorum, struct raft_point id)
     return false;
 }
 
-static bool is_over(const struct quorum *quorum, const struct quorum_kept *oldest)
+static bool retain_is_exceeded(const struct quorum *quorum, const struct quorum_kept *oldest)
 {
     int64_t size_bytes = log_size_bytes(quorum->log), age_ms = io_wall_ms(quorum->io) - oldest->time_ms;
     for (const struct list *link = quorum->kept.next; link != &quorum->kept; link = link->next)
@@ -189,7 +189,7 @@ static bool is_over(const struct quorum *quorum, const struct quorum_kept *oldes
            (quorum->retention_ms >= 0 && oldest->time_ms >= 0 && age_ms > quorum->retention_ms);
 }
 
-static void time_to_look(struct io_timer *timer)
+static void retain_timer_fired(struct io_timer *timer)
 {
     quorum_retain(CONTAINER_OF(timer, struct quorum, retain_timer));
 }
@@ -203,9 +203,9 @@ static bool drop_oldest(struct quorum *quorum)
         return false;
     struct quorum_kept *oldest = CONTAINER_OF(quorum->kept.next, struct quorum_kept, link);
     const struct quorum_kept *next = CONTAINER_OF(oldest->link.next, const struct quorum_kept, link);
-    if (!is_over(quorum, oldest) || log_advance_start(quorum->log, next->id.offset) != ERR_OK)
+    if (!retain_is_exceeded(quorum, oldest) || log_advance_start(quorum->log, next->id.offset) != ERR_OK)
         return false;
-    drop(quorum, oldest);
+    retain_drop(quorum, oldest);
     return true;
 }
 
@@ -215,12 +215,12 @@ void quorum_retain(struct quorum *quorum)
         start_removal(quorum);
         return;
     }
-    int64_t next_ms = drop_oldest(quorum) ? GO_ON_AFTER_MS : LOOK_EVERY_MS;
+    int64_t next_ms = drop_oldest(quorum) ? RETAIN_CONTINUE_MS : RETAIN_INTERVAL_MS;
     start_removal(quorum);
     log_tick(quorum->log, io_wall_ms(quorum->io));
     if (quorum->kept.next == quorum->kept.prev && !log_has_removed(quorum->log))
         return; /* nothing can be deleted before the next snapshot */
-    quorum->retain_timer.fire = time_to_look;
+    quorum->retain_timer.fire = retain_timer_fired;
     if (io_timer_start(quorum->io, &quorum->retain_timer, io_now_ns(quorum->io) + next_ms * 1000000) != ERR_OK)
         MAYBE(false); /* without memory for the timer, the next snapshot retries */
 }
@@ -244,6 +244,6 @@ void quorum_drop_old_snapshots(struct quorum *quorum)
     {
         struct quorum_kept *kept = CONTAINER_OF(link, struct quorum_kept, link);
         if (kept->id.offset < start && link != quorum->kept.prev)
-            drop(quorum, kept);
+            retain_drop(quorum, kept);
     }
 }

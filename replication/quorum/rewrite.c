@@ -42,7 +42,7 @@ static enum err read_back(struct fs *fs, const struct quorum_snapshot *snapshot)
     return err;
 }
 
-static void write_anew(struct io_job *job, struct fs *fs)
+static void rewrite_files(struct io_job *job, struct fs *fs)
 {
     struct quorum_snapshot *snapshot = CONTAINER_OF(job, struct quorum_snapshot, _job);
     if (snapshot->err == ERR_OK)
@@ -53,7 +53,7 @@ static void write_anew(struct io_job *job, struct fs *fs)
         snapshot->err = quorum_remove_log(snapshot->_quorum, fs);
 }
 
-static void begin_anew(struct quorum *quorum, struct quorum_snapshot *snapshot, struct log *log)
+static void rewrite_switch_log(struct quorum *quorum, struct quorum_snapshot *snapshot, struct log *log)
 {
     log_close(quorum->log);
     quorum->log = log;
@@ -72,7 +72,7 @@ static void begin_anew(struct quorum *quorum, struct quorum_snapshot *snapshot, 
          (long long)quorum->next_offset);
 }
 
-static void written_anew(struct io_job *job)
+static void rewrite_files_done(struct io_job *job)
 {
     struct quorum_snapshot *snapshot = CONTAINER_OF(job, struct quorum_snapshot, _job);
     struct quorum *quorum = snapshot->_quorum;
@@ -83,7 +83,7 @@ static void written_anew(struct io_job *job)
     if (snapshot->err == ERR_OK)
         snapshot->err = quorum_open_empty_log(quorum, snapshot->offset + 1, &log);
     if (snapshot->err == ERR_OK)
-        begin_anew(quorum, snapshot, log);
+        rewrite_switch_log(quorum, snapshot, log);
     if (snapshot->_kept != NULL)
         MEM_DELETE(quorum->mem, snapshot->_kept);
     wire_writer_fini(&snapshot->_bytes);
@@ -98,6 +98,6 @@ void quorum_revive(struct quorum *quorum, struct quorum_snapshot *snapshot)
     snapshot->offset = end > quorum->committed + 1 ? end : quorum->committed + 1;
     snapshot->epoch = quorum_epoch(quorum) + 1;
     quorum_prepare_snapshot(quorum, snapshot);
-    snapshot->_job = (struct io_job){.work = write_anew, .done = written_anew};
+    snapshot->_job = (struct io_job){.work = rewrite_files, .done = rewrite_files_done};
     io_job_start(quorum->io, &snapshot->_job);
 }

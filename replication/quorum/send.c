@@ -10,9 +10,9 @@
 
 #define TOPIC SLICE_LITERAL("__cluster_metadata")
 
-enum { LINK_TALK, LINK_FETCH, ANSWER_BYTES = 64 << 20 };
+enum { LINK_ELECTION, LINK_FETCH, RESPONSE_BYTES = 64 << 20 };
 
-struct question {
+struct outbound {
     struct node_call call;
     struct quorum *quorum;
     struct arena arena;
@@ -30,7 +30,7 @@ struct question {
         struct begin_quorum_epoch_request begin;
         struct end_quorum_epoch_request end;
         struct fetch_request fetch;
-        struct fetch_snapshot_request piece;
+        struct fetch_snapshot_request chunk;
         struct api_versions_request ping;
     };
     union {
@@ -38,14 +38,14 @@ struct question {
         struct begin_quorum_epoch_request_topic_data begin_topic;
         struct end_quorum_epoch_request_topic_data end_topic;
         struct fetch_request_fetch_topic fetch_topic;
-        struct fetch_snapshot_request_topic_snapshot piece_topic;
+        struct fetch_snapshot_request_topic_snapshot chunk_topic;
     };
     union {
         struct vote_request_partition_data vote_part;
         struct begin_quorum_epoch_request_partition_data begin_part;
         struct end_quorum_epoch_request_partition_data end_part;
         struct fetch_request_fetch_partition fetch_part;
-        struct fetch_snapshot_request_partition_snapshot piece_part;
+        struct fetch_snapshot_request_partition_snapshot chunk_part;
     };
     struct begin_quorum_epoch_request_leader_endpoint endpoint;
     struct end_quorum_epoch_request_replica_info successors[RAFT_VOTERS_MAX];
@@ -105,7 +105,7 @@ void quorum_hear_leader(struct quorum *quorum, const struct quorum_address *addr
 }
 
 /* A follower contacts other servers only when its leader does not respond, so that address is skipped. */
-static bool is_silent_leader(const struct quorum *quorum, const struct quorum_address *address)
+static bool is_followed_leader(const struct quorum *quorum, const struct quorum_address *address)
 {
     struct quorum_address leader;
     return quorum->raft.state == RAFT_FOLLOWER && quorum_address_of(quorum, quorum->raft.election.leader, &leader) &&
@@ -119,7 +119,7 @@ static bool next_server(struct quorum *quorum, struct quorum_address *address)
     const struct quorum_voters *voters = quorum_voters(quorum);
     bool is_found = false;
     int count = servers->count > 0 ? servers->count : voters->keys.count;
-    for (int i = 0; i < count && (!is_found || is_silent_leader(quorum, address)); i++) {
+    for (int i = 0; i < count && (!is_found || is_followed_leader(quorum, address)); i++) {
         int at = quorum->next_server++ % count;
         if (servers->count > 0) {
             *address = servers->items[at];
@@ -173,9 +173,9 @@ static void link_closed(struct node_link *link)
 /* Closes the connections once every voter has acknowledged EndQuorumEpoch, or the deadline has passed. */
 void quorum_leave(struct quorum *quorum)
 {
-    bool is_told = quorum->raft.state != RAFT_RESIGNED || raft_next_deadline(&quorum->raft) < 0;
+    bool is_acknowledged = quorum->raft.state != RAFT_RESIGNED || raft_next_deadline(&quorum->raft) < 0;
     if (!quorum->is_stopping || quorum->leave_until_ms < 0 ||
-        (quorum_now_ms(quorum) < quorum->leave_until_ms && (!is_told || quorum->question_count > 0)))
+        (quorum_now_ms(quorum) < quorum->leave_until_ms && (!is_acknowledged || quorum->question_count > 0)))
         return;
     quorum->leave_until_ms = -1;
     LIST_EACH(link, &quorum->nodes)
@@ -213,26 +213,26 @@ bool quorum_is_deserted(const struct quorum *quorum)
         (reply)->error = (response).topics.items[0].partitions.items[0].error_code;                                    \
         (reply)->epoch = (response).topics.items[0].partitions.items[0].leader_epoch;                                  \
         (reply)->leader = (response).topics.items[0].partitions.items[0].leader_id;                                    \
-        HEAR_ENDPOINT(response, reply);                                                                                \
+        READ_ENDPOINT(response, reply);                                                                                \
     } while (0)
 
-#define HEAR_ENDPOINT(response, reply)                                                                                 \
+#define READ_ENDPOINT(response, reply)                                                                                 \
     for (int32_t i_ = 0; i_ < (response).node_endpoints.count; i_++)                                                   \
         if ((response).node_endpoints.items[i_].node_id == (reply)->leader)                                            \
-    quorum_hear_leader(question->quorum,                                                                               \
+    quorum_hear_leader(outbound->quorum,                                                                               \
                        &(struct quorum_address){(reply)->leader, (response).node_endpoints.items[i_].host,             \
                                                 (uint16_t)(response).node_endpoints.items[i_].port})
 
-enum { NO_ANSWER = -32768 };
+enum { NO_RESPONSE = -32768 };
 
-static int16_t read_fetch(struct question *question, struct raft_reply *reply, struct slice *records)
+static int16_t read_fetch(struct outbound *outbound, struct raft_reply *reply, struct slice *records)
 {
     struct fetch_response response;
-    if (peer_decode(&question->call.got, &response) != ERR_OK)
-        return NO_ANSWER;
+    if (peer_decode(&outbound->call.got, &response) != ERR_OK)
+        return NO_RESPONSE;
     if (response.error_code != KAFKA_ERROR_NONE || response.responses.count != 1 ||
         response.responses.items[0].partitions.count != 1)
-        return response.error_code != KAFKA_ERROR_NONE ? response.error_code : NO_ANSWER;
+        return response.error_code != KAFKA_ERROR_NONE ? response.error_code : NO_RESPONSE;
     const struct fetch_response_partition_data *part = &response.responses.items[0].partitions.items[0];
     *reply = (struct raft_reply){.error = part->error_code,
                                  .epoch = part->current_leader.leader_epoch,
@@ -245,20 +245,20 @@ static int16_t read_fetch(struct question *question, struct raft_reply *reply, s
     else if (reply->has_snapshot)
         reply->point = (struct raft_point){part->snapshot_id.end_offset, part->snapshot_id.epoch};
     *records = part->records.data;
-    HEAR_ENDPOINT(response, reply);
+    READ_ENDPOINT(response, reply);
     return KAFKA_ERROR_NONE;
 }
 
-static int16_t read_piece(struct question *question, struct raft_reply *reply, struct slice *bytes)
+static int16_t read_fetch_snapshot(struct outbound *outbound, struct raft_reply *reply, struct slice *bytes)
 {
     struct fetch_snapshot_response response;
-    if (peer_decode(&question->call.got, &response) != ERR_OK)
-        return NO_ANSWER;
+    if (peer_decode(&outbound->call.got, &response) != ERR_OK)
+        return NO_RESPONSE;
     if (response.topics.count != 1 || response.topics.items[0].partitions.count != 1) {
         /* Kafka 4.3 cannot encode a partition's error here and returns -1. The snapshot may have been deleted. */
         *reply = (struct raft_reply){.error = KAFKA_ERROR_SNAPSHOT_NOT_FOUND,
-                                     .epoch = question->quorum->raft.election.epoch,
-                                     .leader = question->quorum->raft.election.leader};
+                                     .epoch = outbound->quorum->raft.election.epoch,
+                                     .leader = outbound->quorum->raft.election.leader};
         return response.error_code == KAFKA_ERROR_INCONSISTENT_CLUSTER_ID ? response.error_code : KAFKA_ERROR_NONE;
     }
     const struct fetch_snapshot_response_partition_snapshot *part = &response.topics.items[0].partitions.items[0];
@@ -268,39 +268,39 @@ static int16_t read_piece(struct question *question, struct raft_reply *reply, s
                                  .leader = part->current_leader.leader_id,
                                  .snapshot_bytes = part->size,
                                  .snapshot_position = part->position + (int64_t)bytes->length};
-    HEAR_ENDPOINT(response, reply);
+    READ_ENDPOINT(response, reply);
     return KAFKA_ERROR_NONE;
 }
 
-static int16_t read_talk(struct question *question, struct raft_reply *reply)
+static int16_t read_election(struct outbound *outbound, struct raft_reply *reply)
 {
-    if (question->api == RAFT_VOTE) {
+    if (outbound->api == RAFT_VOTE) {
         struct vote_response response;
-        if (peer_decode(&question->call.got, &response) != ERR_OK)
-            return NO_ANSWER;
+        if (peer_decode(&outbound->call.got, &response) != ERR_OK)
+            return NO_RESPONSE;
         READ_COMMON(response, reply);
         reply->granted = response.topics.items[0].partitions.items[0].vote_granted;
-    } else if (question->api == RAFT_BEGIN_EPOCH) {
+    } else if (outbound->api == RAFT_BEGIN_EPOCH) {
         struct begin_quorum_epoch_response response;
-        if (peer_decode(&question->call.got, &response) != ERR_OK)
-            return NO_ANSWER;
+        if (peer_decode(&outbound->call.got, &response) != ERR_OK)
+            return NO_RESPONSE;
         READ_COMMON(response, reply);
     } else {
         struct end_quorum_epoch_response response;
-        if (peer_decode(&question->call.got, &response) != ERR_OK)
-            return NO_ANSWER;
+        if (peer_decode(&outbound->call.got, &response) != ERR_OK)
+            return NO_RESPONSE;
         READ_COMMON(response, reply);
     }
     return KAFKA_ERROR_NONE;
 }
 
-static void say_refusal(struct question *question, int16_t error)
+static void outbound_log_rejection(struct outbound *outbound, int16_t error)
 {
-    struct quorum *quorum = question->quorum;
-    const char *host = question->node->host;
-    unsigned port = question->node->port;
+    struct quorum *quorum = outbound->quorum;
+    const char *host = outbound->node->host;
+    unsigned port = outbound->node->port;
     if (error == KAFKA_ERROR_INCONSISTENT_CLUSTER_ID)
-        node_link_reject(question->link);
+        node_link_reject(outbound->link);
     if (error == KAFKA_ERROR_INCONSISTENT_CLUSTER_ID && quorum->raft.started_empty &&
         log_end_offset(quorum->log) == 0) {
         snprintf(quorum->refusal_text, sizeof quorum->refusal_text,
@@ -313,16 +313,16 @@ static void say_refusal(struct question *question, int16_t error)
              "a controller belongs to another cluster and is ignored; check controller.quorum.voters and the cluster "
              "id in meta.properties",
              "own_cluster=%s address=%s:%u", quorum->options.cluster_id, host, port);
-    } else if (error != NO_ANSWER) {
+    } else if (error != NO_RESPONSE) {
         DIAG(quorum->io, DIAG_WARN, "a controller rejected a quorum request", "error=%d address=%s:%u", error, host,
              port);
     }
 }
 
 /* A Fetch that verified the history reaches the state machine as an empty response, or as a lost one. */
-static void fetch_check_history(struct question *question, struct raft_reply *reply, struct slice *records)
+static void fetch_check_history(struct outbound *outbound, struct raft_reply *reply, struct slice *records)
 {
-    struct quorum *quorum = question->quorum;
+    struct quorum *quorum = outbound->quorum;
     if (reply->error == RAFT_LOST) {
         quorum->history.verified_epoch = -1; /* another process may respond at that address next */
         return;
@@ -330,8 +330,8 @@ static void fetch_check_history(struct question *question, struct raft_reply *re
     quorum_history_note_epoch(quorum, reply);
     if (reply->error != KAFKA_ERROR_NONE)
         return;
-    if (question->history.offset > 0) {
-        bool is_same = quorum_history_check(quorum, question->history, reply, *records);
+    if (outbound->history.offset > 0) {
+        bool is_same = quorum_history_check(quorum, outbound->history, reply, *records);
         *reply = (struct raft_reply){.error = is_same ? KAFKA_ERROR_NONE : RAFT_LOST,
                                      .epoch = reply->epoch,
                                      .leader = is_same ? reply->leader : RAFT_NONE,
@@ -342,80 +342,79 @@ static void fetch_check_history(struct question *question, struct raft_reply *re
         quorum_history_accept(quorum, reply->epoch);
 }
 
-/* Another cluster is reported by say_refusal. Any other node of this cluster is left. */
-static void question_check_identity(struct question *question, const struct raft_reply *reply, int16_t error)
+/* Another cluster is reported by outbound_log_rejection. Any other node of this cluster is left. */
+static void outbound_check_identity(struct outbound *outbound, const struct raft_reply *reply, int16_t error)
 {
-    struct quorum_node *node = question->node;
-    enum err err = question->call.err;
+    struct quorum_node *node = outbound->node;
+    enum err err = outbound->call.err;
     if (err == ERR_WRONG_NODE && node->identity == NODE_CHECKED && node->id >= 0) {
         node->identity = NODE_UNCHECKED;
     } else if (err == ERR_OK && node->identity == NODE_KNOWN_WRONG) {
         node->identity = NODE_CHECKED;
-    } else if (err == ERR_OK && node->identity == NODE_UNCHECKED && question->api != RAFT_PING &&
+    } else if (err == ERR_OK && node->identity == NODE_UNCHECKED && outbound->api != RAFT_PING &&
                error != KAFKA_ERROR_INCONSISTENT_CLUSTER_ID) {
         node->identity = NODE_KNOWN_WRONG;
         for (size_t i = 0; i < COUNT_OF(node->links); i++)
             if (!node_link_is_verified(&node->links[i]))
                 node_link_reject(&node->links[i]);
     }
-    if (reply->error == KAFKA_ERROR_INVALID_VOTER_KEY && !node_link_is_verified(question->link))
-        node_link_rotate(question->link); /* Apache Kafka has no check in the handshake */
+    if (reply->error == KAFKA_ERROR_INVALID_VOTER_KEY && !node_link_is_verified(outbound->link))
+        node_link_rotate(outbound->link); /* Apache Kafka has no check in the handshake */
 }
 
-static void answered(struct node_call *call)
+static void outbound_send_done(struct node_call *call)
 {
-    struct question *question = CONTAINER_OF(call, struct question, call);
-    struct quorum *quorum = question->quorum;
+    struct outbound *outbound = CONTAINER_OF(call, struct outbound, call);
+    struct quorum *quorum = outbound->quorum;
     struct raft_reply reply = {.error = RAFT_LOST, .leader = RAFT_NONE};
     struct slice bytes = SLICE_NULL;
-    int16_t error = NO_ANSWER;
+    int16_t error = NO_RESPONSE;
     quorum->refused_count = call->err == ERR_REFUSED || call->err == ERR_UNREACHABLE ? quorum->refused_count + 1 : 0;
     reply.is_gone = call->err == ERR_REFUSED;
-    if (call->err == ERR_OK && question->api == RAFT_PING) {
+    if (call->err == ERR_OK && outbound->api == RAFT_PING) {
         reply.error = error = KAFKA_ERROR_NONE; /* any response shows that the process is alive */
         reply.epoch = -1;
     } else if (call->err == ERR_OK)
-        error = question->api == RAFT_FETCH            ? read_fetch(question, &reply, &bytes)
-                : question->api == RAFT_FETCH_SNAPSHOT ? read_piece(question, &reply, &bytes)
-                                                       : read_talk(question, &reply);
-    else if (call->err == ERR_UNSUPPORTED && question->api == RAFT_VOTE) /* the peer has no pre-votes */
-        reply = (struct raft_reply){
-            .error = KAFKA_ERROR_UNSUPPORTED_VERSION, .epoch = -1, .leader = RAFT_NONE};
+        error = outbound->api == RAFT_FETCH            ? read_fetch(outbound, &reply, &bytes)
+                : outbound->api == RAFT_FETCH_SNAPSHOT ? read_fetch_snapshot(outbound, &reply, &bytes)
+                                                       : read_election(outbound, &reply);
+    else if (call->err == ERR_UNSUPPORTED && outbound->api == RAFT_VOTE) /* the peer has no pre-votes */
+        reply = (struct raft_reply){.error = KAFKA_ERROR_UNSUPPORTED_VERSION, .epoch = -1, .leader = RAFT_NONE};
     if (call->err == ERR_OK && error != KAFKA_ERROR_NONE) {
-        say_refusal(question, error);
+        outbound_log_rejection(outbound, error);
         reply = (struct raft_reply){.error = RAFT_LOST, .leader = RAFT_NONE};
     }
-    question_check_identity(question, &reply, error);
-    if (question->api == RAFT_FETCH)
-        fetch_check_history(question, &reply, &bytes);
+    outbound_check_identity(outbound, &reply, error);
+    if (outbound->api == RAFT_FETCH)
+        fetch_check_history(outbound, &reply, &bytes);
     /* One name may stand for all controllers, this one included. */
-    if (question->node->id < 0 && call->err == ERR_OK && reply.error != RAFT_LOST && reply.leader == RAFT_NONE)
-        node_link_rotate(question->link);
+    if (outbound->node->id < 0 && call->err == ERR_OK && reply.error != RAFT_LOST && reply.leader == RAFT_NONE)
+        node_link_rotate(outbound->link);
     if ((reply.error == RAFT_LOST || reply.error == KAFKA_ERROR_INVALID_VOTER_KEY) &&
-        question->route == question->node->route)
-        quorum_route_failed(quorum, question->node);
+        outbound->route == outbound->node->route)
+        quorum_route_failed(quorum, outbound->node);
     struct quorum_address address;
     reply.leader_is_reachable = quorum_address_of(quorum, reply.leader, &address);
     raft_now(&quorum->raft, quorum_now_ms(quorum));
-    enum raft_verdict verdict = raft_answered(&quorum->raft, question->ticket, &reply);
+    enum raft_verdict verdict = raft_handle_response(&quorum->raft, outbound->ticket, &reply);
     if (verdict != RAFT_IGNORE)
         quorum_report_leader(quorum);
     if (verdict == RAFT_APPEND && reply.high_watermark > 0) {
-        quorum->told.sent_ns = question->sent_ns;
+        quorum->told.sent_ns = outbound->sent_ns;
         quorum->told.high_watermark = reply.high_watermark;
     }
-    if (verdict == RAFT_APPEND && question->history.offset > 0)
+    if (verdict == RAFT_APPEND && outbound->history.offset > 0)
         raft_log_appended(&quorum->raft);
     else if (verdict == RAFT_APPEND)
         quorum_take_records(quorum, bytes);
-    else if (verdict == RAFT_KEEP_PIECE)
-        quorum_take_piece(quorum, question->snapshot, reply.snapshot_bytes, bytes,
+    else if (verdict == RAFT_KEEP_CHUNK)
+        quorum_take_piece(quorum, outbound->snapshot, reply.snapshot_bytes, bytes,
                           reply.snapshot_position == reply.snapshot_bytes);
-    else if (verdict == RAFT_DROP_PIECE)
+    else if (verdict == RAFT_DROP_CHUNKS)
         quorum_drop_load(quorum);
     quorum->question_count--;
-    arena_fini(&question->arena);
-    MEM_DELETE(quorum->mem, question);
+    arena_fini(&outbound->arena);
+    MEM_DELETE(quorum->mem, outbound);
     quorum_event(quorum);
 }
 
@@ -429,133 +428,133 @@ static void answered(struct node_call *call)
         (topic)->partitions.count = 1;                                                                                 \
     } while (0)
 
-static void make_vote(struct question *question, const struct raft_message *message)
+static void build_vote(struct outbound *outbound, const struct raft_message *message)
 {
-    const struct quorum *quorum = question->quorum;
-    WIRE_DEFAULTS(vote_request_schema, &question->vote);
-    wire_set_defaults(&vote_request_topic_data_struct, &question->vote_topic);
-    ONE_TOPIC(&question->vote, &question->vote_topic, &question->vote_part);
-    question->vote.cluster_id = slice_from_string(quorum->options.cluster_id);
-    question->vote.voter_id = message->receiver.id;
-    question->vote_topic.topic_name = TOPIC;
-    question->vote_part = (struct vote_request_partition_data){.replica_epoch = message->epoch,
+    const struct quorum *quorum = outbound->quorum;
+    WIRE_DEFAULTS(vote_request_schema, &outbound->vote);
+    wire_set_defaults(&vote_request_topic_data_struct, &outbound->vote_topic);
+    ONE_TOPIC(&outbound->vote, &outbound->vote_topic, &outbound->vote_part);
+    outbound->vote.cluster_id = slice_from_string(quorum->options.cluster_id);
+    outbound->vote.voter_id = message->receiver.id;
+    outbound->vote_topic.topic_name = TOPIC;
+    outbound->vote_part = (struct vote_request_partition_data){.replica_epoch = message->epoch,
                                                                .replica_id = quorum->node_id,
                                                                .replica_directory_id = quorum->options.directory_id,
                                                                .voter_directory_id = message->receiver.directory,
                                                                .last_offset_epoch = message->end.epoch,
                                                                .last_offset = message->end.offset,
                                                                .pre_vote = message->pre_vote};
-    question->call.api_key = API_VOTE;
-    question->call.version_min = message->pre_vote ? 2 : 0;
+    outbound->call.api_key = API_VOTE;
+    outbound->call.version_min = message->pre_vote ? 2 : 0;
 }
 
-static void make_begin(struct question *question, const struct raft_message *message)
+static void build_begin_epoch(struct outbound *outbound, const struct raft_message *message)
 {
-    const struct quorum *quorum = question->quorum;
-    WIRE_DEFAULTS(begin_quorum_epoch_request_schema, &question->begin);
-    wire_set_defaults(&begin_quorum_epoch_request_topic_data_struct, &question->begin_topic);
-    ONE_TOPIC(&question->begin, &question->begin_topic, &question->begin_part);
-    question->begin.cluster_id = slice_from_string(quorum->options.cluster_id);
-    question->begin.voter_id = message->receiver.id;
-    question->begin_topic.topic_name = TOPIC;
-    question->begin_part =
+    const struct quorum *quorum = outbound->quorum;
+    WIRE_DEFAULTS(begin_quorum_epoch_request_schema, &outbound->begin);
+    wire_set_defaults(&begin_quorum_epoch_request_topic_data_struct, &outbound->begin_topic);
+    ONE_TOPIC(&outbound->begin, &outbound->begin_topic, &outbound->begin_part);
+    outbound->begin.cluster_id = slice_from_string(quorum->options.cluster_id);
+    outbound->begin.voter_id = message->receiver.id;
+    outbound->begin_topic.topic_name = TOPIC;
+    outbound->begin_part =
         (struct begin_quorum_epoch_request_partition_data){.voter_directory_id = message->receiver.directory,
                                                            .leader_id = quorum->node_id,
                                                            .leader_epoch = message->epoch};
-    question->endpoint = (struct begin_quorum_epoch_request_leader_endpoint){
+    outbound->endpoint = (struct begin_quorum_epoch_request_leader_endpoint){
         .name = quorum->options.listener, .host = quorum->options.own.host, .port = quorum->options.own.port};
-    question->begin.leader_endpoints.items = &question->endpoint;
-    question->begin.leader_endpoints.count = quorum->options.own.host.length > 0;
-    question->call.api_key = API_BEGIN_QUORUM_EPOCH;
+    outbound->begin.leader_endpoints.items = &outbound->endpoint;
+    outbound->begin.leader_endpoints.count = quorum->options.own.host.length > 0;
+    outbound->call.api_key = API_BEGIN_QUORUM_EPOCH;
 }
 
-static void make_end(struct question *question, const struct raft_message *message)
+static void build_end_epoch(struct outbound *outbound, const struct raft_message *message)
 {
-    const struct quorum *quorum = question->quorum;
-    WIRE_DEFAULTS(end_quorum_epoch_request_schema, &question->end);
-    wire_set_defaults(&end_quorum_epoch_request_topic_data_struct, &question->end_topic);
-    ONE_TOPIC(&question->end, &question->end_topic, &question->end_part);
-    question->end.cluster_id = slice_from_string(quorum->options.cluster_id);
-    question->end_topic.topic_name = TOPIC;
-    question->end_part =
+    const struct quorum *quorum = outbound->quorum;
+    WIRE_DEFAULTS(end_quorum_epoch_request_schema, &outbound->end);
+    wire_set_defaults(&end_quorum_epoch_request_topic_data_struct, &outbound->end_topic);
+    ONE_TOPIC(&outbound->end, &outbound->end_topic, &outbound->end_part);
+    outbound->end.cluster_id = slice_from_string(quorum->options.cluster_id);
+    outbound->end_topic.topic_name = TOPIC;
+    outbound->end_part =
         (struct end_quorum_epoch_request_partition_data){.leader_id = quorum->node_id, .leader_epoch = message->epoch};
     for (int32_t i = 0; i < message->candidates; i++) {
-        question->successor_ids[i] = message->preferred[i].id;
-        question->successors[i] = (struct end_quorum_epoch_request_replica_info){
+        outbound->successor_ids[i] = message->preferred[i].id;
+        outbound->successors[i] = (struct end_quorum_epoch_request_replica_info){
             .candidate_id = message->preferred[i].id, .candidate_directory_id = message->preferred[i].directory};
     }
-    question->end_part.preferred_successors.items = question->successor_ids;
-    question->end_part.preferred_successors.count = message->candidates;
-    question->end_part.preferred_candidates.items = question->successors;
-    question->end_part.preferred_candidates.count = message->candidates;
-    question->call.api_key = API_END_QUORUM_EPOCH;
+    outbound->end_part.preferred_successors.items = outbound->successor_ids;
+    outbound->end_part.preferred_successors.count = message->candidates;
+    outbound->end_part.preferred_candidates.items = outbound->successors;
+    outbound->end_part.preferred_candidates.count = message->candidates;
+    outbound->call.api_key = API_END_QUORUM_EPOCH;
 }
 
-static void make_fetch(struct question *question, const struct raft_message *message)
+static void build_fetch(struct outbound *outbound, const struct raft_message *message)
 {
-    const struct quorum *quorum = question->quorum;
-    WIRE_DEFAULTS(fetch_request_schema, &question->fetch);
-    wire_set_defaults(&fetch_request_fetch_topic_struct, &question->fetch_topic);
-    wire_set_defaults(&fetch_request_fetch_partition_struct, &question->fetch_part);
-    ONE_TOPIC(&question->fetch, &question->fetch_topic, &question->fetch_part);
-    question->fetch.cluster_id = slice_from_string(quorum->options.cluster_id);
-    question->fetch.replica_id = quorum->node_id;
-    question->fetch.replica_state.replica_id = quorum->node_id;
-    question->fetch.max_wait_ms = message->wait_ms;
-    question->fetch.max_bytes = quorum->options.config->controller_quorum_fetch_max_bytes;
-    question->fetch.session_epoch = -1;
-    question->fetch_topic.topic = TOPIC;
-    question->fetch_topic.topic_id.bytes[15] = 1; /* Kafka's reserved id of the metadata topic */
-    question->fetch_part.current_leader_epoch = message->epoch;
-    question->fetch_part.fetch_offset = message->end.offset;
-    question->fetch_part.last_fetched_epoch = message->end.epoch;
-    question->fetch_part.replica_directory_id = quorum->options.directory_id;
-    question->fetch_part.high_watermark = message->high_watermark;
-    question->call.api_key = API_FETCH;
+    const struct quorum *quorum = outbound->quorum;
+    WIRE_DEFAULTS(fetch_request_schema, &outbound->fetch);
+    wire_set_defaults(&fetch_request_fetch_topic_struct, &outbound->fetch_topic);
+    wire_set_defaults(&fetch_request_fetch_partition_struct, &outbound->fetch_part);
+    ONE_TOPIC(&outbound->fetch, &outbound->fetch_topic, &outbound->fetch_part);
+    outbound->fetch.cluster_id = slice_from_string(quorum->options.cluster_id);
+    outbound->fetch.replica_id = quorum->node_id;
+    outbound->fetch.replica_state.replica_id = quorum->node_id;
+    outbound->fetch.max_wait_ms = message->wait_ms;
+    outbound->fetch.max_bytes = quorum->options.config->controller_quorum_fetch_max_bytes;
+    outbound->fetch.session_epoch = -1;
+    outbound->fetch_topic.topic = TOPIC;
+    outbound->fetch_topic.topic_id.bytes[15] = 1; /* Kafka's reserved id of the metadata topic */
+    outbound->fetch_part.current_leader_epoch = message->epoch;
+    outbound->fetch_part.fetch_offset = message->end.offset;
+    outbound->fetch_part.last_fetched_epoch = message->end.epoch;
+    outbound->fetch_part.replica_directory_id = quorum->options.directory_id;
+    outbound->fetch_part.high_watermark = message->high_watermark;
+    outbound->call.api_key = API_FETCH;
     if (!quorum_history_needs_check(quorum))
         return;
-    question->history = quorum->history.last;
-    question->fetch.replica_id = question->fetch.replica_state.replica_id = -1;
-    question->fetch.max_wait_ms = 0;
-    question->fetch_part.fetch_offset = question->history.offset;
+    outbound->history = quorum->history.last;
+    outbound->fetch.replica_id = outbound->fetch.replica_state.replica_id = -1;
+    outbound->fetch.max_wait_ms = 0;
+    outbound->fetch_part.fetch_offset = outbound->history.offset;
     /* With an epoch older than its oldest snapshot the leader would return a snapshot, although it has the batch. */
-    question->fetch_part.last_fetched_epoch = message->epoch;
+    outbound->fetch_part.last_fetched_epoch = message->epoch;
 }
 
-static void make_piece(struct question *question, const struct raft_message *message)
+static void build_fetch_snapshot(struct outbound *outbound, const struct raft_message *message)
 {
-    const struct quorum *quorum = question->quorum;
-    WIRE_DEFAULTS(fetch_snapshot_request_schema, &question->piece);
-    wire_set_defaults(&fetch_snapshot_request_topic_snapshot_struct, &question->piece_topic);
-    wire_set_defaults(&fetch_snapshot_request_partition_snapshot_struct, &question->piece_part);
-    ONE_TOPIC(&question->piece, &question->piece_topic, &question->piece_part);
-    question->piece.cluster_id = slice_from_string(quorum->options.cluster_id);
-    question->piece.replica_id = quorum->node_id;
-    question->piece.max_bytes = quorum->options.config->controller_quorum_fetch_snapshot_max_bytes;
-    question->piece_topic.name = TOPIC;
-    question->piece_part.current_leader_epoch = message->epoch;
-    question->piece_part.snapshot_id.end_offset = message->snapshot.offset;
-    question->piece_part.snapshot_id.epoch = message->snapshot.epoch;
-    question->piece_part.position = message->position;
-    question->piece_part.replica_directory_id = quorum->options.directory_id;
-    question->snapshot = message->snapshot;
-    question->call.api_key = API_FETCH_SNAPSHOT;
+    const struct quorum *quorum = outbound->quorum;
+    WIRE_DEFAULTS(fetch_snapshot_request_schema, &outbound->chunk);
+    wire_set_defaults(&fetch_snapshot_request_topic_snapshot_struct, &outbound->chunk_topic);
+    wire_set_defaults(&fetch_snapshot_request_partition_snapshot_struct, &outbound->chunk_part);
+    ONE_TOPIC(&outbound->chunk, &outbound->chunk_topic, &outbound->chunk_part);
+    outbound->chunk.cluster_id = slice_from_string(quorum->options.cluster_id);
+    outbound->chunk.replica_id = quorum->node_id;
+    outbound->chunk.max_bytes = quorum->options.config->controller_quorum_fetch_snapshot_max_bytes;
+    outbound->chunk_topic.name = TOPIC;
+    outbound->chunk_part.current_leader_epoch = message->epoch;
+    outbound->chunk_part.snapshot_id.end_offset = message->snapshot.offset;
+    outbound->chunk_part.snapshot_id.epoch = message->snapshot.epoch;
+    outbound->chunk_part.position = message->position;
+    outbound->chunk_part.replica_directory_id = quorum->options.directory_id;
+    outbound->snapshot = message->snapshot;
+    outbound->call.api_key = API_FETCH_SNAPSHOT;
 }
 
 /* Any shard responds to ApiVersions, even while the control shard is busy. */
-static void make_ping(struct question *question, const struct raft_message *message)
+static void build_ping(struct outbound *outbound, const struct raft_message *message)
 {
-    question->ping = (struct api_versions_request){.client_software_name = SLICE_LITERAL("ringmain"),
+    outbound->ping = (struct api_versions_request){.client_software_name = SLICE_LITERAL("ringmain"),
                                                    .client_software_version = SLICE_LITERAL(RINGMAIN_VERSION)};
-    question->call.api_key = API_VERSIONS;
+    outbound->call.api_key = API_VERSIONS;
 }
 
 /* False: the request cannot be sent now, and the state machine treats it as lost. */
-static bool ask(struct quorum *quorum, const struct raft_message *message)
+static bool outbound_send(struct quorum *quorum, const struct raft_message *message)
 {
-    static void (*const make[])(struct question *, const struct raft_message *) = {
-        [RAFT_VOTE] = make_vote,   [RAFT_BEGIN_EPOCH] = make_begin,    [RAFT_END_EPOCH] = make_end,
-        [RAFT_FETCH] = make_fetch, [RAFT_FETCH_SNAPSHOT] = make_piece, [RAFT_PING] = make_ping,
+    static void (*const build[])(struct outbound *, const struct raft_message *) = {
+        [RAFT_VOTE] = build_vote,   [RAFT_BEGIN_EPOCH] = build_begin_epoch,       [RAFT_END_EPOCH] = build_end_epoch,
+        [RAFT_FETCH] = build_fetch, [RAFT_FETCH_SNAPSHOT] = build_fetch_snapshot, [RAFT_PING] = build_ping,
     };
     struct quorum_address address;
     bool names_recipient = message->api == RAFT_VOTE || message->api == RAFT_BEGIN_EPOCH;
@@ -563,28 +562,28 @@ static bool ask(struct quorum *quorum, const struct raft_message *message)
                     : names_recipient               ? quorum_route_to(quorum, message->to, &address)
                                                     : quorum_address_of(quorum, message->to, &address);
     struct quorum_node *node = is_known ? quorum_node_at(quorum, &address) : NULL;
-    struct question *question = node == NULL ? NULL : MEM_NEW(quorum->mem, struct question);
-    if (question == NULL)
+    struct outbound *outbound = node == NULL ? NULL : MEM_NEW(quorum->mem, struct outbound);
+    if (outbound == NULL)
         return false;
-    question->quorum = quorum;
+    outbound->quorum = quorum;
     /* A leader does not search for a voter that is down: that one finds the leader when it is back. */
     bool may_search =
         message->api == RAFT_BEGIN_EPOCH ? node->route != 0 : names_recipient || message->to == RAFT_SOME_SERVER;
-    question->node = node;
-    question->route = may_search ? node->route : -1;
-    question->api = message->api;
-    question->ticket = message->ticket;
-    question->sent_ns = io_now_ns(quorum->io);
-    arena_init(&question->arena, quorum->mem, ANSWER_BYTES);
-    make[message->api](question, message);
-    question->call.done = answered;
-    question->call.request = &question->vote;
-    question->call.arena = &question->arena;
-    question->call.timeout_ms = quorum->raft.settings.request_timeout_ms;
+    outbound->node = node;
+    outbound->route = may_search ? node->route : -1;
+    outbound->api = message->api;
+    outbound->ticket = message->ticket;
+    outbound->sent_ns = io_now_ns(quorum->io);
+    arena_init(&outbound->arena, quorum->mem, RESPONSE_BYTES);
+    build[message->api](outbound, message);
+    outbound->call.done = outbound_send_done;
+    outbound->call.request = &outbound->vote;
+    outbound->call.arena = &outbound->arena;
+    outbound->call.timeout_ms = quorum->raft.settings.request_timeout_ms;
     bool may_wait = message->api == RAFT_FETCH || message->api == RAFT_FETCH_SNAPSHOT;
     quorum->question_count++;
-    question->link = &node->links[may_wait ? LINK_FETCH : LINK_TALK];
-    node_link_request(question->link, &question->call);
+    outbound->link = &node->links[may_wait ? LINK_FETCH : LINK_ELECTION];
+    node_link_request(outbound->link, &outbound->call);
     return true;
 }
 
@@ -595,6 +594,7 @@ void quorum_ask_others(struct quorum *quorum)
     if (quorum->is_stopping && (quorum->raft.state != RAFT_RESIGNED || quorum->leave_until_ms < 0))
         return; /* only a resigned leader still sends, to notify its successors */
     while (raft_next_message(&quorum->raft, &message))
-        if (!ask(quorum, &message) && raft_answered(&quorum->raft, message.ticket, &lost) != RAFT_IGNORE)
+        if (!outbound_send(quorum, &message) &&
+            raft_handle_response(&quorum->raft, message.ticket, &lost) != RAFT_IGNORE)
             UNREACHABLE();
 }

@@ -137,7 +137,7 @@ static void note_state(struct quorum_fetch *fetch)
     bool is_good = fetch->raft.error == KAFKA_ERROR_NONE;
     fetch->leader = quorum->raft.election.leader;
     fetch->epoch = quorum->raft.election.epoch;
-    fetch->high_watermark = is_good ? raft_told_watermark(&quorum->raft) : -1;
+    fetch->high_watermark = is_good ? raft_reported_watermark(&quorum->raft) : -1;
     fetch->start_offset = is_good ? log_start_offset(quorum->log) : -1;
 }
 

@@ -38,7 +38,7 @@ void quorum_free_voters(struct quorum *quorum)
         drop_newest(quorum);
 }
 
-static void tell_core(struct quorum *quorum)
+static void voters_update_raft(struct quorum *quorum)
 {
     const struct quorum_voters *now = quorum_voters(quorum);
     struct raft_voters_record record = {.voters = now->keys, .offset = now->offset};
@@ -103,7 +103,7 @@ static enum err take_voters(struct quorum *quorum, struct slice value, struct ra
         quorum_put_voter(voters, (struct raft_key){voter->voter_id, voter->voter_directory_id}, host, port);
     }
     list_push_front(&quorum->voters, &voters->link);
-    tell_core(quorum);
+    voters_update_raft(quorum);
     return ERR_OK;
 }
 
@@ -143,7 +143,7 @@ void quorum_forget_voters(struct quorum *quorum, int64_t from)
     if (quorum_voters(quorum)->offset == INT64_MIN)
         quorum->kraft_version = 0; /* both are written together */
     if (has_changed)
-        tell_core(quorum);
+        voters_update_raft(quorum);
 }
 
 void quorum_drop_voter(struct quorum_voters *voters, int32_t at)

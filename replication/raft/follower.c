@@ -11,12 +11,12 @@ void raft_handle_begin_epoch(struct raft *raft, const struct raft_begin_epoch *b
     else if (begin->leader < 0)
         error = KAFKA_ERROR_INVALID_REQUEST;
     else
-        raft_hear(raft, begin->epoch, begin->leader, begin->leader_is_reachable);
+        raft_maybe_transition(raft, begin->epoch, begin->leader, begin->leader_is_reachable);
     if (error == KAFKA_ERROR_NONE && raft->election.leader != begin->leader)
         error = KAFKA_ERROR_INVALID_REQUEST; /* the epoch has another leader */
     if (error == KAFKA_ERROR_NONE && begin->receiver != NULL && !raft_key_matches(*begin->receiver, raft->self))
         error = KAFKA_ERROR_INVALID_VOTER_KEY;
-    raft_answer_call(raft, call, error);
+    raft_queue_response(raft, call, error);
 }
 
 /* The first preferred successor starts at once. The others back off exponentially, to avoid a split vote. */
@@ -42,13 +42,13 @@ void raft_handle_end_epoch(struct raft *raft, const struct raft_end_epoch *end, 
     else if (end->leader < 0 || end->count < 0 || end->count > RAFT_VOTERS_MAX)
         error = KAFKA_ERROR_INVALID_REQUEST;
     else
-        raft_hear(raft, end->epoch, end->leader, end->leader_is_reachable);
+        raft_maybe_transition(raft, end->epoch, end->leader, end->leader_is_reachable);
     if (error == KAFKA_ERROR_NONE && raft->state == RAFT_FOLLOWER && raft->election.leader == end->leader) {
         raft->_fetch_ms = raft->now_ms + succession_delay(raft, end);
         raft->_has_fetched = false; /* the leader has resigned, so a successor may get a pre-vote */
         raft->_leader_has_resigned = true;
     }
-    raft_answer_call(raft, call, error);
+    raft_queue_response(raft, call, error);
 }
 
 /* ---- fetching --------------------------------------------------------------------------------------------------- */
@@ -62,12 +62,12 @@ void raft_follow_watermark(struct raft *raft, int64_t high_watermark)
     if (known > raft->high_watermark)
         raft->high_watermark = known;
     if (raft->state == RAFT_FOLLOWER && known > 0 && known == raft->_leader_watermark)
-        raft->is_mending = raft->started_empty = false;
+        raft->is_repairing = raft->started_empty = false;
 }
 
 int64_t raft_leader_watermark(const struct raft *raft)
 {
-    return raft->state == RAFT_LEADER ? raft_told_watermark(raft) : raft->_leader_watermark;
+    return raft->state == RAFT_LEADER ? raft_reported_watermark(raft) : raft->_leader_watermark;
 }
 
 bool raft_wants_fetch(const struct raft *raft)
@@ -82,18 +82,18 @@ bool raft_wants_fetch(const struct raft *raft)
 
 bool raft_next_fetch(struct raft *raft, struct raft_message *message)
 {
-    bool asks_leader = raft->state == RAFT_FOLLOWER && !raft->_ask_others;
+    bool is_to_leader = raft->state == RAFT_FOLLOWER && !raft->_tries_others;
     if (!raft_wants_fetch(raft) || raft->now_ms < raft->_fetch_ready_ms)
         return false;
     raft->_fetch_ticket = raft_new_ticket(raft);
     raft->_fetch_sent_ms = raft->now_ms;
-    raft_make_fetch(raft, message, asks_leader ? raft->election.leader : RAFT_SOME_SERVER, raft->_fetch_ticket);
-    if (asks_leader)
-        raft_asks_leader(raft);
+    raft_build_fetch(raft, message, is_to_leader ? raft->election.leader : RAFT_SOME_SERVER, raft->_fetch_ticket);
+    if (is_to_leader)
+        raft_note_fetch_sent(raft);
     return true;
 }
 
-void raft_make_fetch(const struct raft *raft, struct raft_message *message, int32_t to, uint64_t ticket)
+void raft_build_fetch(const struct raft *raft, struct raft_message *message, int32_t to, uint64_t ticket)
 {
     *message = (struct raft_message){
         .api = raft->_loads_snapshot ? RAFT_FETCH_SNAPSHOT : RAFT_FETCH,
@@ -131,28 +131,28 @@ static enum raft_verdict diverged(struct raft *raft, const struct raft_reply *re
     return RAFT_IGNORE;
 }
 
-static enum raft_verdict piece_answered(struct raft *raft, const struct raft_reply *reply)
+static enum raft_verdict follower_handle_chunk(struct raft *raft, const struct raft_reply *reply)
 {
     if (reply->error != KAFKA_ERROR_NONE || reply->snapshot_position <= raft->_snapshot_position ||
         reply->snapshot_position > reply->snapshot_bytes) {
         raft->_loads_snapshot = false; /* the snapshot is gone or has changed; a Fetch finds the current one */
         raft->_fetch_ready_ms = raft->now_ms + raft->settings.retry_ms;
-        return RAFT_DROP_PIECE;
+        return RAFT_DROP_CHUNKS;
     }
     raft->_snapshot_position = reply->snapshot_position;
     raft->_replaces_log = reply->snapshot_position == reply->snapshot_bytes;
-    return RAFT_KEEP_PIECE;
+    return RAFT_KEEP_CHUNK;
 }
 
 /* Handles a successful response from the leader of the current epoch. */
-static enum raft_verdict leader_answered(struct raft *raft, const struct raft_reply *reply)
+static enum raft_verdict follower_handle_response(struct raft *raft, const struct raft_reply *reply)
 {
     if (!raft->_leader_has_resigned) { /* else the response predates the resignation */
-        raft->_fetch_ms = raft_fetch_end(raft);
+        raft->_fetch_ms = raft_fetch_deadline(raft);
         raft->_has_fetched = true;
     }
     if (raft->_loads_snapshot)
-        return piece_answered(raft, reply);
+        return follower_handle_chunk(raft, reply);
     if (reply->is_diverging)
         return diverged(raft, reply);
     if (reply->has_snapshot) {
@@ -171,24 +171,24 @@ static enum raft_verdict leader_answered(struct raft *raft, const struct raft_re
     return RAFT_APPEND;
 }
 
-enum raft_verdict raft_fetch_answered(struct raft *raft, const struct raft_reply *reply)
+enum raft_verdict raft_handle_fetch_response(struct raft *raft, const struct raft_reply *reply)
 {
-    bool asked_leader = raft->state == RAFT_FOLLOWER && !raft->_ask_others;
+    bool was_to_leader = raft->state == RAFT_FOLLOWER && !raft->_tries_others;
     bool is_followed = raft->state == RAFT_FOLLOWER && reply->error == KAFKA_ERROR_NONE &&
                        reply->epoch == raft->election.epoch && reply->leader == raft->election.leader;
     raft->_fetch_ticket = 0;
-    if (asked_leader && reply->error == RAFT_LOST)
-        raft_leader_is_lost(raft, reply->is_gone);
-    else if (asked_leader || is_followed)
-        raft_leader_is_heard(raft);
+    if (was_to_leader && reply->error == RAFT_LOST)
+        raft_note_fetch_failure(raft, reply->is_gone);
+    else if (was_to_leader || is_followed)
+        raft_note_leader_response(raft);
     if (is_followed) {
-        raft->_ask_others = false;
-        return leader_answered(raft, reply);
+        raft->_tries_others = false;
+        return follower_handle_response(raft, reply);
     }
-    if (asked_leader && raft->_loads_snapshot && reply->error != RAFT_LOST && reply->epoch == raft->election.epoch)
-        return piece_answered(raft, reply);
+    if (was_to_leader && raft->_loads_snapshot && reply->error != RAFT_LOST && reply->epoch == raft->election.epoch)
+        return follower_handle_chunk(raft, reply);
     raft->_fetch_ready_ms = raft->now_ms + raft->settings.retry_ms;
-    raft->_ask_others = raft->state == RAFT_FOLLOWER && !raft->_ask_others; /* alternate */
+    raft->_tries_others = raft->state == RAFT_FOLLOWER && !raft->_tries_others; /* alternate */
     return RAFT_IGNORE;
 }
 

@@ -13,14 +13,14 @@ void raft_become_leader(struct raft *raft);
 void raft_become_follower(struct raft *raft, int32_t epoch, int32_t leader);
 void raft_become_resigned(struct raft *raft);
 void raft_give_vote(struct raft *raft, struct raft_key candidate);
-int64_t raft_fetch_end(struct raft *raft); /* the fetch timeout's deadline, counted from now */
+int64_t raft_fetch_deadline(struct raft *raft); /* the fetch timeout's deadline, counted from now */
 /* Handles an epoch, and possibly its leader, from any request or response. */
-void raft_hear(struct raft *raft, int32_t epoch, int32_t leader, bool is_reachable);
+void raft_maybe_transition(struct raft *raft, int32_t epoch, int32_t leader, bool is_reachable);
 
 /* votes.c */
-void raft_answer_call(struct raft *raft, struct raft_call *call, int16_t error);
+void raft_queue_response(struct raft *raft, struct raft_call *call, int16_t error);
 void raft_count_votes(struct raft *raft);
-void raft_vote_answered(struct raft *raft, struct raft_peer *peer, const struct raft_reply *reply);
+void raft_handle_vote_response(struct raft *raft, struct raft_peer *peer, const struct raft_reply *reply);
 
 /* empty_voter.c */
 void raft_note_log_end(struct raft *raft, const struct raft_vote *vote);
@@ -35,21 +35,21 @@ void raft_watch_quorum(struct raft *raft);
 void raft_follow_watermark(struct raft *raft, int64_t high_watermark);
 bool raft_wants_fetch(const struct raft *raft); /* once the backoff has passed */
 bool raft_next_fetch(struct raft *raft, struct raft_message *message);
-void raft_make_fetch(const struct raft *raft, struct raft_message *message, int32_t to, uint64_t ticket);
-enum raft_verdict raft_fetch_answered(struct raft *raft, const struct raft_reply *reply);
+void raft_build_fetch(const struct raft *raft, struct raft_message *message, int32_t to, uint64_t ticket);
+enum raft_verdict raft_handle_fetch_response(struct raft *raft, const struct raft_reply *reply);
 
 /* leader_health.c */
 int32_t raft_fetch_wait_ms(const struct raft *raft);
-void raft_asks_leader(struct raft *raft);
-void raft_leader_is_heard(struct raft *raft);
-void raft_leader_is_lost(struct raft *raft, bool is_gone);
+void raft_note_fetch_sent(struct raft *raft);
+void raft_note_leader_response(struct raft *raft);
+void raft_note_fetch_failure(struct raft *raft, bool is_gone);
 void raft_forget_leader(struct raft *raft, bool is_election);
 void raft_watch_leader(struct raft *raft);
 bool raft_next_ping(struct raft *raft, struct raft_message *message);
-void raft_ping_answered(struct raft *raft, uint64_t ticket, const struct raft_reply *reply);
-bool raft_lets_stand(struct raft *raft, struct raft_key candidate);
-void raft_end_round(struct raft *raft);
-int64_t raft_silence_deadline(const struct raft *raft);
+void raft_handle_ping_response(struct raft *raft, uint64_t ticket, const struct raft_reply *reply);
+bool raft_support_candidate(struct raft *raft, struct raft_key candidate);
+void raft_end_pre_vote(struct raft *raft);
+int64_t raft_health_deadline(const struct raft *raft);
 
 /* messages.c */
 void raft_reset_peers(struct raft *raft); /* responses to requests in flight will be ignored */

@@ -34,7 +34,7 @@ void raft_advance(struct raft *raft)
         raft_become_resigned(raft); /* its removal from the voters is committed */
 }
 
-int64_t raft_told_watermark(const struct raft *raft)
+int64_t raft_reported_watermark(const struct raft *raft)
 {
     bool is_known = raft->state != RAFT_LEADER || raft->high_watermark > raft->_epoch_start;
     return is_known ? raft->high_watermark : -1;
@@ -100,8 +100,8 @@ static void note_fetch(struct raft *raft, const struct raft_fetch *fetch)
 {
     struct raft_peer *peer = (struct raft_peer *)raft_peer_of(raft, fetch->replica);
     int64_t end = raft_log_end(raft).offset;
-    if (fetch->replica.id == raft->missed)
-        raft->missed = RAFT_NONE; /* it is back */
+    if (fetch->replica.id == raft->failed_leader)
+        raft->failed_leader = RAFT_NONE; /* it is back */
     if (peer == NULL)
         return; /* an observer */
     if (fetch->offset >= end)
@@ -115,10 +115,10 @@ static void note_fetch(struct raft *raft, const struct raft_fetch *fetch)
     peer->counts = true;
     raft_advance(raft);
     if (raft_quorum_is_watched(raft)) {
-        int32_t heard = raft_is_voter(raft);
+        int32_t fetched_count = raft_is_voter(raft);
         for (int32_t i = 0; i < raft->_peer_count; i++)
-            heard += raft->_peers[i].counts;
-        if (heard >= raft_majority(raft))
+            fetched_count += raft->_peers[i].counts;
+        if (fetched_count >= raft_majority(raft))
             raft_watch_quorum(raft);
     }
 }
@@ -139,7 +139,8 @@ void raft_handle_fetch(struct raft *raft, struct raft_fetch *fetch)
     if (fetch->kind != RAFT_FETCH_RECORDS)
         return;
     note_fetch(raft, fetch);
-    fetch->may_wait = fetch->offset >= raft_log_end(raft).offset && fetch->high_watermark >= raft_told_watermark(raft);
+    fetch->may_wait =
+        fetch->offset >= raft_log_end(raft).offset && fetch->high_watermark >= raft_reported_watermark(raft);
 }
 
 /* ---- check quorum ------------------------------------------------------------------------------------------------ */
@@ -149,19 +150,19 @@ bool raft_quorum_is_watched(const struct raft *raft)
     return raft->state == RAFT_LEADER && (raft->voters.count > 1 || !raft_is_voter(raft));
 }
 
-static int64_t quorum_patience_ms(const struct raft *raft)
+static int64_t check_quorum_timeout_ms(const struct raft *raft)
 {
     return raft->settings.fetch_timeout_ms * 3 / 2;
 }
 
-int64_t raft_majority_heard_ms(const struct raft *raft)
+int64_t raft_majority_fetched_ms(const struct raft *raft)
 {
-    return raft_quorum_is_watched(raft) ? raft->_quorum_ms - quorum_patience_ms(raft) : -1;
+    return raft_quorum_is_watched(raft) ? raft->_quorum_ms - check_quorum_timeout_ms(raft) : -1;
 }
 
 void raft_watch_quorum(struct raft *raft)
 {
-    raft->_quorum_ms = raft_quorum_is_watched(raft) ? raft->now_ms + quorum_patience_ms(raft) : -1;
+    raft->_quorum_ms = raft_quorum_is_watched(raft) ? raft->now_ms + check_quorum_timeout_ms(raft) : -1;
     for (int32_t i = 0; i < raft->_peer_count; i++)
         raft->_peers[i].counts = false;
 }

@@ -12,15 +12,15 @@ void raft_reset_peers(struct raft *raft)
         struct raft_peer *peer = &raft->_peers[i];
         peer->ticket = 0;
         peer->ready_ms = raft->now_ms;
-        peer->has_answered = peer->has_granted = false;
+        peer->has_responded = peer->has_granted = false;
     }
 }
 
-bool raft_next_answer(struct raft *raft, struct raft_call **call)
+bool raft_next_response(struct raft *raft, struct raft_call **call)
 {
-    if (list_empty(&raft->_answers))
+    if (list_empty(&raft->_responses))
         return false;
-    *call = CONTAINER_OF(raft->_answers.next, struct raft_call, link);
+    *call = CONTAINER_OF(raft->_responses.next, struct raft_call, link);
     if ((*call)->_stored > raft->_stored)
         return false;
     list_remove(&(*call)->link);
@@ -59,22 +59,23 @@ static int64_t message_due_ms(const struct raft *raft, const struct raft_peer *p
     case RAFT_PROSPECTIVE:
     case RAFT_CANDIDATE:
         *api = RAFT_VOTE;
-        return !peer->has_answered && raft_log_is_flushed(raft) ? peer->ready_ms : -1;
+        return !peer->has_responded && raft_log_is_flushed(raft) ? peer->ready_ms : -1;
     case RAFT_FOLLOWER:
         *api = RAFT_VOTE;
-        return raft->_asks_early && !peer->has_answered && raft_log_is_flushed(raft) ? peer->ready_ms : -1;
+        return raft->_is_pre_voting && !peer->has_responded && raft_log_is_flushed(raft) ? peer->ready_ms : -1;
     case RAFT_LEADER:
         *api = RAFT_BEGIN_EPOCH;
         return peer->begin_ms > peer->ready_ms ? peer->begin_ms : peer->ready_ms;
     case RAFT_RESIGNED:
         *api = RAFT_END_EPOCH;
-        return peer->has_answered ? -1 : peer->ready_ms;
+        return peer->has_responded ? -1 : peer->ready_ms;
     default:
         return -1;
     }
 }
 
-static void make_message(struct raft *raft, struct raft_peer *peer, enum raft_api api, struct raft_message *message)
+static void raft_build_message(struct raft *raft, struct raft_peer *peer, enum raft_api api,
+                               struct raft_message *message)
 {
     *message = (struct raft_message){
         .api = api,
@@ -91,7 +92,7 @@ static void make_message(struct raft *raft, struct raft_peer *peer, enum raft_ap
         list_successors(raft, message);
 }
 
-static void give_up_late(struct raft *raft)
+static void raft_expire_requests(struct raft *raft)
 {
     int64_t before = raft->now_ms - raft->settings.request_timeout_ms;
     for (int32_t i = 0; i < raft->_peer_count; i++)
@@ -99,7 +100,7 @@ static void give_up_late(struct raft *raft)
             raft->_peers[i].ticket = 0;
     if (raft->_fetch_ticket != 0 && raft->_fetch_sent_ms <= before) {
         static const struct raft_reply lost = {.error = RAFT_LOST, .leader = RAFT_NONE};
-        raft_fetch_answered(raft, &lost);
+        raft_handle_fetch_response(raft, &lost);
     }
 }
 
@@ -107,12 +108,12 @@ bool raft_next_message(struct raft *raft, struct raft_message *message)
 {
     if (!raft_is_settled(raft))
         return false;
-    give_up_late(raft);
+    raft_expire_requests(raft);
     for (int32_t i = 0; i < raft->_peer_count; i++) {
         enum raft_api api;
         int64_t due_ms = message_due_ms(raft, &raft->_peers[i], &api);
         if (due_ms >= 0 && due_ms <= raft->now_ms) {
-            make_message(raft, &raft->_peers[i], api, message);
+            raft_build_message(raft, &raft->_peers[i], api, message);
             return true;
         }
     }
@@ -121,18 +122,18 @@ bool raft_next_message(struct raft *raft, struct raft_message *message)
 
 /* ---- responses --------------------------------------------------------------------------------------------------- */
 
-static void peer_answered(struct raft *raft, struct raft_peer *peer, const struct raft_reply *reply)
+static void raft_handle_peer_response(struct raft *raft, struct raft_peer *peer, const struct raft_reply *reply)
 {
     peer->ticket = 0;
     if (reply->error != KAFKA_ERROR_NONE)
         peer->ready_ms = raft->now_ms + raft->settings.retry_ms;
     if (raft->state == RAFT_PROSPECTIVE || raft->state == RAFT_CANDIDATE || raft->state == RAFT_FOLLOWER)
-        raft_vote_answered(raft, peer, reply);
+        raft_handle_vote_response(raft, peer, reply);
     else if (raft->state == RAFT_RESIGNED)
-        peer->has_answered = reply->error == KAFKA_ERROR_NONE;
+        peer->has_responded = reply->error == KAFKA_ERROR_NONE;
 }
 
-enum raft_verdict raft_answered(struct raft *raft, uint64_t ticket, const struct raft_reply *reply)
+enum raft_verdict raft_handle_response(struct raft *raft, uint64_t ticket, const struct raft_reply *reply)
 {
     struct raft_peer *peer = NULL;
     bool is_fetch = ticket != 0 && ticket == raft->_fetch_ticket;
@@ -145,16 +146,16 @@ enum raft_verdict raft_answered(struct raft *raft, uint64_t ticket, const struct
     if (reply->error != RAFT_LOST) {
         enum raft_state state = raft->state;
         int32_t epoch = raft->election.epoch;
-        raft_hear(raft, reply->epoch, reply->leader, reply->leader_is_reachable);
+        raft_maybe_transition(raft, reply->epoch, reply->leader, reply->leader_is_reachable);
         if (raft->state != state || raft->election.epoch != epoch)
             return RAFT_IGNORE; /* the transition has canceled all requests */
     }
     if (is_fetch)
-        return raft_fetch_answered(raft, reply);
+        return raft_handle_fetch_response(raft, reply);
     if (is_ping)
-        raft_ping_answered(raft, ticket, reply);
+        raft_handle_ping_response(raft, ticket, reply);
     else
-        peer_answered(raft, peer, reply);
+        raft_handle_peer_response(raft, peer, reply);
     return RAFT_IGNORE;
 }
 
@@ -170,11 +171,11 @@ int64_t raft_next_deadline(const struct raft *raft)
     int64_t at = raft->_quorum_ms;
     if (!raft->_replaces_log)
         at = sooner(at, raft->_election_ms);
-    if (!raft->_replaces_log && raft_may_stand(raft))
+    if (!raft->_replaces_log && raft_may_be_candidate(raft))
         at = sooner(at, raft->_fetch_ms);
     if (!raft_is_settled(raft))
         return at; /* nothing is sent until the election is durable */
-    at = sooner(at, raft_silence_deadline(raft));
+    at = sooner(at, raft_health_deadline(raft));
     if (raft->_fetch_ticket != 0)
         at = sooner(at, raft->_fetch_sent_ms + raft->settings.request_timeout_ms);
     else if (raft_wants_fetch(raft))

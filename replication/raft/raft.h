@@ -17,8 +17,8 @@
  * This module does no I/O, reads no clock and allocates nothing.
  *
  *   raft_now(raft, ms)      sets the clock; before each of the calls below
- *   raft_tick, raft_handle_*, raft_answered, raft_log_*       events
- *   raft_next_message, raft_next_answer, raft->todo       outputs; taken after each event
+ *   raft_tick, raft_handle_*, raft_log_*                    events
+ *   raft_next_message, raft_next_response, raft->todo       outputs; taken after each event
  *
  * Invariants:
  *   1. Epoch, leader and vote are durable before a request or response that depends on them is sent: nothing
@@ -116,7 +116,7 @@ struct raft_message {
     enum raft_api api;
     int32_t to;               /* node id, or RAFT_SOME_SERVER */
     struct raft_key receiver; /* the voter that is meant; Vote and BeginQuorumEpoch name it */
-    uint64_t ticket;          /* for raft_answered */
+    uint64_t ticket;          /* for raft_handle_response */
     int32_t epoch;
     bool pre_vote;              /* Vote */
     struct raft_point end;      /* the log end, for Vote and Fetch */
@@ -145,8 +145,8 @@ struct raft_reply {
 };
 enum { RAFT_LOST = -32768 };
 
-/* A request of a peer, from its handler until raft_next_answer gives it back. Top-level checks (cluster id, topic) are
- * the caller's. */
+/* A request of a peer, from its handler until raft_next_response gives it back. Top-level checks (cluster id, topic)
+ * are the caller's. */
 struct raft_call {
     struct list link;
     int16_t error;
@@ -163,20 +163,20 @@ struct raft_todo {
     bool begin_epoch;    /* append a LeaderChange record (first of this epoch), then raft_log_appended */
     bool truncate;       /* to truncate_to, before anything else is appended */
     int64_t truncate_to;
-    bool wake_fetches; /* retry the parked fetches: there is new data, or the leader has changed */
-    bool tell_leader;  /* leader or epoch have changed */
+    bool wake_fetches;  /* retry the parked fetches: there is new data, or the leader has changed */
+    bool notify_leader; /* leader or epoch have changed */
 };
 
 /* A follower's view of its leader; leader_health.c has the diagram. */
-enum raft_silence { RAFT_HEARD, RAFT_LATE, RAFT_ASKED, RAFT_BUSY, RAFT_MISSED };
+enum raft_leader_health { RAFT_HEALTHY, RAFT_LATE, RAFT_PINGED, RAFT_BUSY, RAFT_FAILED };
 
 struct raft_peer { /* another voter, seen from here */
     struct raft_key key;
     uint64_t ticket; /* of the request in flight; 0: none */
     int64_t sent_ms, ready_ms;
-    bool has_answered, has_granted; /* this round of votes; EndQuorumEpoch */
-    int64_t end_offset;             /* LEADER: its durable offset; -1: no fetch in this epoch */
-    int64_t fetched_ms;             /* LEADER: last valid fetch; -1: none */
+    bool has_responded, has_granted; /* this round of votes; EndQuorumEpoch */
+    int64_t end_offset;              /* LEADER: its durable offset; -1: no fetch in this epoch */
+    int64_t fetched_ms;              /* LEADER: last valid fetch; -1: none */
     int64_t caught_up_ms, end_at_fetch;
     bool counts;       /* LEADER: has fetched since the check of the quorum began */
     int64_t begin_ms;  /* LEADER: when BeginQuorumEpoch is due */
@@ -199,14 +199,14 @@ struct raft {
     int32_t conflicts; /* peers that claimed a second leader of an epoch, or a log that cannot be */
     bool is_stopping;
     bool is_controller;
-    bool is_mending;    /* invariant 5 */
-    bool started_empty; /* invariant 6; until it has caught up or is elected */
-    int32_t missed;     /* the leader whose failure led to this node's election, or RAFT_NONE */
+    bool is_repairing;     /* invariant 5 */
+    bool started_empty;    /* invariant 6; until it has caught up or is elected */
+    int32_t failed_leader; /* the leader whose failure led to this node's election, or RAFT_NONE */
 
     /* private from here */
     uint64_t _changed, _stored; /* elections: the newest, and the newest on disk */
     uint64_t _next_ticket;
-    struct list _answers;
+    struct list _responses;
     struct raft_peer _peers[RAFT_VOTERS_MAX]; /* the other voters */
     int32_t _peer_count;
     int64_t _voters_offset;
@@ -221,7 +221,7 @@ struct raft {
     bool _has_fetched;         /* FOLLOWER: from this leader */
     bool _leader_is_reachable; /* FOLLOWER */
     bool _leader_has_resigned; /* FOLLOWER: EndQuorumEpoch has arrived */
-    bool _ask_others;          /* FOLLOWER: a fetch from the leader failed; try another server next */
+    bool _tries_others;        /* FOLLOWER: a fetch from the leader failed; try another server next */
     uint64_t _fetch_ticket;    /* of the Fetch or FetchSnapshot in flight; 0: none */
     int64_t _fetch_ready_ms, _fetch_sent_ms;
     int64_t _leader_watermark; /* the highest that a leader has reported */
@@ -231,17 +231,17 @@ struct raft {
     struct raft_point _snapshot;
     int64_t _snapshot_position;
 
-    enum raft_silence _silence; /* FOLLOWER, like all below but the last three */
-    int64_t _asked_ms;          /* when the first fetch without a response was sent; -1: none */
-    uint64_t _ping_ticket;      /* of the ping in flight; 0: none */
+    enum raft_leader_health _health; /* FOLLOWER, like all below but the last three */
+    int64_t _waiting_ms;             /* when the first fetch without a response was sent; -1: none */
+    uint64_t _ping_ticket;           /* of the ping in flight; 0: none */
     int64_t _ping_ready_ms;
-    int64_t _miss_ms;       /* PINGED: when the leader counts as failed; -1: not early */
-    bool _asks_early;       /* FAILED: a round of pre-votes is running */
-    int64_t _round_ms;      /* FAILED: when that round ends, or the next begins */
-    struct raft_key _helps; /* FAILED: it has this node's pre-vote, and is not opposed until then */
-    int64_t _helps_until_ms;
+    int64_t _failure_ms;        /* PINGED: when the leader counts as failed; -1: not early */
+    bool _is_pre_voting;        /* FAILED: a round of pre-votes is running */
+    int64_t _round_ms;          /* FAILED: when that round ends, or the next begins */
+    struct raft_key _supported; /* FAILED: it has this node's pre-vote, and is not opposed until then */
+    int64_t _supported_until_ms;
     int64_t _steady_ms;        /* the leader has responded in time since then */
-    int64_t _trust_ms;         /* how long it must have done so for early detection to apply */
+    int64_t _trust_ms;         /* how long it must have done so for early detection; at first half a fetch timeout */
     uint64_t _mistake_ticket;  /* of the ping to a leader that was replaced early */
     int64_t _mistake_until_ms; /* a response before this fetch deadline shows a false detection */
 };
@@ -249,7 +249,7 @@ struct raft {
 struct raft_options {
     struct raft_key self;
     bool is_controller; /* a voter, or it may become one; false: only ever an observer, which need not flush */
-    bool is_mending;    /* its log lacks records that it may have acknowledged */
+    bool is_repairing;  /* its log lacks records that it may have acknowledged */
     bool started_empty; /* its log is empty, and invariant 6 applies */
     struct raft_settings settings;
     struct raft_log *log;
@@ -274,7 +274,7 @@ struct raft_voters_record {
 void raft_set_voters(struct raft *raft, const struct raft_voters_record *record);
 bool raft_is_voter(const struct raft *raft);
 /* A voter whose removal is not committed may still be a candidate, because no other log may be able to win. */
-bool raft_may_stand(const struct raft *raft);
+bool raft_may_be_candidate(const struct raft *raft);
 /* LEADER: the error code for adding or removing a voter now. One change at a time; a new voter must be caught up. */
 int16_t raft_may_add(const struct raft *raft, struct raft_key key, int64_t caught_up_ms);
 int16_t raft_may_remove(const struct raft *raft, struct raft_key key);
@@ -319,7 +319,7 @@ struct raft_end_epoch {
 void raft_handle_end_epoch(struct raft *raft, const struct raft_end_epoch *end, struct raft_call *call);
 
 /* False: there is no response, or its election is not durable yet. */
-bool raft_next_answer(struct raft *raft, struct raft_call **call);
+bool raft_next_response(struct raft *raft, struct raft_call **call);
 
 /* The state machine validates and counts a Fetch, and the caller reads the records. A parked fetch is passed in
  * again after todo.wake_fetches. */
@@ -337,11 +337,11 @@ void raft_handle_fetch(struct raft *raft, struct raft_fetch *fetch);
 /* The error code for a request that only a leader handles, or 0. An epoch of RAFT_NONE is not checked. */
 int16_t raft_refuse_unless_leading(const struct raft *raft, int32_t epoch);
 /* The high watermark for responses: -1 until a record of the leader's own epoch is committed. */
-int64_t raft_told_watermark(const struct raft *raft);
+int64_t raft_reported_watermark(const struct raft *raft);
 /* The highest that a leader, possibly this node, has reported since the start; 0 or less: none has. */
 int64_t raft_leader_watermark(const struct raft *raft);
 /* When a majority last fetched. -1: this node does not lead, or is the only voter. */
-int64_t raft_majority_heard_ms(const struct raft *raft);
+int64_t raft_majority_fetched_ms(const struct raft *raft);
 /* LEADER: what it knows of a voter; NULL: not one of the others. */
 const struct raft_peer *raft_peer_of(const struct raft *raft, struct raft_key key);
 
@@ -351,10 +351,10 @@ bool raft_next_message(struct raft *raft, struct raft_message *message);
 /* What the caller does with a Fetch or FetchSnapshot response. */
 enum raft_verdict {
     RAFT_IGNORE,
-    RAFT_APPEND,     /* its records, if any; then raft_log_appended and, once flushed, raft_log_flushed */
-    RAFT_KEEP_PIECE, /* keep the chunk; after the last, load the snapshot and call raft_log_truncated */
-    RAFT_DROP_PIECE, /* the snapshot is gone; discard its chunks */
+    RAFT_APPEND,      /* its records, if any; then raft_log_appended and, once flushed, raft_log_flushed */
+    RAFT_KEEP_CHUNK,  /* keep the chunk; after the last, load the snapshot and call raft_log_truncated */
+    RAFT_DROP_CHUNKS, /* the snapshot is gone; discard its chunks */
 };
-enum raft_verdict raft_answered(struct raft *raft, uint64_t ticket, const struct raft_reply *reply);
+enum raft_verdict raft_handle_response(struct raft *raft, uint64_t ticket, const struct raft_reply *reply);
 
 #endif

@@ -8,7 +8,7 @@ static int64_t election_end(struct raft *raft)
 }
 
 /* Followers get their responses at the same time. Without jitter they would time out together and split the vote. */
-int64_t raft_fetch_end(struct raft *raft)
+int64_t raft_fetch_deadline(struct raft *raft)
 {
     int32_t timeout = raft->settings.fetch_timeout_ms;
     return raft->now_ms + timeout + (int64_t)prng_below(raft->random, (uint64_t)timeout / 4 + 1);
@@ -27,7 +27,7 @@ static void set_election(struct raft *raft, int32_t epoch, int32_t leader)
     election->leader = leader;
     raft->_changed++;
     raft->todo.store_election = true;
-    raft->todo.tell_leader = true;
+    raft->todo.notify_leader = true;
 }
 
 static void enter_state(struct raft *raft, enum raft_state state)
@@ -39,7 +39,7 @@ static void enter_state(struct raft *raft, enum raft_state state)
     raft->_election_ms = raft->_quorum_ms = raft->_fetch_ms = -1;
     raft->_fetch_ticket = 0;
     raft->_fetch_ready_ms = raft->now_ms;
-    raft->_loads_snapshot = raft->_ask_others = raft->_leader_has_resigned = false;
+    raft->_loads_snapshot = raft->_tries_others = raft->_leader_has_resigned = false;
     raft_forget_leader(raft, state != RAFT_PROSPECTIVE);
     raft_reset_peers(raft);
 }
@@ -49,12 +49,12 @@ void raft_become_unattached(struct raft *raft, int32_t epoch, int32_t leader)
     /* A running election timer is kept, so that a peer's repeated requests cannot postpone the election forever. */
     bool waits = raft->state == RAFT_UNATTACHED || raft->state == RAFT_CANDIDATE || raft->state == RAFT_RESIGNED ||
                  (raft->state == RAFT_PROSPECTIVE && epoch > raft->election.epoch);
-    int64_t rest = raft->_election_ms;
+    int64_t deadline_ms = raft->_election_ms;
     enter_state(raft, RAFT_UNATTACHED);
     set_election(raft, epoch, leader);
     raft->_leader_is_reachable = false;
-    if (raft_may_stand(raft))
-        raft->_election_ms = waits && rest >= 0 ? rest : election_end(raft);
+    if (raft_may_be_candidate(raft))
+        raft->_election_ms = waits && deadline_ms >= 0 ? deadline_ms : election_end(raft);
 }
 
 void raft_become_prospective(struct raft *raft)
@@ -67,7 +67,7 @@ void raft_become_prospective(struct raft *raft)
 void raft_become_candidate(struct raft *raft)
 {
     if (raft->election.leader != RAFT_NONE) /* else another candidate has tried before */
-        raft->missed = raft->_has_fetched ? raft->election.leader : RAFT_NONE;
+        raft->failed_leader = raft->_has_fetched ? raft->election.leader : RAFT_NONE;
     enter_state(raft, RAFT_CANDIDATE);
     set_election(raft, raft->election.epoch + 1, RAFT_NONE);
     raft->_leader_is_reachable = false;
@@ -99,8 +99,8 @@ void raft_become_follower(struct raft *raft, int32_t epoch, int32_t leader)
     set_election(raft, epoch, leader);
     raft->_leader_is_reachable = true;
     raft->_has_fetched = false;
-    raft->missed = RAFT_NONE;
-    raft->_fetch_ms = raft_fetch_end(raft);
+    raft->failed_leader = RAFT_NONE;
+    raft->_fetch_ms = raft_fetch_deadline(raft);
 }
 
 void raft_become_resigned(struct raft *raft)
@@ -121,7 +121,7 @@ void raft_give_vote(struct raft *raft, struct raft_key candidate)
         raft->_election_ms = election_end(raft);
 }
 
-void raft_hear(struct raft *raft, int32_t epoch, int32_t leader, bool is_reachable)
+void raft_maybe_transition(struct raft *raft, int32_t epoch, int32_t leader, bool is_reachable)
 {
     const struct raft_election *known = &raft->election;
     if (epoch < known->epoch)
@@ -150,9 +150,9 @@ bool raft_is_voter(const struct raft *raft)
     return raft->_is_voter;
 }
 
-bool raft_may_stand(const struct raft *raft)
+bool raft_may_be_candidate(const struct raft *raft)
 {
-    if (raft->is_mending)
+    if (raft->is_repairing)
         return false;
     return raft_is_voter(raft) || (raft->_was_voter && raft->_voters_offset >= raft->high_watermark);
 }
@@ -180,7 +180,7 @@ static void resume(struct raft *raft, const struct raft_election *stored)
     } else if (stored->leader != RAFT_NONE && is_known(raft, stored->leader)) {
         raft_become_follower(raft, stored->epoch, stored->leader);
     } else if (stored->leader == RAFT_NONE && raft_key_matches(stored->vote, raft->self) && raft_is_voter(raft) &&
-               !raft->is_mending) {
+               !raft->is_repairing) {
         enter_state(raft, RAFT_CANDIDATE); /* it requests votes again in the same epoch */
         raft->_election_ms = election_end(raft);
     } else {
@@ -192,23 +192,23 @@ void raft_init(struct raft *raft, const struct raft_options *options)
 {
     *raft = (struct raft){.self = options->self,
                           .is_controller = options->is_controller,
-                          .is_mending = options->is_mending,
+                          .is_repairing = options->is_repairing,
                           .started_empty = options->started_empty,
                           .settings = options->settings,
                           .log = options->log,
                           .random = options->random,
                           .now_ms = options->now_ms,
                           .high_watermark = -1,
-                          .missed = RAFT_NONE,
+                          .failed_leader = RAFT_NONE,
                           ._next_ticket = 1,
                           ._election_ms = -1,
                           ._trust_ms = options->settings.fetch_timeout_ms / 2};
-    list_init(&raft->_answers);
+    list_init(&raft->_responses);
     raft_set_voters(raft, options->voters);
     resume(raft, options->stored);
     /* The only voter has nobody to wait for; an empty one lets the others know its log end at once. */
     bool stands_now = raft->voters.count == 1 || (raft->started_empty && raft->state == RAFT_UNATTACHED);
-    if (raft_is_voter(raft) && stands_now && !raft->is_mending)
+    if (raft_is_voter(raft) && stands_now && !raft->is_repairing)
         raft_become_prospective(raft);
 }
 
@@ -236,7 +236,7 @@ static void election_is_due(struct raft *raft)
         raft_become_prospective(raft);
         break;
     case RAFT_PROSPECTIVE:
-        raft_vote_answered(raft, NULL, NULL);
+        raft_handle_vote_response(raft, NULL, NULL);
         break;
     case RAFT_CANDIDATE:
         raft_become_prospective(raft);
@@ -255,7 +255,7 @@ void raft_tick(struct raft *raft)
         raft_become_resigned(raft);
     if (raft->is_stopping || raft->_replaces_log)
         return; /* a log that is being replaced must not win an election */
-    if (is_due(raft, raft->_fetch_ms) && raft_may_stand(raft))
+    if (is_due(raft, raft->_fetch_ms) && raft_may_be_candidate(raft))
         raft_become_prospective(raft);
     raft_watch_leader(raft);
     for (int i = 0; i < 2 && is_due(raft, raft->_election_ms); i++) /* RESIGNED takes two transitions */
@@ -290,9 +290,9 @@ void raft_check(const struct raft *raft)
     ASSERT(raft->state != RAFT_CANDIDATE || (election->leader == RAFT_NONE && election->vote.id == raft->self.id));
     ASSERT(raft->state != RAFT_FOLLOWER || (election->leader != RAFT_NONE && election->leader != raft->self.id));
     ASSERT(raft->state != RAFT_LEADER || raft->_epoch_start <= raft_log_end(raft).offset);
-    ASSERT(raft->_silence == RAFT_HEARD || raft->state == RAFT_FOLLOWER);
-    ASSERT(!raft->_asks_early || raft->_silence == RAFT_MISSED);
-    ASSERT(!raft->is_mending || (raft->state != RAFT_LEADER && raft->state != RAFT_CANDIDATE));
+    ASSERT(raft->_health == RAFT_HEALTHY || raft->state == RAFT_FOLLOWER);
+    ASSERT(!raft->_is_pre_voting || raft->_health == RAFT_FAILED);
+    ASSERT(!raft->is_repairing || (raft->state != RAFT_LEADER && raft->state != RAFT_CANDIDATE));
     ASSERT(raft->_stored <= raft->_changed);
     ASSERT(!raft->_replaces_log || raft->state == RAFT_FOLLOWER || raft->state == RAFT_UNATTACHED);
     ASSERT(raft->high_watermark <= raft_log_end(raft).offset);

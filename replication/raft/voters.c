@@ -19,7 +19,7 @@ void raft_set_voters(struct raft *raft, const struct raft_voters_record *record)
     const struct raft_voters *voters = &record->voters;
     struct raft_peer before[RAFT_VOTERS_MAX];
     int32_t before_count = raft->_peer_count;
-    bool might_stand = raft_may_stand(raft);
+    bool could_be_candidate = raft_may_be_candidate(raft);
     ASSERT(voters->count >= 0 && voters->count <= RAFT_VOTERS_MAX);
     memcpy(before, raft->_peers, sizeof before);
     raft->voters = *voters;
@@ -46,7 +46,7 @@ void raft_set_voters(struct raft *raft, const struct raft_voters_record *record)
     if (raft->state == RAFT_LEADER && raft_quorum_is_watched(raft) != (raft->_quorum_ms >= 0))
         raft_watch_quorum(raft);
     raft_advance(raft);
-    if (might_stand != raft_may_stand(raft) && raft->state == RAFT_UNATTACHED)
+    if (could_be_candidate != raft_may_be_candidate(raft) && raft->state == RAFT_UNATTACHED)
         raft_become_unattached(raft, raft->election.epoch, raft->election.leader); /* starts or stops the timer */
 }
 
@@ -57,7 +57,7 @@ static int16_t refuse_change(const struct raft *raft)
     int16_t error = raft_refuse_unless_leading(raft, RAFT_NONE);
     if (error != KAFKA_ERROR_NONE)
         return error;
-    if (raft_told_watermark(raft) < 0 || raft->_voters_offset >= raft->high_watermark)
+    if (raft_reported_watermark(raft) < 0 || raft->_voters_offset >= raft->high_watermark)
         return KAFKA_ERROR_REQUEST_TIMED_OUT; /* the previous change is not committed */
     return KAFKA_ERROR_NONE;
 }

@@ -10,12 +10,12 @@ static bool log_is_ok(const struct raft *raft, struct raft_point end)
 static bool may_grant(struct raft *raft, const struct raft_vote *vote)
 {
     const struct raft_election *election = &raft->election;
-    if (raft->is_mending || !raft_may_endorse(raft, vote->end))
+    if (raft->is_repairing || !raft_may_endorse(raft, vote->end))
         return false;
     if (vote->pre_vote) {
         /* A node that reaches the leader rejects pre-votes. */
-        bool is_content = raft->state == RAFT_LEADER || (raft->state == RAFT_FOLLOWER && raft->_has_fetched);
-        return log_is_ok(raft, vote->end) && (!is_content || raft_lets_stand(raft, vote->candidate));
+        bool has_leader = raft->state == RAFT_LEADER || (raft->state == RAFT_FOLLOWER && raft->_has_fetched);
+        return log_is_ok(raft, vote->end) && (!has_leader || raft_support_candidate(raft, vote->candidate));
     }
     if (raft->state != RAFT_UNATTACHED && raft->state != RAFT_PROSPECTIVE)
         return false;
@@ -33,19 +33,19 @@ static int16_t vote_error(struct raft *raft, const struct raft_vote *vote)
         return KAFKA_ERROR_FENCED_LEADER_EPOCH;
     if (vote->candidate.id < 0)
         return KAFKA_ERROR_INVALID_REQUEST;
-    raft_hear(raft, vote->epoch, RAFT_NONE, false); /* even when another voter was meant */
+    raft_maybe_transition(raft, vote->epoch, RAFT_NONE, false); /* even when another voter was meant */
     if (vote->receiver != NULL && !raft_key_matches(*vote->receiver, raft->self))
         return KAFKA_ERROR_INVALID_VOTER_KEY;
     return KAFKA_ERROR_NONE;
 }
 
-void raft_answer_call(struct raft *raft, struct raft_call *call, int16_t error)
+void raft_queue_response(struct raft *raft, struct raft_call *call, int16_t error)
 {
     call->error = error;
     call->epoch = raft->election.epoch;
     call->leader = raft->election.leader;
     call->_stored = raft->_changed;
-    list_push_back(&raft->_answers, &call->link);
+    list_push_back(&raft->_responses, &call->link);
 }
 
 void raft_handle_vote(struct raft *raft, const struct raft_vote *vote, struct raft_call *call)
@@ -58,7 +58,7 @@ void raft_handle_vote(struct raft *raft, const struct raft_vote *vote, struct ra
     call->granted = error == KAFKA_ERROR_NONE && may_grant(raft, vote);
     if (call->granted && !vote->pre_vote)
         raft_give_vote(raft, vote->candidate);
-    raft_answer_call(raft, call, error);
+    raft_queue_response(raft, call, error);
 }
 
 /* ---- counting --------------------------------------------------------------------------------------------------- */
@@ -75,12 +75,12 @@ static bool majority_is_possible(const struct raft *raft)
 {
     int32_t refusals = 0;
     for (int32_t i = 0; i < raft->_peer_count; i++)
-        refusals += raft->_peers[i].has_answered && !raft->_peers[i].has_granted;
+        refusals += raft->_peers[i].has_responded && !raft->_peers[i].has_granted;
     return raft->voters.count - refusals >= raft_majority(raft);
 }
 
 /* The pre-vote has failed. The node follows the previous leader again, or waits for one. */
-static void give_up_prospect(struct raft *raft)
+static void raft_abandon_pre_vote(struct raft *raft)
 {
     int32_t leader = raft->election.leader;
     if (leader != RAFT_NONE && leader != raft->self.id && raft->_leader_is_reachable)
@@ -95,20 +95,20 @@ void raft_count_votes(struct raft *raft)
     if (raft->state == RAFT_PROSPECTIVE && has_majority)
         raft_become_candidate(raft);
     else if (raft->state == RAFT_PROSPECTIVE && !majority_is_possible(raft))
-        give_up_prospect(raft);
+        raft_abandon_pre_vote(raft);
     else if (raft->state == RAFT_CANDIDATE && has_majority)
         raft_become_leader(raft);
     else if (raft->state == RAFT_FOLLOWER && has_majority)
         raft_become_candidate(raft);
     else if (raft->state == RAFT_FOLLOWER && !majority_is_possible(raft))
-        raft_end_round(raft);
+        raft_end_pre_vote(raft);
 }
 
 /* peer NULL: the election timer has expired. */
-void raft_vote_answered(struct raft *raft, struct raft_peer *peer, const struct raft_reply *reply)
+void raft_handle_vote_response(struct raft *raft, struct raft_peer *peer, const struct raft_reply *reply)
 {
     if (peer == NULL) {
-        give_up_prospect(raft);
+        raft_abandon_pre_vote(raft);
         return;
     }
     if (reply->error == KAFKA_ERROR_UNSUPPORTED_VERSION && raft->state == RAFT_PROSPECTIVE &&
@@ -119,7 +119,7 @@ void raft_vote_answered(struct raft *raft, struct raft_peer *peer, const struct 
     bool has_no_pre_votes = reply->error == KAFKA_ERROR_UNSUPPORTED_VERSION && raft->state == RAFT_FOLLOWER;
     if (reply->error != KAFKA_ERROR_NONE && !has_no_pre_votes)
         return; /* the request is retried */
-    peer->has_answered = true;
+    peer->has_responded = true;
     peer->has_granted = reply->granted;
     raft_count_votes(raft);
 }

@@ -253,7 +253,7 @@ static bool serve_fetch(struct node *node, const struct parked_fetch *parked)
     answer.reply.is_diverging = fetch.kind == RAFT_FETCH_DIVERGES;
     answer.reply.has_snapshot = fetch.kind == RAFT_FETCH_LOADS;
     answer.reply.point = fetch.point;
-    answer.reply.high_watermark = raft_told_watermark(&node->raft);
+    answer.reply.high_watermark = raft_reported_watermark(&node->raft);
     answer.first = fetch.offset;
     answer.count = 0;
     if (fetch.kind == RAFT_FETCH_RECORDS)
@@ -305,7 +305,7 @@ static void send_answers(struct node *node)
 {
     struct promises *promises = &node->nodes->promises;
     struct raft_call *call;
-    while (raft_next_answer(&node->raft, &call)) {
+    while (raft_next_response(&node->raft, &call)) {
         struct node_call *waiting = CONTAINER_OF(call, struct node_call, call);
         struct answer answer = {.to = waiting->from, .reply = reply_of(node, call->error)};
         answer.reply.epoch = call->epoch;
@@ -438,8 +438,8 @@ void node_answered(struct node *node, const struct answer *answer)
     struct raft *raft = &node->raft;
     struct raft_point snapshot = raft->_snapshot;
     raft_now(raft, node->nodes->now_ms);
-    enum raft_verdict verdict = raft_answered(raft, answer->to.ticket, &answer->reply);
-    if (verdict == RAFT_KEEP_PIECE && answer->reply.snapshot_position == answer->reply.snapshot_bytes) {
+    enum raft_verdict verdict = raft_handle_response(raft, answer->to.ticket, &answer->reply);
+    if (verdict == RAFT_KEEP_CHUNK && answer->reply.snapshot_position == answer->reply.snapshot_bytes) {
         node->disk.loading = snapshot;
         node->nodes->host->load(node);
     }

@@ -193,16 +193,16 @@ static void fold_core(uint64_t *hash, const struct raft *raft)
     fold(hash, (uint64_t)raft->high_watermark);
     fold(hash, raft->_changed - raft->_stored);
     fold(hash, (uint64_t)raft->todo.store_election | raft->_has_begun << 1 | raft->_has_fetched << 2 |
-                   raft->_leader_is_reachable << 3 | raft->_ask_others << 4 | raft->_appending << 5 |
-                   (raft->_fetch_ticket != 0) << 6 | raft->_asks_early << 7 | (raft->_asked_ms >= 0) << 8 |
+                   raft->_leader_is_reachable << 3 | raft->_tries_others << 4 | raft->_appending << 5 |
+                   (raft->_fetch_ticket != 0) << 6 | raft->_is_pre_voting << 7 | (raft->_waiting_ms >= 0) << 8 |
                    raft->_leader_has_resigned << 9);
-    fold(hash, (uint64_t)raft->_silence << 1 | (raft->_ping_ticket != 0));
-    fold(hash, raft->_helps_until_ms > raft->now_ms ? (uint64_t)raft->_helps.id + 1 : 0);
+    fold(hash, (uint64_t)raft->_health << 1 | (raft->_ping_ticket != 0));
+    fold(hash, raft->_supported_until_ms > raft->now_ms ? (uint64_t)raft->_supported.id + 1 : 0);
     fold(hash, (uint64_t)raft->_leader_watermark);
     fold(hash, raft->state == RAFT_LEADER ? (uint64_t)raft->_epoch_start : 0);
     for (int32_t i = 0; i < raft->_peer_count; i++) {
         const struct raft_peer *peer = &raft->_peers[i];
-        fold(hash, (uint64_t)(peer->ticket != 0) | peer->has_answered << 1 | peer->has_granted << 2);
+        fold(hash, (uint64_t)(peer->ticket != 0) | peer->has_responded << 1 | peer->has_granted << 2);
         if (raft->state == RAFT_LEADER)
             fold(hash, (uint64_t)peer->end_offset << 2 | peer->counts << 1 | (peer->begin_ms <= raft->now_ms));
     }
@@ -210,7 +210,7 @@ static void fold_core(uint64_t *hash, const struct raft *raft)
 
 static void fold_waiting(uint64_t *hash, const struct search *search, const struct node *node)
 {
-    for (const struct list *link = node->raft._answers.next; link != &node->raft._answers; link = link->next) {
+    for (const struct list *link = node->raft._responses.next; link != &node->raft._responses; link = link->next) {
         const struct node_call *waiting = CONTAINER_OF(link, const struct node_call, call.link);
         const struct raft_call *call = &waiting->call;
         fold_asker(hash, search, &waiting->from);
@@ -346,7 +346,7 @@ static int list_choices(const struct search *search, struct choice *choices)
             add(choices, &count, (struct choice){.kind = WRITE, .node = id});
         if (left->timeouts > 0 && (search->depth > 0 || i == 0)) /* the first one is as good as any */
             add(choices, &count, (struct choice){.kind = TIME_OUT, .node = id});
-        if (left->timeouts > 0 && node->raft.state == RAFT_FOLLOWER && node->raft._asked_ms >= 0)
+        if (left->timeouts > 0 && node->raft.state == RAFT_FOLLOWER && node->raft._waiting_ms >= 0)
             add(choices, &count, (struct choice){.kind = MISS, .node = id});
         if (left->losses > 0)
             add_losses(node, choices, &count);
@@ -387,10 +387,10 @@ static void time_out(struct node *node)
 /* Long before its fetch timer ends. */
 static void miss_leader(struct node *node)
 {
-    node->raft._silence = RAFT_MISSED;
-    node->raft._asks_early = false;
+    node->raft._health = RAFT_FAILED;
+    node->raft._is_pre_voting = false;
     node->raft._round_ms = node->raft.now_ms;
-    node->raft._helps_until_ms = 0;
+    node->raft._supported_until_ms = 0;
     node_tick(node);
 }
 
@@ -398,7 +398,7 @@ static void give_up(struct node *node, uint64_t ticket)
 {
     struct answer lost = {.to = {node->id, node->life, ticket}, .reply = {.error = RAFT_LOST, .leader = RAFT_NONE}};
     if (ticket == node->raft._fetch_ticket)
-        node->raft._ask_others = true; /* so that the next one goes to the leader again */
+        node->raft._tries_others = true; /* so that the next one goes to the leader again */
     node_answered(node, &lost);
 }
 

@@ -196,7 +196,7 @@ static uint16_t other_voters(struct world *world, const struct node *node)
     const struct raft *raft = &node->raft;
     uint16_t bits = 0;
     if (!world->settings.changes_voters || world->is_calm || raft->_voters_offset >= raft->high_watermark ||
-        raft_told_watermark(raft) < 0 || !prng_chance(&world->nodes.random, 50000))
+        raft_reported_watermark(raft) < 0 || !prng_chance(&world->nodes.random, 50000))
         return 0;
     for (int i = 0; i < raft->voters.count; i++)
         bits |= (uint16_t)(1u << raft->voters.keys[i].id);

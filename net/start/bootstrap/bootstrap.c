@@ -305,7 +305,7 @@ static enum err bootstrap_write(struct format_dirs *format, char why[512])
                                              why);
         return err;
     }
-    enum err err = format_dirs_look(format, why);
+    enum err err = format_dirs_scan(format, why);
     if (err == ERR_OK)
         err = bootstrap_mark_provisional(format->io, config->log_dirs_parsed[0], why);
     if (err != ERR_OK)

@@ -130,10 +130,11 @@ static enum err hosts_configure(const struct bootstrap_run *run, const struct bo
     const char *client = own->is_address ? host_address(arena, own, own->port) : arena_printf(arena, ":%u", own->port);
     const char *controller =
         own->is_address ? host_address(arena, own, own->port + 1) : arena_printf(arena, ":%u", own->port + 1u);
-    const char *told = host_address(arena, own, own->port), *told_voters = host_address(arena, own, own->port + 1);
+    const char *advertised = host_address(arena, own, own->port),
+               *advertised_controller = host_address(arena, own, own->port + 1);
     char *id = arena_alloc(arena, UUID_TEXT_SIZE);
-    if (voters == NULL || all == NULL || client == NULL || controller == NULL || told == NULL || told_voters == NULL ||
-        id == NULL)
+    if (voters == NULL || all == NULL || client == NULL || controller == NULL || advertised == NULL ||
+        advertised_controller == NULL || id == NULL)
         return ERR_NO_MEMORY;
     uuid_format(uuid_from_random(hash_bytes(all, strlen(all), 1), hash_bytes(all, strlen(all), 2)), id);
     run->bootstrap->cluster_id = id;
@@ -148,7 +149,8 @@ static enum err hosts_configure(const struct bootstrap_run *run, const struct bo
         {"controller.listener.names", "CONTROLLER"},
         {"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"},
         {"listeners", arena_printf(arena, "PLAINTEXT://%s,CONTROLLER://%s", client, controller)},
-        {"advertised.listeners", arena_printf(arena, "PLAINTEXT://%s,CONTROLLER://%s", told, told_voters)},
+        {"advertised.listeners",
+         arena_printf(arena, "PLAINTEXT://%s,CONTROLLER://%s", advertised, advertised_controller)},
         {"default.replication.factor", arena_printf(arena, "%d", count < 3 ? count : 3)},
         {"min.insync.replicas", count >= 3 ? "2" : "1"},
     };

@@ -146,7 +146,7 @@ enum err bootstrap_read_listeners(struct client *client, int32_t broker, struct 
 enum err bootstrap_rename_listener(const struct bootstrap_run *run, const struct config_settings *saved)
 {
     static const char *const keys[] = {"listeners", "advertised.listeners"};
-    static const char usual[] = "PLAINTEXT://";
+    static const char plaintext[] = "PLAINTEXT://";
     const char *theirs = config_setting(saved, "listeners"), *name = config_setting(saved, LISTENERS_INTER);
     const char *own = config_setting(run->settings, "listeners");
     if (theirs == NULL || name == NULL || strchr(theirs, ',') != NULL || (own != NULL && strchr(own, ',') != NULL) ||
@@ -155,9 +155,9 @@ enum err bootstrap_rename_listener(const struct bootstrap_run *run, const struct
     enum err err = ERR_OK;
     for (size_t i = 0; i < COUNT_OF(keys) && err == ERR_OK; i++) {
         own = config_setting(run->settings, keys[i]);
-        if (own == NULL || strncasecmp(own, usual, strlen(usual)) != 0)
+        if (own == NULL || strncasecmp(own, plaintext, strlen(plaintext)) != 0)
             continue;
-        const char *text = arena_printf(run->arena, "%s=%s://%s", keys[i], name, own + strlen(usual));
+        const char *text = arena_printf(run->arena, "%s=%s://%s", keys[i], name, own + strlen(plaintext));
         err = text == NULL ? ERR_NO_MEMORY : config_add_override(text, run->arena, run->settings, run->problems);
     }
     return err;

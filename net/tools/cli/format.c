@@ -177,7 +177,7 @@ static bool format(struct storage *storage)
     if (settings_load(format->io, &source, format->arena, &storage->settings, &format->config) > 0 ||
         !choose_voters(storage) || !choose_levels(storage))
         return false;
-    if (format_dirs_look(format, why) != ERR_OK)
+    if (format_dirs_scan(format, why) != ERR_OK)
         return complain(why);
     int left = 0;
     for (int i = 0; i < format->count; i++) {

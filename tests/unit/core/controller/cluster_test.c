@@ -175,7 +175,7 @@ static void who_is_silent_is_fenced(void **state)
     cluster->now_ms = 10000;
     unfence(cluster, 3); /* a member of the ISR is known to have outlived it */
     struct controller controller = cluster_controller(cluster);
-    assert_int_equal(controller_fence_silent(&controller, &cluster->sessions, cluster->now_ms, &fenced), ERR_OK);
+    assert_int_equal(controller_fence_expired(&controller, &cluster->sessions, cluster->now_ms, &fenced), ERR_OK);
     assert_true(fenced);
     cluster_commit(cluster, &controller.records);
     assert_string_equal(told(cluster, "t"), "2 23 - -");
@@ -196,9 +196,10 @@ static void who_is_heard_often_is_missed_early(void **state)
     struct cluster *cluster = *state;
     beat_steadily(cluster, 2, 5);
     assert_int_equal(sessions_next_deadline(&cluster->sessions, cluster->image), cluster->now_ms + 250);
-    assert_null(sessions_doubt(&cluster->sessions, cluster->image, cluster->now_ms + 249));
-    assert_int_equal(sessions_doubt(&cluster->sessions, cluster->image, cluster->now_ms + 250)->id, 2);
-    assert_null(sessions_doubt(&cluster->sessions, cluster->image, cluster->now_ms + 251)); /* somebody asks it now */
+    assert_null(sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms + 249));
+    assert_int_equal(sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms + 250)->id, 2);
+    assert_null(
+        sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms + 251)); /* somebody asks it now */
     assert_int_equal(sessions_next_deadline(&cluster->sessions, cluster->image), cluster->now_ms + 2000);
     cluster->now_ms += 1999;
     unfence(cluster, 2); /* late, but there: it gets the time of the others until it is steady again */
@@ -217,12 +218,12 @@ static void miss_thrice(struct cluster *cluster, int64_t silent_ms, int growth)
     for (int time = 0, needed = 4; time < 3; time++, needed *= growth) {
         cluster->now_ms += silent_ms - 200;
         beat_steadily(cluster, 2, needed); /* the first one opens the session, or comes late */
-        assert_null(sessions_doubt(&cluster->sessions, cluster->image, cluster->now_ms + 1000));
+        assert_null(sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms + 1000));
         beat_steadily(cluster, 2, 1);
-        assert_non_null(sessions_doubt(&cluster->sessions, cluster->image, cluster->now_ms + 1000));
-        sessions_miss(&cluster->sessions, 2);
+        assert_non_null(sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms + 1000));
+        sessions_expire_early(&cluster->sessions, 2);
         struct controller controller = cluster_controller(cluster);
-        assert_int_equal(controller_fence_silent(&controller, &cluster->sessions, cluster->now_ms, &fenced), ERR_OK);
+        assert_int_equal(controller_fence_expired(&controller, &cluster->sessions, cluster->now_ms, &fenced), ERR_OK);
         cluster_commit(cluster, &controller.records);
         assert_true(fenced && image_broker_by_id(cluster->image, 2)->fenced);
     }
@@ -244,8 +245,8 @@ static void a_controller_that_has_hung_fences_nobody_for_it(void **state)
     bool fenced;
     struct controller controller = cluster_controller(cluster);
     cluster->now_ms += 60000;
-    sessions_excuse(&cluster->sessions, 55000, cluster->now_ms);
-    assert_int_equal(controller_fence_silent(&controller, &cluster->sessions, cluster->now_ms, &fenced), ERR_OK);
+    sessions_extend(&cluster->sessions, 55000, cluster->now_ms);
+    assert_int_equal(controller_fence_expired(&controller, &cluster->sessions, cluster->now_ms, &fenced), ERR_OK);
     assert_false(fenced);
     assert_int_equal(sessions_next_deadline(&cluster->sessions, cluster->image), cluster->now_ms + 4000);
 }

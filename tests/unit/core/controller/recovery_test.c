@@ -87,7 +87,7 @@ static bool fence_expired(struct cluster *cluster)
 {
     struct controller controller = cluster_controller(cluster);
     bool fenced;
-    assert_int_equal(controller_fence_silent(&controller, &cluster->sessions, cluster->now_ms, &fenced), ERR_OK);
+    assert_int_equal(controller_fence_expired(&controller, &cluster->sessions, cluster->now_ms, &fenced), ERR_OK);
     cluster_commit(cluster, &controller.records);
     return fenced;
 }
@@ -362,14 +362,14 @@ static void a_failed_broker_is_fenced_when_another_member_is_known_to_live(void 
 {
     struct cluster *cluster = *state;
     cluster->now_ms += 100;
-    sessions_miss(&cluster->sessions, 1);
+    sessions_expire_early(&cluster->sessions, 1);
     assert_false(fence_expired(cluster));
     assert_int_equal(cluster_register(cluster, 1, 2, NO_MARKER), KAFKA_ERROR_NOT_CONTROLLER);
     for (int32_t id = 2; id <= 4; id++)
-        assert_int_equal(sessions_doubt(&cluster->sessions, cluster->image, cluster->now_ms)->id, id);
-    assert_null(sessions_doubt(&cluster->sessions, cluster->image, cluster->now_ms));
+        assert_int_equal(sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms)->id, id);
+    assert_null(sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms));
     assert_true(sessions_next_deadline(&cluster->sessions, cluster->image) > cluster->now_ms);
-    sessions_miss(&cluster->sessions, 2);
+    sessions_expire_early(&cluster->sessions, 2);
     sessions_confirm(&cluster->sessions, 4, cluster->now_ms);
     assert_false(fence_expired(cluster));
     sessions_confirm(&cluster->sessions, 3, cluster->now_ms);

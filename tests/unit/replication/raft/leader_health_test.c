@@ -71,7 +71,7 @@ static struct raft_reply heard(void)
 static void answer_fetch(uint64_t ticket)
 {
     struct raft_reply reply = heard();
-    assert_int_equal(raft_answered(&raft, ticket, &reply), RAFT_APPEND);
+    assert_int_equal(raft_handle_response(&raft, ticket, &reply), RAFT_APPEND);
     raft_log_appended(&raft);
 }
 
@@ -131,7 +131,7 @@ static bool grants(int32_t candidate)
     struct raft_vote vote = {key(candidate), &self, EPOCH, true, {0, 0}};
     struct raft_call call = {0}, *answer;
     raft_handle_vote(&raft, &vote, &call);
-    assert_true(raft_next_answer(&raft, &answer));
+    assert_true(raft_next_response(&raft, &answer));
     return call.granted;
 }
 
@@ -150,7 +150,7 @@ static void a_silent_leader_is_replaced_long_before_the_fetch_timer_ends(void **
     assert_int_equal(vote.epoch, EPOCH);
     assert_int_equal(raft.state, RAFT_FOLLOWER);
     assert_false(raft.todo.store_election); /* nothing has changed for anybody */
-    raft_answered(&raft, vote.ticket, &(struct raft_reply){.epoch = EPOCH, .leader = LEADER, .granted = true});
+    raft_handle_response(&raft, vote.ticket, &(struct raft_reply){.epoch = EPOCH, .leader = LEADER, .granted = true});
     assert_int_equal(raft.state, RAFT_CANDIDATE);
     assert_int_equal(raft.election.epoch, EPOCH + 1);
 }
@@ -164,18 +164,18 @@ static void the_new_leader_knows_whom_it_replaces_until_he_is_back(void **state)
     fall_silent();
     for (int round = 0; round < 2; round++) {
         assert_true(until_pre_vote(400, &vote) < 400);
-        raft_answered(&raft, vote.ticket,
-                      &(struct raft_reply){.epoch = raft.election.epoch, .leader = RAFT_NONE, .granted = true});
+        raft_handle_response(&raft, vote.ticket,
+                             &(struct raft_reply){.epoch = raft.election.epoch, .leader = RAFT_NONE, .granted = true});
         raft_election_stored(&raft, raft_election_change(&raft));
     }
     assert_int_equal(raft.state, RAFT_LEADER);
-    assert_int_equal(raft.missed, LEADER);
+    assert_int_equal(raft.failed_leader, LEADER);
     struct raft_fetch fetch = {.replica = key(OTHER), .epoch = EPOCH + 1};
     raft_handle_fetch(&raft, &fetch);
-    assert_int_equal(raft.missed, LEADER);
+    assert_int_equal(raft.failed_leader, LEADER);
     fetch = (struct raft_fetch){.replica = key(LEADER), .epoch = EPOCH + 1};
     raft_handle_fetch(&raft, &fetch);
-    assert_int_equal(raft.missed, RAFT_NONE);
+    assert_int_equal(raft.failed_leader, RAFT_NONE);
 }
 
 /* As one that is alone behind a cut link: the others hear the leader. */
@@ -188,7 +188,7 @@ static void a_follower_that_is_refused_stays_and_asks_again(void **state)
     int count = 0;
     for (; until_pre_vote(500, &vote) < 500; count++) {
         assert_int_equal(vote.epoch, EPOCH);
-        raft_answered(&raft, vote.ticket, &(struct raft_reply){.epoch = EPOCH, .leader = LEADER});
+        raft_handle_response(&raft, vote.ticket, &(struct raft_reply){.epoch = EPOCH, .leader = LEADER});
         if (raft.state != RAFT_FOLLOWER)
             break;
         pass(1);
@@ -208,7 +208,7 @@ static void a_leader_that_answers_again_is_followed_on(void **state)
     assert_int_equal(next().api, RAFT_PING);
     assert_true(until_pre_vote(400, &vote) < 400);
     answer_fetch(fetch.ticket);
-    raft_answered(&raft, vote.ticket, &(struct raft_reply){.epoch = EPOCH, .leader = LEADER, .granted = true});
+    raft_handle_response(&raft, vote.ticket, &(struct raft_reply){.epoch = EPOCH, .leader = LEADER, .granted = true});
     assert_int_equal(raft.state, RAFT_FOLLOWER);
     assert_false(grants(OTHER));
 }
@@ -221,7 +221,7 @@ static void a_leader_with_much_to_do_keeps_his_office(void **state)
     fetch_and_hear(2000);
     struct raft_message ping = fall_silent();
     pass(100);
-    raft_answered(&raft, ping.ticket, &there);
+    raft_handle_response(&raft, ping.ticket, &there);
     assert_int_equal(until_pre_vote(1599, &vote), 1599);
     assert_false(grants(OTHER));
     assert_in_range(until_pre_vote(1000, &vote), 1, 501); /* but not for ever */
@@ -234,15 +234,15 @@ static void nobody_at_the_leaders_port_is_believed_at_once(void **state)
     follow_as(SELF, 3);
     fetch_and_hear(300); /* however short he has led */
     struct raft_message fetch = next();
-    raft_answered(&raft, fetch.ticket, &lost); /* the connection broke: has the process ended? */
+    raft_handle_response(&raft, fetch.ticket, &lost); /* the connection broke: has the process ended? */
     struct raft_message ping = next();
     assert_int_equal(ping.api, RAFT_PING);
-    raft_answered(&raft, ping.ticket, &refused);
+    raft_handle_response(&raft, ping.ticket, &refused);
     assert_true(grants(OTHER));
     follow_as(SELF, 3);
     fetch_and_hear(300);
     fetch = next();
-    raft_answered(&raft, fetch.ticket, &refused);
+    raft_handle_response(&raft, fetch.ticket, &refused);
     assert_in_range(until_pre_vote(400, &vote), 0, 101);
 }
 
@@ -286,7 +286,7 @@ static void hear_of_another_leader(void)
     struct raft_call call = {0}, *answer;
     raft_handle_begin_epoch(&raft, &begin, &call);
     raft_election_stored(&raft, raft_election_change(&raft));
-    assert_true(raft_next_answer(&raft, &answer));
+    assert_true(raft_next_response(&raft, &answer));
     assert_int_equal(raft.state, RAFT_FOLLOWER);
 }
 
@@ -300,7 +300,7 @@ static void after_a_mistake_leaders_are_trusted_for_longer(void **state)
         struct raft_message ping = fall_silent();
         assert_true(until_pre_vote(400, &vote) < 400);
         hear_of_another_leader();
-        raft_answered(&raft, ping.ticket, &there);
+        raft_handle_response(&raft, ping.ticket, &there);
         fetch_and_hear(trust_ms - 100);
         fall_silent();
         assert_int_equal(until_pre_vote(1600, &vote), 1600);
@@ -312,7 +312,7 @@ static void after_a_mistake_leaders_are_trusted_for_longer(void **state)
     hear_of_another_leader();
     pass(1500);
     answer_fetch(next().ticket);
-    raft_answered(&raft, ping.ticket, &there); /* this one had hung for two seconds: that was none */
+    raft_handle_response(&raft, ping.ticket, &there); /* this one had hung for two seconds: that was none */
     fetch_and_hear(64100);
     fall_silent();
     assert_true(until_pre_vote(400, &vote) < 400);
@@ -346,13 +346,13 @@ static void an_observer_looks_for_a_new_leader_while_it_waits_for_the_old_one(vo
         assert_true(is_quiet());
         struct raft_reply reply = heard();
         reply.error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
-        raft_answered(&raft, question.ticket, &reply); /* nobody knows a newer one */
+        raft_handle_response(&raft, question.ticket, &reply); /* nobody knows a newer one */
         assert_int_equal(raft.election.leader, LEADER);
     }
     pass(100);
     struct raft_reply reply = {
         .error = KAFKA_ERROR_FENCED_LEADER_EPOCH, .epoch = EPOCH + 1, .leader = OTHER, .leader_is_reachable = true};
-    raft_answered(&raft, next().ticket, &reply);
+    raft_handle_response(&raft, next().ticket, &reply);
     assert_int_equal(raft.election.leader, OTHER);
     assert_int_equal(raft.state, RAFT_FOLLOWER);
 }

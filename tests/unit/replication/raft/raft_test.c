@@ -95,7 +95,7 @@ static struct raft_call ask(int32_t candidate, int32_t epoch, bool pre_vote, str
     struct raft_call call = {0}, *answer;
     raft_handle_vote(&raft, &vote, &call);
     store();
-    assert_true(raft_next_answer(&raft, &answer));
+    assert_true(raft_next_response(&raft, &answer));
     assert_ptr_equal(answer, &call);
     return call;
 }
@@ -107,7 +107,7 @@ static void answer_all(struct raft_reply reply)
     while (count < 8 && raft_next_message(&raft, &messages[count]))
         count++;
     for (int i = 0; i < count; i++)
-        raft_answered(&raft, messages[i].ticket, &reply);
+        raft_handle_response(&raft, messages[i].ticket, &reply);
 }
 
 static void win_election(void)
@@ -158,9 +158,9 @@ static void no_answer_leaves_before_the_vote_is_on_disk(void **state)
     begin(3, NULL);
     raft_handle_vote(&raft, &vote, &call);
     assert_true(call.granted && raft.todo.store_election);
-    assert_false(raft_next_answer(&raft, &answer));
+    assert_false(raft_next_response(&raft, &answer));
     store();
-    assert_true(raft_next_answer(&raft, &answer));
+    assert_true(raft_next_response(&raft, &answer));
     assert_int_equal(answer->epoch, 4);
 }
 
@@ -254,7 +254,7 @@ static void who_hears_the_leader_refuses_pre_votes(void **state)
     assert_true(ask(3, 4, true, (struct raft_point){0, 0}).granted);
     assert_true(raft_next_message(&raft, &message));
     struct raft_reply reply = {.epoch = 4, .leader = 2, .leader_is_reachable = true, .high_watermark = -1};
-    assert_int_equal(raft_answered(&raft, message.ticket, &reply), RAFT_APPEND);
+    assert_int_equal(raft_handle_response(&raft, message.ticket, &reply), RAFT_APPEND);
     assert_false(ask(3, 4, true, (struct raft_point){0, 0}).granted);
     assert_int_equal(raft.state, RAFT_FOLLOWER);
 }
@@ -289,7 +289,7 @@ static void records_of_earlier_epochs_are_committed_with_the_first_of_this(void 
     raft_handle_fetch(&raft, &fetch);
     assert_int_equal(fetch.kind, RAFT_FETCH_RECORDS);
     assert_int_equal(raft.high_watermark, -1);
-    assert_int_equal(raft_told_watermark(&raft), -1);
+    assert_int_equal(raft_reported_watermark(&raft), -1);
     assert_int_equal(fetch_from(2, 6).kind, RAFT_FETCH_RECORDS);
     assert_int_equal(raft.high_watermark, 6);
 }
@@ -331,12 +331,12 @@ static void whose_log_gives_way_to_a_snapshot_does_not_stand_until_it_has(void *
     begin(3, &(struct raft_election){3, 2, {.id = RAFT_NONE}});
     assert_true(raft_next_message(&raft, &message));
     reply.point = (struct raft_point){5, 2};
-    raft_answered(&raft, message.ticket, &reply);
+    raft_handle_response(&raft, message.ticket, &reply);
     assert_true(raft_next_message(&raft, &message));
     assert_int_equal(message.api, RAFT_FETCH_SNAPSHOT);
     reply = (struct raft_reply){.epoch = 3, .leader = 2, .leader_is_reachable = true};
     reply.snapshot_bytes = reply.snapshot_position = 100;
-    assert_int_equal(raft_answered(&raft, message.ticket, &reply), RAFT_KEEP_PIECE);
+    assert_int_equal(raft_handle_response(&raft, message.ticket, &reply), RAFT_KEEP_CHUNK);
     pass(9000);
     assert_int_equal(raft.state, RAFT_FOLLOWER);
     assert_int_equal(raft_next_deadline(&raft), -1);
@@ -363,13 +363,13 @@ static void committed_records_are_never_cut_off(void **state)
     begin(3, &stored);
     assert_true(raft_next_message(&raft, &message));
     struct raft_reply reply = {.epoch = 4, .leader = 2, .leader_is_reachable = true, .high_watermark = 8};
-    raft_answered(&raft, message.ticket, &reply);
+    raft_handle_response(&raft, message.ticket, &reply);
     raft_log_appended(&raft);
     assert_int_equal(raft.high_watermark, 8);
     assert_true(raft_next_message(&raft, &message));
     reply.is_diverging = true;
     reply.point = (struct raft_point){7, 4};
-    assert_int_equal(raft_answered(&raft, message.ticket, &reply), RAFT_IGNORE);
+    assert_int_equal(raft_handle_response(&raft, message.ticket, &reply), RAFT_IGNORE);
     assert_false(raft.todo.truncate);
     assert_int_equal(raft.conflicts, 1);
 }
@@ -414,8 +414,8 @@ static void a_late_answer_of_who_has_resigned_does_not_put_off_his_successor(voi
     begin(4, &(struct raft_election){4, 2, {.id = RAFT_NONE}});
     assert_true(raft_next_message(&raft, &fetch));
     raft_handle_end_epoch(&raft, &end, &call);
-    assert_true(raft_next_answer(&raft, &answer));
-    assert_int_equal(raft_answered(&raft, fetch.ticket, &reply), RAFT_APPEND);
+    assert_true(raft_next_response(&raft, &answer));
+    assert_int_equal(raft_handle_response(&raft, fetch.ticket, &reply), RAFT_APPEND);
     raft_log_appended(&raft);
     assert_true(ask(3, 4, true, (struct raft_point){0, 0}).granted);
     pass(250);
@@ -496,11 +496,11 @@ static void a_new_leader_says_nothing_of_what_was_committed_before(void **state)
     begin(3, &stored);
     assert_true(raft_next_message(&raft, &message));
     struct raft_reply reply = {.epoch = 4, .leader = 2, .leader_is_reachable = true, .high_watermark = 9};
-    raft_answered(&raft, message.ticket, &reply);
+    raft_handle_response(&raft, message.ticket, &reply);
     raft_log_appended(&raft);
     win_election();
     assert_int_equal(raft.high_watermark, 9);
-    assert_int_equal(raft_told_watermark(&raft), -1); /* it might go back for who has heard of more */
+    assert_int_equal(raft_reported_watermark(&raft), -1); /* it might go back for who has heard of more */
 }
 
 static void an_epoch_that_has_a_leader_gets_no_vote(void **state)
@@ -510,7 +510,7 @@ static void an_epoch_that_has_a_leader_gets_no_vote(void **state)
     begin(3, NULL);
     raft_handle_begin_epoch(&raft, &begin_epoch, &call);
     store();
-    assert_true(raft_next_answer(&raft, &answer));
+    assert_true(raft_next_response(&raft, &answer));
     assert_int_equal(raft.state, RAFT_UNATTACHED);
     assert_false(ask(3, 4, false, (struct raft_point){9, 3}).granted);
 }
@@ -520,11 +520,11 @@ static void who_mends_its_log_votes_when_all_that_is_committed_is_on_its_device(
     struct raft_message fetch;
     const struct raft_reply reply = {.epoch = 4, .leader = 2, .leader_is_reachable = true, .high_watermark = 10};
     begin(3, &(struct raft_election){4, 2, {.id = RAFT_NONE}});
-    raft.is_mending = true;
+    raft.is_repairing = true;
     for (int64_t end = 5; end <= 10; end += 5) {
-        assert_false(raft_may_stand(&raft));
+        assert_false(raft_may_be_candidate(&raft));
         assert_true(raft_next_message(&raft, &fetch));
-        assert_int_equal(raft_answered(&raft, fetch.ticket, &reply), RAFT_APPEND);
+        assert_int_equal(raft_handle_response(&raft, fetch.ticket, &reply), RAFT_APPEND);
         log_.end = log_.flushed = end;
         raft_log_appended(&raft);
         raft_log_flushed(&raft);
