@@ -8,8 +8,8 @@
 static void finish(struct quorum_change *change, int16_t error, const char *why)
 {
     struct quorum *quorum = change->_quorum;
-    if (quorum->change == change)
-        quorum->change = NULL;
+    if (quorum->changes.open == change)
+        quorum->changes.open = NULL;
     change->error = error;
     change->why = why;
     change->done(change);
@@ -34,7 +34,7 @@ static int16_t refuse_early(const struct quorum *quorum, const struct quorum_cha
         *why = "The voter's id or directory id is not valid.";
         return KAFKA_ERROR_INVALID_REQUEST;
     }
-    if (quorum->change != NULL) {
+    if (quorum->changes.open != NULL) {
         *why = "Request timed out waiting for leader to handle previous voter change request.";
         return KAFKA_ERROR_REQUEST_TIMED_OUT;
     }
@@ -86,7 +86,7 @@ static struct quorum_voters *copy_voters(struct quorum *quorum)
 
 void quorum_look_at_change(struct quorum *quorum)
 {
-    struct quorum_change *change = quorum->change;
+    struct quorum_change *change = quorum->changes.open;
     if (change == NULL || change->_offset < 0)
         return; /* ApiVersions to the new voter is in flight */
     if (quorum->committed >= change->_offset)
@@ -101,9 +101,10 @@ void quorum_look_at_change(struct quorum *quorum)
 
 static int64_t caught_up_ms(const struct quorum *quorum, struct raft_key key)
 {
-    for (int i = 0; i < quorum->observer_count; i++)
-        if (quorum->observers[i].key.id == key.id && uuid_equal(quorum->observers[i].key.directory, key.directory))
-            return quorum->observers[i].caught_up_ms;
+    for (int i = 0; i < quorum->server.observer_count; i++)
+        if (quorum->server.observers[i].key.id == key.id &&
+            uuid_equal(quorum->server.observers[i].key.directory, key.directory))
+            return quorum->server.observers[i].caught_up_ms;
     return -1;
 }
 
@@ -132,7 +133,7 @@ static void probed(struct node_call *call)
     struct api_versions_response response;
     const char *why = "The new voter does not respond.";
     int16_t error = KAFKA_ERROR_REQUEST_TIMED_OUT;
-    quorum->question_count--;
+    quorum->network.request_count--;
     if (call->err == ERR_OK && peer_decode(&call->got, &response) == ERR_OK) {
         error = KAFKA_ERROR_INVALID_REQUEST;
         why = "The new voter does not support this kraft.version.";
@@ -171,8 +172,8 @@ void quorum_add_voter(struct quorum *quorum, struct quorum_change *change)
         finish(change, error != KAFKA_ERROR_NONE ? error : KAFKA_ERROR_REQUEST_TIMED_OUT, why);
         return;
     }
-    quorum->change = change;
-    quorum->question_count++;
+    quorum->changes.open = change;
+    quorum->network.request_count++;
     arena_init(&change->_arena, quorum->mem, 1 << 20);
     change->_hello = (struct api_versions_request){.client_software_name = SLICE_LITERAL("ringmain"),
                                                    .client_software_version = SLICE_LITERAL(RINGMAIN_VERSION)};
@@ -202,7 +203,7 @@ void quorum_remove_voter(struct quorum *quorum, struct quorum_change *change)
     for (int32_t i = 0; i < next->keys.count; i++)
         if (next->keys.keys[i].id == change->key.id)
             quorum_drop_voter(next, i--);
-    quorum->change = change;
+    quorum->changes.open = change;
     error = write_change(quorum, next);
     MEM_DELETE(quorum->mem, next);
     written(change, error, false);
@@ -213,18 +214,18 @@ void quorum_remove_voter(struct quorum *quorum, struct quorum_change *change)
 /* With kraft.version 0 the voter is only kept in memory, because the upgrade needs every voter's directory id. */
 static int16_t describe(struct quorum *quorum, const struct quorum_change *change)
 {
-    if (quorum->described == NULL || quorum->described->offset != quorum->raft.election.epoch) {
-        if (quorum->described == NULL)
-            quorum->described = MEM_NEW(quorum->mem, struct quorum_voters);
-        if (quorum->described == NULL)
+    if (quorum->changes.described == NULL || quorum->changes.described->offset != quorum->raft.election.epoch) {
+        if (quorum->changes.described == NULL)
+            quorum->changes.described = MEM_NEW(quorum->mem, struct quorum_voters);
+        if (quorum->changes.described == NULL)
             return KAFKA_ERROR_REQUEST_TIMED_OUT;
-        quorum->described->keys.count = 0;
-        quorum->described->offset = quorum->raft.election.epoch;
+        quorum->changes.described->keys.count = 0;
+        quorum->changes.described->offset = quorum->raft.election.epoch;
     }
-    for (int32_t i = 0; i < quorum->described->keys.count; i++)
-        if (quorum->described->keys.keys[i].id == change->key.id)
-            quorum_drop_voter(quorum->described, i--);
-    quorum_put_voter(quorum->described, change->key, change->address.host, change->address.port);
+    for (int32_t i = 0; i < quorum->changes.described->keys.count; i++)
+        if (quorum->changes.described->keys.keys[i].id == change->key.id)
+            quorum_drop_voter(quorum->changes.described, i--);
+    quorum_put_voter(quorum->changes.described, change->key, change->address.host, change->address.port);
     return KAFKA_ERROR_NONE;
 }
 
@@ -239,7 +240,7 @@ void quorum_update_voter(struct quorum *quorum, struct quorum_change *change)
                     change->lowest >= 0 && change->highest >= change->lowest;
     if (error == KAFKA_ERROR_NONE && !is_valid)
         error = KAFKA_ERROR_INVALID_REQUEST;
-    if (error == KAFKA_ERROR_NONE && (quorum->change != NULL || raft_reported_watermark(&quorum->raft) < 0))
+    if (error == KAFKA_ERROR_NONE && (quorum->changes.open != NULL || raft_reported_watermark(&quorum->raft) < 0))
         error = KAFKA_ERROR_REQUEST_TIMED_OUT;
     int32_t at = 0;
     while (at < quorum->raft.voters.count && quorum->raft.voters.keys[at].id != change->key.id)
@@ -272,7 +273,7 @@ void quorum_update_own_address(struct quorum *quorum)
     const struct quorum_voters *voters = quorum_voters(quorum);
     const struct quorum_address *own = &quorum->options.own;
     if (quorum->raft.state != RAFT_LEADER || quorum->kraft_version == 0 || own->host.length == 0 ||
-        own->host.length >= NODE_LINK_HOST_SIZE || quorum->change != NULL || quorum->raft.is_stopping ||
+        own->host.length >= NODE_LINK_HOST_SIZE || quorum->changes.open != NULL || quorum->raft.is_stopping ||
         !raft_is_voter(&quorum->raft) || raft_reported_watermark(&quorum->raft) <= voters->offset ||
         raft_reported_watermark(&quorum->raft) < 0)
         return;
@@ -311,14 +312,15 @@ int16_t quorum_upgrade(struct quorum *quorum, int16_t level, const char **why)
     if (error != KAFKA_ERROR_NONE)
         return error;
     struct quorum_change own = {.key = {quorum->node_id, quorum->options.directory_id}, .address = quorum->options.own};
-    if (describe(quorum, &own) != KAFKA_ERROR_NONE || quorum->described->keys.count < quorum->raft.voters.count) {
+    if (describe(quorum, &own) != KAFKA_ERROR_NONE ||
+        quorum->changes.described->keys.count < quorum->raft.voters.count) {
         *why = "not every voter has reported its directory id to the active controller; this takes a few seconds after "
                "an election";
         return KAFKA_ERROR_INVALID_UPDATE_VERSION;
     }
     put_i16(version + 2, level);
     wire_writer_init(&value, quorum->mem);
-    enum err err = quorum_write_voters(quorum, quorum->described, &value);
+    enum err err = quorum_write_voters(quorum, quorum->changes.described, &value);
     struct quorum_control records[] = {{CONTROL_KRAFT_VERSION, slice_of(version, sizeof version)},
                                        {CONTROL_VOTERS, slice_of(value.data, value.length)}};
     if (err == ERR_OK)

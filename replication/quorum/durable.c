@@ -74,7 +74,7 @@ static enum err write_point(const struct quorum *quorum, struct fs *fs, int64_t 
 static void note_ended(struct quorum *quorum, int64_t point, enum err err)
 {
     if (err == ERR_OK)
-        quorum->noted = point;
+        quorum->checkpoint.offset = point;
     else
         DIAG(quorum->io, DIAG_WARN, "the recovery point of the metadata log cannot be written", "error=\"%s\"",
              err_text(err));
@@ -83,7 +83,7 @@ static void note_ended(struct quorum *quorum, int64_t point, enum err err)
 void quorum_note_committed(struct quorum *quorum, struct fs *fs)
 {
     int64_t point = committed_point(quorum);
-    if (point > quorum->noted)
+    if (point > quorum->checkpoint.offset)
         note_ended(quorum, point, write_point(quorum, fs, point));
 }
 
@@ -91,36 +91,36 @@ void quorum_note_committed(struct quorum *quorum, struct fs *fs)
 
 static void write_note(struct io_job *job, struct fs *fs)
 {
-    struct quorum *quorum = CONTAINER_OF(job, struct quorum, note);
-    quorum->note_err = write_point(quorum, fs, quorum->note_point);
+    struct quorum *quorum = CONTAINER_OF(job, struct quorum, checkpoint.job);
+    quorum->checkpoint.err = write_point(quorum, fs, quorum->checkpoint.pending_offset);
 }
 
 static void note_written(struct io_job *job)
 {
-    struct quorum *quorum = CONTAINER_OF(job, struct quorum, note);
-    quorum->is_noting = false;
-    note_ended(quorum, quorum->note_point, quorum->note_err);
+    struct quorum *quorum = CONTAINER_OF(job, struct quorum, checkpoint.job);
+    quorum->checkpoint.is_writing = false;
+    note_ended(quorum, quorum->checkpoint.pending_offset, quorum->checkpoint.err);
     quorum_note_later(quorum);
 }
 
 static void note_is_due(struct io_timer *timer)
 {
-    struct quorum *quorum = CONTAINER_OF(timer, struct quorum, note_timer);
-    quorum->is_noting = true;
-    quorum->note_point = committed_point(quorum);
-    quorum->note = (struct io_job){.work = write_note, .done = note_written};
-    io_job_start(quorum->io, &quorum->note);
+    struct quorum *quorum = CONTAINER_OF(timer, struct quorum, checkpoint.timer);
+    quorum->checkpoint.is_writing = true;
+    quorum->checkpoint.pending_offset = committed_point(quorum);
+    quorum->checkpoint.job = (struct io_job){.work = write_note, .done = note_written};
+    io_job_start(quorum->io, &quorum->checkpoint.job);
 }
 
 void quorum_note_later(struct quorum *quorum)
 {
-    if (quorum->is_stopping || io_timer_running(&quorum->note_timer) || quorum->is_noting || quorum->failed ||
-        committed_point(quorum) <= quorum->noted)
+    if (quorum->is_stopping || io_timer_running(&quorum->checkpoint.timer) || quorum->checkpoint.is_writing ||
+        quorum->failed || committed_point(quorum) <= quorum->checkpoint.offset)
         return;
-    quorum->note_timer.fire = note_is_due;
+    quorum->checkpoint.timer.fire = note_is_due;
     /* The first records are checkpointed at once: after a crash they identify the cluster's history (history.c). */
-    bool is_first = !quorum->is_alone && quorum->noted < 2 && quorum->note_err == ERR_OK;
-    int64_t at_ns = io_now_ns(quorum->io) + (is_first ? 0 : quorum->note_interval_ms * 1000000);
-    if (io_timer_start(quorum->io, &quorum->note_timer, at_ns) != ERR_OK)
+    bool is_first = !quorum->is_alone && quorum->checkpoint.offset < 2 && quorum->checkpoint.err == ERR_OK;
+    int64_t at_ns = io_now_ns(quorum->io) + (is_first ? 0 : quorum->checkpoint.interval_ms * 1000000);
+    if (io_timer_start(quorum->io, &quorum->checkpoint.timer, at_ns) != ERR_OK)
         MAYBE(false); /* without memory for it: after the next commit */
 }

@@ -74,11 +74,11 @@ static void print_election(struct quorum *quorum)
                          quorum->raft.voters.keys[i].id);
     uuid_format(election->vote.id < 0 ? (struct uuid){{0}} : election->vote.directory, directory);
     if (quorum->kraft_version > 0)
-        snprintf(quorum->election_text, sizeof quorum->election_text,
+        snprintf(quorum->store.text, sizeof quorum->store.text,
                  "{\"leaderId\":%d,\"leaderEpoch\":%d,\"votedId\":%d,\"votedDirectoryId\":\"%s\",\"data_version\":1}",
                  election->leader, election->epoch, election->vote.id, directory);
     else
-        snprintf(quorum->election_text, sizeof quorum->election_text,
+        snprintf(quorum->store.text, sizeof quorum->store.text,
                  "{\"clusterId\":\"\",\"leaderId\":%d,\"leaderEpoch\":%d,\"votedId\":%d,\"appliedOffset\":0,"
                  "\"currentVoters\":[%s],\"data_version\":0}",
                  election->leader, election->epoch, election->vote.id, voters);
@@ -89,7 +89,7 @@ static enum err write_text(const struct quorum *quorum, struct fs *fs)
     char path[FS_PATH_MAX];
     if (!election_path(quorum, path))
         return ERR_LIMIT;
-    return fs_write_file(fs, path, quorum->election_text, strlen(quorum->election_text));
+    return fs_write_file(fs, path, quorum->store.text, strlen(quorum->store.text));
 }
 
 enum err quorum_write_election(struct quorum *quorum, struct fs *fs)
@@ -107,20 +107,20 @@ enum err quorum_write_election(struct quorum *quorum, struct fs *fs)
 
 static void write_election(struct io_job *job, struct fs *fs)
 {
-    struct quorum *quorum = CONTAINER_OF(job, struct quorum, store);
-    quorum->store_err = write_text(quorum, fs);
+    struct quorum *quorum = CONTAINER_OF(job, struct quorum, store.job);
+    quorum->store.err = write_text(quorum, fs);
 }
 
 static void election_written(struct io_job *job)
 {
-    struct quorum *quorum = CONTAINER_OF(job, struct quorum, store);
-    quorum->is_storing = false;
-    if (quorum->store_err == ERR_OK) {
-        raft_election_stored(&quorum->raft, quorum->storing_change);
+    struct quorum *quorum = CONTAINER_OF(job, struct quorum, store.job);
+    quorum->store.is_writing = false;
+    if (quorum->store.err == ERR_OK) {
+        raft_election_stored(&quorum->raft, quorum->store.change);
     } else {
         DIAG(quorum->io, DIAG_ERROR,
              "quorum-state cannot be written; this node does not take part in elections until the write succeeds",
-             "error=\"%s\"", err_text(quorum->store_err));
+             "error=\"%s\"", err_text(quorum->store.err));
         quorum->raft.todo.store_election = true;
         if (io_timer_start(quorum->io, &quorum->timer, io_now_ns(quorum->io) + QUORUM_PAUSE_MS * 1000000LL) == ERR_OK)
             return;
@@ -130,10 +130,10 @@ static void election_written(struct io_job *job)
 
 void quorum_store_election(struct quorum *quorum)
 {
-    quorum->is_storing = true;
+    quorum->store.is_writing = true;
     quorum->raft.todo.store_election = false;
-    quorum->storing_change = raft_election_change(&quorum->raft);
+    quorum->store.change = raft_election_change(&quorum->raft);
     print_election(quorum);
-    quorum->store = (struct io_job){.work = write_election, .done = election_written};
-    io_job_start(quorum->io, &quorum->store);
+    quorum->store.job = (struct io_job){.work = write_election, .done = election_written};
+    io_job_start(quorum->io, &quorum->store.job);
 }

@@ -43,7 +43,7 @@ static enum err take_batches(struct quorum *quorum, struct log_batches *batches)
         struct list *link = list_pop_front(&kept);
         const struct quorum_entry *entry = CONTAINER_OF(link, struct quorum_entry, link);
         list_push_back(&quorum->entries, link);
-        quorum->bytes_since_snapshot += (int64_t)entry->size;
+        quorum->snapshots.new_bytes += (int64_t)entry->size;
         if ((entry->header.attributes & BATCH_CONTROL) != 0 && err == ERR_OK)
             err = quorum_note_control(quorum, &entry->header, entry->data);
     }
@@ -79,15 +79,15 @@ void quorum_take_records(struct quorum *quorum, struct slice records)
 
 /* ---- truncation ------------------------------------------------------------------------------------------------- */
 
-static void truncated(struct log_truncation *cut)
+static void truncated(struct log_truncation *truncation)
 {
-    struct quorum *quorum = CONTAINER_OF(cut, struct quorum, cut);
-    quorum->is_cutting = false;
-    if (err_is_shortage(cut->err)) {
+    struct quorum *quorum = CONTAINER_OF(truncation, struct quorum, follower.truncation);
+    quorum->follower.is_truncating = false;
+    if (err_is_shortage(truncation->err)) {
         quorum_event(quorum); /* todo.truncate is still set, so it is retried */
         return;
     }
-    quorum->failed |= cut->err != ERR_OK;
+    quorum->failed |= truncation->err != ERR_OK;
     quorum->next_offset = log_end_offset(quorum->log);
     quorum->raft.todo.truncate = false;
     if (!quorum->failed)
@@ -108,9 +108,9 @@ void quorum_truncate(struct quorum *quorum)
         quorum_free_entry(quorum, last);
     }
     quorum_forget_voters(quorum, to);
-    quorum->is_cutting = true;
-    quorum->cut = (struct log_truncation){.done = truncated, .offset = to};
-    log_truncate(quorum->log, &quorum->cut);
+    quorum->follower.is_truncating = true;
+    quorum->follower.truncation = (struct log_truncation){.done = truncated, .offset = to};
+    log_truncate(quorum->log, &quorum->follower.truncation);
 }
 
 /* ---- a snapshot ------------------------------------------------------------------------------------------------- */
@@ -121,7 +121,7 @@ struct quorum_load {
     struct quorum_kept *kept; /* describes the file once it is written */
     struct wire_writer bytes;
     struct io_job job;
-    struct log_truncation cut;
+    struct log_truncation truncation;
     enum err err;
     char path[FS_PATH_MAX];
     bool is_busy;
@@ -129,8 +129,8 @@ struct quorum_load {
 
 static void free_load(struct quorum *quorum)
 {
-    struct quorum_load *load = quorum->load;
-    quorum->load = NULL;
+    struct quorum_load *load = quorum->follower.load;
+    quorum->follower.load = NULL;
     wire_writer_fini(&load->bytes);
     if (load->kept != NULL)
         MEM_DELETE(quorum->mem, load->kept);
@@ -139,27 +139,27 @@ static void free_load(struct quorum *quorum)
 
 void quorum_drop_load(struct quorum *quorum)
 {
-    if (quorum->load != NULL && !quorum->load->is_busy)
+    if (quorum->follower.load != NULL && !quorum->follower.load->is_busy)
         free_load(quorum);
 }
 
 static void load_failed(struct quorum *quorum, const char *why)
 {
     DIAG(quorum->io, DIAG_ERROR, "a fetched metadata snapshot cannot be loaded", "offset=%lld reason=\"%s\"",
-         (long long)quorum->load->id.offset, why);
+         (long long)quorum->follower.load->id.offset, why);
     quorum->failed = true; /* the log or the image is incomplete until a restart */
-    quorum->load->is_busy = false;
+    quorum->follower.load->is_busy = false;
     free_load(quorum);
 }
 
 /* The log is now empty and starts at the snapshot's end. The snapshot replaces everything that was applied. */
-static void log_is_restarted(struct log_truncation *cut)
+static void log_is_restarted(struct log_truncation *truncation)
 {
-    struct quorum_load *load = CONTAINER_OF(cut, struct quorum_load, cut);
+    struct quorum_load *load = CONTAINER_OF(truncation, struct quorum_load, truncation);
     struct quorum *quorum = load->quorum;
     char why[512] = "";
-    if (cut->err != ERR_OK) {
-        load_failed(quorum, err_text(cut->err));
+    if (truncation->err != ERR_OK) {
+        load_failed(quorum, err_text(truncation->err));
         return;
     }
     free_entries(quorum, &quorum->entries);
@@ -180,7 +180,7 @@ static void log_is_restarted(struct log_truncation *cut)
     quorum->committed = load->id.offset - 1;
     quorum->committed_epoch = load->id.epoch;
     quorum->next_offset = load->id.offset;
-    quorum->bytes_since_snapshot = 0;
+    quorum->snapshots.new_bytes = 0;
     quorum->replay->settled(quorum->replay, quorum->committed, quorum->committed_epoch);
     free_load(quorum);
     raft_log_truncated(&quorum->raft);
@@ -201,26 +201,27 @@ static void snapshot_is_written(struct io_job *job)
         load_failed(load->quorum, err_text(load->err));
         return;
     }
-    load->cut = (struct log_truncation){.done = log_is_restarted, .offset = load->id.offset};
-    log_restart_at(load->quorum->log, &load->cut);
+    load->truncation = (struct log_truncation){.done = log_is_restarted, .offset = load->id.offset};
+    log_restart_at(load->quorum->log, &load->truncation);
 }
 
 static struct quorum_load *load_of(struct quorum *quorum, struct raft_point id)
 {
-    if (quorum->load != NULL && quorum->load->id.offset == id.offset && quorum->load->id.epoch == id.epoch)
-        return quorum->load;
+    if (quorum->follower.load != NULL && quorum->follower.load->id.offset == id.offset &&
+        quorum->follower.load->id.epoch == id.epoch)
+        return quorum->follower.load;
     quorum_drop_load(quorum);
-    quorum->load = MEM_NEW(quorum->mem, struct quorum_load);
-    if (quorum->load == NULL)
+    quorum->follower.load = MEM_NEW(quorum->mem, struct quorum_load);
+    if (quorum->follower.load == NULL)
         return NULL;
-    quorum->load->quorum = quorum;
-    quorum->load->id = id;
-    wire_writer_init(&quorum->load->bytes, quorum->mem);
-    quorum_snapshot_path(quorum, id, quorum->load->path);
-    quorum->load->kept = MEM_NEW(quorum->mem, struct quorum_kept);
-    if (quorum->load->kept == NULL)
+    quorum->follower.load->quorum = quorum;
+    quorum->follower.load->id = id;
+    wire_writer_init(&quorum->follower.load->bytes, quorum->mem);
+    quorum_snapshot_path(quorum, id, quorum->follower.load->path);
+    quorum->follower.load->kept = MEM_NEW(quorum->mem, struct quorum_kept);
+    if (quorum->follower.load->kept == NULL)
         free_load(quorum);
-    return quorum->load;
+    return quorum->follower.load;
 }
 
 void quorum_take_piece(struct quorum *quorum, struct raft_point id, int64_t size, struct slice bytes, bool is_whole)

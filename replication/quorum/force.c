@@ -12,7 +12,7 @@ struct quorum_summary quorum_summarize(struct quorum *quorum, struct fs *fs)
     quorum_view_init(quorum);
     struct quorum_summary summary = {.end = quorum->view.end(&quorum->view),
                                      .kraft_version = quorum->kraft_version,
-                                     .voters = quorum->previous_voters};
+                                     .voters = quorum->previous.voters};
     summary.epoch = summary.end.epoch;
     if (quorum->kraft_version > 0)
         summary.voters = quorum_ids_of(&quorum_voters(quorum)->keys);
@@ -35,7 +35,7 @@ static enum err force_append_voters(struct quorum *quorum, struct raft_key self)
         return ERR_NO_MEMORY;
     (void)quorum_address_of(quorum, self.id, &address);
     quorum_put_voter(voters, self, address.host, address.port);
-    quorum->options.listener = slice_from_string(quorum->voters_listener);
+    quorum->options.listener = slice_from_string(quorum->previous.listener);
     wire_writer_init(&value, quorum->mem);
     enum err err = quorum_write_voters(quorum, voters, &value);
     if (err == ERR_OK)

@@ -89,6 +89,91 @@ enum {
     QUORUM_PAUSE_MS = 100,       /* after a shortage */
 };
 
+struct quorum_network { /* send.c */
+    struct list nodes;
+    struct quorum_address leader; /* as another node has reported it */
+    char leader_host[NODE_LINK_HOST_SIZE];
+    int next_server;
+    int request_count;      /* in flight */
+    int32_t refused_count;  /* connections that were refused in a row */
+    int64_t leave_until_ms; /* stopping: successors are notified until then; -1: the connections are closed */
+    struct {                /* the latest successful Fetch */
+        int64_t sent_ns, high_watermark;
+    } last_fetch;
+};
+
+struct quorum_server {   /* serve.c */
+    struct list fetches; /* parked */
+    struct quorum_observer *observers;
+    int fetch_count, observer_count;
+};
+
+struct quorum_changes {              /* change.c */
+    struct quorum_change *open;      /* NULL: the voters are not being changed */
+    struct quorum_voters *described; /* LEADER, kraft.version 0: voters that have reported their directory ids */
+};
+
+struct quorum_joining {     /* join.c */
+    int32_t reported_epoch; /* of the last leader that accepted UpdateRaftVoter */
+    int64_t due_ms;         /* FOLLOWER: of the next request; -1: none */
+    bool is_in_flight;
+};
+
+struct quorum_previous {      /* voter_guard.c */
+    struct quorum_ids voters; /* the last that the log named at the start */
+    int32_t epoch;
+    char listener[64]; /* the listener name in the last voters record */
+};
+
+struct quorum_clock { /* clocks.c */
+    int64_t records_are_new_until_ms;
+    bool differs;
+};
+
+struct quorum_store { /* election.c: the write of quorum-state */
+    struct io_job job;
+    uint64_t change;
+    enum err err;
+    bool is_writing;
+    char text[1024];
+};
+
+struct quorum_repair { /* repair.c: the corrupt files in `damaged/` */
+    struct io_job job;
+    enum err err;
+    bool has_files, is_deleting;
+};
+
+struct quorum_follower { /* follow.c */
+    struct log_truncation truncation;
+    bool is_truncating;
+    struct quorum_load *load; /* the snapshot that is being fetched; NULL: none */
+};
+
+struct quorum_snapshots {              /* snapshot.c */
+    struct raft_point newest;          /* offset 0: none */
+    struct list kept;                  /* all but the one that ends at offset 0 */
+    int64_t new_bytes, interval_bytes; /* appended since the last one, and the limit */
+    int64_t written_ms, interval_ms;   /* interval 0: no time limit */
+    bool is_writing;
+};
+
+struct quorum_retention {          /* retain.c */
+    struct list dropped, deleting; /* snapshots that wait for the job, and those that it is deleting */
+    struct io_job job;
+    struct io_timer timer;
+    int64_t limit_bytes, limit_ms; /* below 0: none */
+    bool is_deleting;
+};
+
+struct quorum_checkpoint { /* durable.c: the recovery point; records below `offset` are never truncated */
+    struct io_job job;
+    struct io_timer timer;
+    int64_t offset, pending_offset, interval_ms;
+    enum err err;
+    bool is_writing;
+};
+
 struct quorum {
     struct io *io;
     struct mem *mem;
@@ -101,6 +186,7 @@ struct quorum {
     int64_t next_offset; /* of the next proposal */
     int64_t committed;   /* last committed offset */
     int32_t committed_epoch;
+    int64_t committed_ms; /* the time of the last committed batch; -1: unknown */
     bool failed;
     struct list queued;  /* entries of this turn's proposals */
     struct list entries; /* in the log, not committed */
@@ -115,71 +201,24 @@ struct quorum {
     struct io_timer timer;
     struct list voters;             /* struct quorum_voters; never empty */
     _Atomic(int16_t) kraft_version; /* read by every shard */
-    bool is_started, was_active, has_told_failure;
-    struct list nodes;
-    struct quorum_address heard; /* the leader's, as somebody has told it */
-    char heard_host[NODE_LINK_HOST_SIZE];
-    int next_server;
-    struct quorum_change *change;    /* of the voters; NULL: none is open */
-    struct quorum_voters *described; /* LEADER, kraft.version 0: voters that have said who they are */
-    int32_t described_epoch;         /* to whom this voter has said it last */
-    int64_t join_ms;                 /* FOLLOWER: when it is time to say something about itself; -1: it is not */
-    bool is_joining;
-    int question_count;     /* on their way to other nodes */
-    int32_t refused_count;  /* in a row, because nobody listened at that node's port */
-    int64_t leave_until_ms; /* stopping: successors are told until then; -1: the connections are closed */
-    struct {                /* the latest successful Fetch */
-        int64_t sent_ns, high_watermark;
-    } told;
-
-    struct quorum_history history;
-    struct quorum_report report;
+    bool is_started, is_stopping, was_active, has_told_failure;
     enum quorum_refusal refusal;
     char refusal_text[512];
-    struct quorum_ids previous_voters; /* the last that the log named at the start: voter_guard.c */
-    int32_t previous_voters_epoch;
-    char voters_listener[64]; /* the listener name in the last voters record */
 
-    int64_t records_are_new_until_ms; /* clocks.c */
-    bool clock_differs;
-
-    struct list fetches; /* parked */
-    int fetch_count;
-    struct quorum_observer *observers;
-    int observer_count;
-
-    bool is_storing; /* quorum-state */
-    uint64_t storing_change;
-    struct io_job store;
-    enum err store_err;
-    char election_text[1024];
-
-    bool has_damaged, is_clearing; /* files that were set aside: repair.c */
-    struct io_job clearing;
-    enum err clearing_err;
-
-    struct log_truncation cut;
-    bool is_cutting;
-    struct quorum_load *load; /* a snapshot that comes in pieces; NULL: none */
-
-    /* ---- snapshots, and how far all is committed ---- */
-    int64_t bytes_since_snapshot, bytes_between_snapshots;
-    int64_t snapshot_at_ms, snapshot_interval_ms; /* 0: no time rule */
-    bool is_writing_snapshot;
-    struct raft_point snapshot; /* the newest; offset 0: none */
-    struct list kept;           /* all of them; not the one that ends at offset 0 */
-    struct list dropped;        /* their files are to go */
-    struct list leaving;        /* and are on their way */
-    struct io_job removal;
-    bool is_removing;
-    struct io_timer retain_timer;
-    int64_t retention_bytes, retention_ms; /* below 0: no limit */
-    int64_t committed_ms;                  /* the time of the last committed batch; -1: unknown */
-    struct io_timer note_timer; /* of the recovery point: what was committed up to `noted` is never cut off */
-    struct io_job note;
-    int64_t noted, note_point, note_interval_ms;
-    enum err note_err;
-    bool is_noting, is_stopping;
+    struct quorum_network network;
+    struct quorum_server server;
+    struct quorum_changes changes;
+    struct quorum_joining join;
+    struct quorum_previous previous;
+    struct quorum_clock clock;
+    struct quorum_store store;
+    struct quorum_repair repair;
+    struct quorum_follower follower;
+    struct quorum_snapshots snapshots;
+    struct quorum_retention retention;
+    struct quorum_checkpoint checkpoint;
+    struct quorum_history history;
+    struct quorum_report report;
     char directory[FS_PATH_MAX];
 };
 

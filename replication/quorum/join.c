@@ -26,9 +26,9 @@ static void join_done(struct node_call *call)
     struct update_raft_voter_response response;
     if (call->api_key == API_UPDATE_RAFT_VOTER && call->err == ERR_OK && peer_decode(&call->got, &response) == ERR_OK &&
         response.error_code == KAFKA_ERROR_NONE)
-        quorum->described_epoch = join->epoch;
-    quorum->is_joining = false;
-    quorum->question_count--;
+        quorum->join.reported_epoch = join->epoch;
+    quorum->join.is_in_flight = false;
+    quorum->network.request_count--;
     arena_fini(&join->arena);
     MEM_DELETE(quorum->mem, join);
     quorum_event(quorum);
@@ -37,7 +37,7 @@ static void join_done(struct node_call *call)
 static bool join_is_reported(const struct quorum *quorum, const struct quorum_voters *voters, int32_t at)
 {
     if (quorum->kraft_version == 0)
-        return quorum->described_epoch == quorum->raft.election.epoch;
+        return quorum->join.reported_epoch == quorum->raft.election.epoch;
     return voters->ports[at] == quorum->options.own.port &&
            slice_equal_string(quorum->options.own.host, voters->hosts[at]);
 }
@@ -90,14 +90,14 @@ void quorum_join(struct quorum *quorum)
     int64_t now_ms = quorum_now_ms(quorum);
     struct quorum_address leader;
     if (quorum->raft.state != RAFT_FOLLOWER || quorum->options.own.host.length == 0 || quorum->is_stopping) {
-        quorum->join_ms = -1;
+        quorum->join.due_ms = -1;
         return;
     }
-    if (quorum->join_ms < 0)
-        quorum->join_ms = now_ms + quorum->raft.settings.fetch_timeout_ms;
-    if (quorum->is_joining || now_ms < quorum->join_ms)
+    if (quorum->join.due_ms < 0)
+        quorum->join.due_ms = now_ms + quorum->raft.settings.fetch_timeout_ms;
+    if (quorum->join.is_in_flight || now_ms < quorum->join.due_ms)
         return;
-    quorum->join_ms = now_ms + quorum->raft.settings.fetch_timeout_ms;
+    quorum->join.due_ms = now_ms + quorum->raft.settings.fetch_timeout_ms;
     struct join *join = MEM_NEW(quorum->mem, struct join);
     if (join == NULL)
         return;
@@ -114,7 +114,7 @@ void quorum_join(struct quorum *quorum)
     join->call.request = &join->update;
     join->call.arena = &join->arena;
     join->call.timeout_ms = quorum->raft.settings.request_timeout_ms;
-    quorum->is_joining = true;
-    quorum->question_count++;
+    quorum->join.is_in_flight = true;
+    quorum->network.request_count++;
     node_link_request(&node->links[0], &join->call);
 }

@@ -179,12 +179,12 @@ static void set_timer(struct quorum *quorum)
     int64_t fetch_deadline_ns = quorum_next_patience_ns(quorum);
     if (fetch_deadline_ns >= 0 && fetch_deadline_ns < at_ns)
         at_ns = fetch_deadline_ns;
-    if (quorum->join_ms >= 0 && quorum->join_ms * 1000000 < at_ns)
-        at_ns = quorum->join_ms * 1000000;
-    if (quorum->change != NULL && quorum->change->_until_ms * 1000000 < at_ns)
-        at_ns = quorum->change->_until_ms * 1000000;
-    if (quorum->is_stopping && quorum->leave_until_ms >= 0 && quorum->leave_until_ms * 1000000 < at_ns)
-        at_ns = quorum->leave_until_ms * 1000000;
+    if (quorum->join.due_ms >= 0 && quorum->join.due_ms * 1000000 < at_ns)
+        at_ns = quorum->join.due_ms * 1000000;
+    if (quorum->changes.open != NULL && quorum->changes.open->_until_ms * 1000000 < at_ns)
+        at_ns = quorum->changes.open->_until_ms * 1000000;
+    if (quorum->is_stopping && quorum->network.leave_until_ms >= 0 && quorum->network.leave_until_ms * 1000000 < at_ns)
+        at_ns = quorum->network.leave_until_ms * 1000000;
     bool is_short = quorum->raft.todo.begin_epoch || quorum->raft.todo.store_election;
     if (is_short && at_ns > now_ns + QUORUM_PAUSE_MS * 1000000LL)
         at_ns = now_ns + QUORUM_PAUSE_MS * 1000000LL;
@@ -199,14 +199,14 @@ static void set_timer(struct quorum *quorum)
 static void poll_run_effects(struct quorum *quorum)
 {
     struct raft *raft = &quorum->raft;
-    if (raft->todo.truncate && !quorum->is_cutting)
+    if (raft->todo.truncate && !quorum->follower.is_truncating)
         quorum_truncate(quorum);
     note_role(quorum);
-    if (!quorum->is_cutting)
+    if (!quorum->follower.is_truncating)
         lead(quorum);
-    if (log_end_offset(quorum->log) > log_durable_offset(quorum->log) && !quorum->is_cutting)
+    if (log_end_offset(quorum->log) > log_durable_offset(quorum->log) && !quorum->follower.is_truncating)
         log_flush(quorum->log);
-    if (raft->todo.store_election && !quorum->is_storing)
+    if (raft->todo.store_election && !quorum->store.is_writing)
         quorum_store_election(quorum);
     quorum_commit(quorum, raft->high_watermark);
     quorum_look_at_change(quorum);

@@ -160,7 +160,7 @@ enum err quorum_append(struct quorum *quorum, struct list *entries, int32_t epoc
             struct quorum_entry *entry = CONTAINER_OF(link, struct quorum_entry, link);
             entry->header.base_offset = pieces[i].base_offset;
             entry->header.leader_epoch = epoch;
-            quorum->bytes_since_snapshot += (int64_t)entry->size;
+            quorum->snapshots.new_bytes += (int64_t)entry->size;
             list_push_back(&quorum->entries, link);
         }
         if (err != ERR_OK)

@@ -36,11 +36,11 @@ static void configure_log(struct quorum *quorum, const struct broker_config *con
     quorum->config.retention_ms = -1; /* what a snapshot holds goes, nothing else */
     quorum->config.retention_bytes = -1;
     quorum->config.preallocate = false;
-    quorum->bytes_between_snapshots = config->metadata_log_max_record_bytes_between_snapshots;
-    quorum->note_interval_ms = config->log_flush_offset_checkpoint_interval_ms;
-    quorum->snapshot_interval_ms = config->metadata_log_max_snapshot_interval_ms;
-    quorum->retention_bytes = config->metadata_max_retention_bytes;
-    quorum->retention_ms = config->metadata_max_retention_ms;
+    quorum->snapshots.interval_bytes = config->metadata_log_max_record_bytes_between_snapshots;
+    quorum->checkpoint.interval_ms = config->log_flush_offset_checkpoint_interval_ms;
+    quorum->snapshots.interval_ms = config->metadata_log_max_snapshot_interval_ms;
+    quorum->retention.limit_bytes = config->metadata_max_retention_bytes;
+    quorum->retention.limit_ms = config->metadata_max_retention_ms;
 }
 
 /* Going on without what was committed would mean topics that are gone. */
@@ -60,10 +60,10 @@ static enum err check_damage(const struct quorum *quorum, char why[512])
 static bool is_behind_snapshot(const struct quorum *quorum)
 {
     int32_t epoch = log_last_epoch(quorum->log);
-    bool is_older = epoch < quorum->snapshot.epoch;
-    bool is_behind = log_end_offset(quorum->log) < quorum->snapshot.offset || (epoch >= 0 && is_older);
+    bool is_older = epoch < quorum->snapshots.newest.epoch;
+    bool is_behind = log_end_offset(quorum->log) < quorum->snapshots.newest.offset || (epoch >= 0 && is_older);
     /* Alone a node's log has all that its snapshots have, unless one was written when the log had failed. */
-    return (!quorum->is_alone || is_older) && is_behind && quorum->noted <= quorum->snapshot.offset;
+    return (!quorum->is_alone || is_older) && is_behind && quorum->checkpoint.offset <= quorum->snapshots.newest.offset;
 }
 
 static const struct uuid topic_id = {{[15] = 1}}; /* Kafka's reserved id of the metadata topic */
@@ -86,14 +86,14 @@ static enum err open_log(struct quorum *quorum, struct fs *fs, char why[512])
     struct log_options log_options = {
         .directory = quorum->directory,
         .topic_id = topic_id,
-        .start_offset = has_log ? 0 : quorum->snapshot.offset, /* where its first segment does */
+        .start_offset = has_log ? 0 : quorum->snapshots.newest.offset, /* where its first segment does */
         .refuses_rot = true,
         .cuts_last_batch = !quorum_may_mend(&quorum->options),
         .config = &quorum->config,
     };
     if (err == ERR_OK)
-        err = quorum_read_point(quorum, fs, &quorum->noted, &readable);
-    log_options.recovery_point = quorum->noted;
+        err = quorum_read_point(quorum, fs, &quorum->checkpoint.offset, &readable);
+    log_options.recovery_point = quorum->checkpoint.offset;
     log_options.clean = !readable; /* every bad batch is damage */
     if (err == ERR_OK)
         err = log_open(quorum->io, fs, &log_options, &quorum->log);
@@ -101,7 +101,7 @@ static enum err open_log(struct quorum *quorum, struct fs *fs, char why[512])
         log_close(quorum->log);
         quorum->log = NULL;
         err = quorum_remove_log(quorum, fs);
-        log_options.start_offset = quorum->snapshot.offset;
+        log_options.start_offset = quorum->snapshots.newest.offset;
         if (err == ERR_OK)
             err = log_open(quorum->io, fs, &log_options, &quorum->log);
     }
@@ -152,7 +152,7 @@ static void init_raft(struct quorum *quorum, const struct raft_election *stored)
     quorum_view_init(quorum);
     struct raft_options options = {.self = {quorum->node_id, quorum->options.directory_id},
                                    .is_controller = quorum->options.is_controller || quorum->is_alone,
-                                   .is_repairing = quorum->has_damaged,
+                                   .is_repairing = quorum->repair.has_files,
                                    .started_empty = quorum->options.config->ringmain_quorum_wait_for_all_voters &&
                                                     log_end_offset(quorum->log) == 0,
                                    .settings = settings_of(quorum->options.config),
@@ -192,8 +192,8 @@ static enum err open_core(struct quorum *quorum, struct fs *fs, char why[512])
     enum err err = quorum_read_election(quorum, fs, &stored, why);
     if (err != ERR_OK && err != ERR_NOT_FOUND)
         return err;
-    quorum->observers = mem_alloc(quorum->mem, QUORUM_OBSERVERS_MAX * sizeof *quorum->observers);
-    if (quorum->observers == NULL)
+    quorum->server.observers = mem_alloc(quorum->mem, QUORUM_OBSERVERS_MAX * sizeof *quorum->server.observers);
+    if (quorum->server.observers == NULL)
         return ERR_NO_MEMORY;
     init_raft(quorum, err == ERR_OK ? &stored.election : NULL);
     return quorum->raft.todo.store_election ? quorum_write_election(quorum, fs) : ERR_OK;
@@ -210,36 +210,42 @@ static void init(struct quorum *quorum, struct io *io, const struct quorum_optio
     quorum->at_turn_end.run = quorum_turn_end;
     quorum->listener.moved = durable_moved;
     quorum->timer.fire = time_is_up;
-    quorum->heard.id = -1;
+    quorum->network.leader.id = -1;
     quorum_history_init(&quorum->history);
     prng_seed(&quorum->random, io_random(io));
-    quorum->join_ms = quorum->described_epoch = -1;
-    struct list *const lists[] = {&quorum->queued,  &quorum->entries, &quorum->voters,  &quorum->nodes,
-                                  &quorum->fetches, &quorum->kept,    &quorum->dropped, &quorum->leaving};
+    quorum->join.due_ms = quorum->join.reported_epoch = -1;
+    struct list *const lists[] = {&quorum->queued,
+                                  &quorum->entries,
+                                  &quorum->voters,
+                                  &quorum->network.nodes,
+                                  &quorum->server.fetches,
+                                  &quorum->snapshots.kept,
+                                  &quorum->retention.dropped,
+                                  &quorum->retention.deleting};
     for (size_t i = 0; i < COUNT_OF(lists); i++)
         list_init(lists[i]);
     configure_log(quorum, options->config);
-    quorum->snapshot_at_ms = io_wall_ms(io);
+    quorum->snapshots.written_ms = io_wall_ms(io);
 }
 
 static void free_quorum(struct quorum *quorum)
 {
     for (struct list *link; (link = list_pop_front(&quorum->entries)) != NULL;)
         quorum_free_entry(quorum, CONTAINER_OF(link, struct quorum_entry, link));
-    for (struct list *link; (link = list_pop_front(&quorum->nodes)) != NULL;) {
+    for (struct list *link; (link = list_pop_front(&quorum->network.nodes)) != NULL;) {
         struct quorum_node *node = CONTAINER_OF(link, struct quorum_node, link);
         for (size_t i = 0; i < COUNT_OF(node->links); i++)
             node_link_fini(&node->links[i]);
         MEM_DELETE(quorum->mem, node);
     }
     quorum_free_voters(quorum);
-    if (quorum->described != NULL)
-        MEM_DELETE(quorum->mem, quorum->described);
+    if (quorum->changes.described != NULL)
+        MEM_DELETE(quorum->mem, quorum->changes.described);
     quorum_drop_load(quorum);
-    quorum_free_kept(quorum, &quorum->kept);
-    quorum_free_kept(quorum, &quorum->dropped);
-    quorum_free_kept(quorum, &quorum->leaving);
-    mem_free(quorum->mem, quorum->observers, QUORUM_OBSERVERS_MAX * sizeof *quorum->observers);
+    quorum_free_kept(quorum, &quorum->snapshots.kept);
+    quorum_free_kept(quorum, &quorum->retention.dropped);
+    quorum_free_kept(quorum, &quorum->retention.deleting);
+    mem_free(quorum->mem, quorum->server.observers, QUORUM_OBSERVERS_MAX * sizeof *quorum->server.observers);
     if (quorum->log != NULL)
         log_close(quorum->log);
     MEM_DELETE(quorum->mem, quorum);
@@ -259,7 +265,7 @@ static enum err open_once(struct io *io, struct fs *fs, const struct quorum_opti
     enum err err = length < 0 || length + SNAPSHOT_NAME_SIZE >= FS_PATH_MAX ? ERR_LIMIT : ERR_OK;
     if (err == ERR_OK)
         err = open_log(quorum, fs, why);
-    if (err == ERR_CORRUPT && quorum_may_mend(options) && !quorum->has_damaged &&
+    if (err == ERR_CORRUPT && quorum_may_mend(options) && !quorum->repair.has_files &&
         quorum_mark_damaged(quorum, fs, why) == ERR_OK)
         err = ERR_AGAIN;
     if (err == ERR_OK && !options->is_offline)
@@ -300,7 +306,7 @@ static void resign(struct quorum *quorum, int patience_ms)
 {
     raft_now(&quorum->raft, quorum_now_ms(quorum));
     if (!quorum->raft.is_stopping)
-        quorum->leave_until_ms = quorum_now_ms(quorum) + (quorum->raft.voters.count > 1 ? patience_ms : 0);
+        quorum->network.leave_until_ms = quorum_now_ms(quorum) + (quorum->raft.voters.count > 1 ? patience_ms : 0);
     raft_resign(&quorum->raft);
     quorum_serve_parked(quorum, true);
     quorum_event(quorum);
@@ -314,14 +320,15 @@ bool quorum_hand_over(struct quorum *quorum)
         return true;
     if (raft->state == RAFT_LEADER)
         resign(quorum, PATIENCE_MS);
-    return !raft->is_stopping || raft->state == RAFT_FOLLOWER || quorum_now_ms(quorum) >= quorum->leave_until_ms;
+    return !raft->is_stopping || raft->state == RAFT_FOLLOWER ||
+           quorum_now_ms(quorum) >= quorum->network.leave_until_ms;
 }
 
 void quorum_stop(struct quorum *quorum)
 {
     quorum->is_stopping = true;
-    io_timer_stop(quorum->io, &quorum->note_timer);
-    io_timer_stop(quorum->io, &quorum->retain_timer);
+    io_timer_stop(quorum->io, &quorum->checkpoint.timer);
+    io_timer_stop(quorum->io, &quorum->retention.timer);
     if (quorum->is_alone || !quorum->is_started)
         return;
     enum { PATIENCE_MS = 500 };
@@ -330,16 +337,17 @@ void quorum_stop(struct quorum *quorum)
 
 bool quorum_is_idle(const struct quorum *quorum)
 {
-    return !log_is_busy(quorum->log) && !quorum->is_noting && !quorum->is_clearing && !quorum->is_removing &&
-           !quorum->is_storing && !quorum->is_cutting && quorum->load == NULL && quorum->question_count == 0 &&
-           quorum->fetch_count == 0 && (quorum->is_alone || !quorum->is_started || quorum_has_left(quorum));
+    return !log_is_busy(quorum->log) && !quorum->checkpoint.is_writing && !quorum->repair.is_deleting &&
+           !quorum->retention.is_deleting && !quorum->store.is_writing && !quorum->follower.is_truncating &&
+           quorum->follower.load == NULL && quorum->network.request_count == 0 && quorum->server.fetch_count == 0 &&
+           (quorum->is_alone || !quorum->is_started || quorum_has_left(quorum));
 }
 
 void quorum_close(struct quorum *quorum)
 {
-    ASSERT(list_empty(&quorum->queued) && !quorum->is_writing_snapshot);
-    io_timer_stop(quorum->io, &quorum->note_timer);
-    io_timer_stop(quorum->io, &quorum->retain_timer);
+    ASSERT(list_empty(&quorum->queued) && !quorum->snapshots.is_writing);
+    io_timer_stop(quorum->io, &quorum->checkpoint.timer);
+    io_timer_stop(quorum->io, &quorum->retention.timer);
     io_timer_stop(quorum->io, &quorum->timer);
     io_hook_stop(&quorum->at_turn_end);
     io_check_stop(&quorum->check);
@@ -420,7 +428,9 @@ int64_t quorum_leader_high_watermark(const struct quorum *quorum)
 int64_t quorum_current_ns(const struct quorum *quorum, int64_t offset)
 {
     if (!quorum_is_active(quorum))
-        return quorum->told.high_watermark > 0 && offset + 1 >= quorum->told.high_watermark ? quorum->told.sent_ns : -1;
+        return quorum->network.last_fetch.high_watermark > 0 && offset + 1 >= quorum->network.last_fetch.high_watermark
+                   ? quorum->network.last_fetch.sent_ns
+                   : -1;
     if (offset < quorum->committed)
         return -1;
     int64_t heard_ms = quorum->is_alone ? -1 : quorum_majority_heard_ms(quorum);

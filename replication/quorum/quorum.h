@@ -184,7 +184,6 @@ struct quorum_fetch {
     struct list _link;
     struct quorum *_quorum;
     int64_t _until_ns;
-    bool _is_reading;
 };
 void quorum_handle_fetch(struct quorum *quorum, struct quorum_fetch *fetch);
 void quorum_release_fetch(struct quorum_fetch *fetch);

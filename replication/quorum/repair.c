@@ -65,7 +65,7 @@ enum err quorum_set_damaged_aside(struct quorum *quorum, struct fs *fs)
     DIAG(quorum->io, DIAG_WARN,
          "the metadata log is fetched again from the active controller; this node does not vote until it has caught up",
          "kept_meanwhile=\"%s\"", to);
-    quorum->has_damaged = true;
+    quorum->repair.has_files = true;
     err = fs_sync_directory(fs, quorum->directory);
     while (err == ERR_OK && (err = next_file(fs, quorum->directory, name)) == ERR_OK) {
         snprintf(from, sizeof from, "%s/%s", quorum->directory, name);
@@ -80,7 +80,7 @@ enum err quorum_set_damaged_aside(struct quorum *quorum, struct fs *fs)
 
 static void repair_delete(struct io_job *job, struct fs *fs)
 {
-    struct quorum *quorum = CONTAINER_OF(job, struct quorum, clearing);
+    struct quorum *quorum = CONTAINER_OF(job, struct quorum, repair.job);
     char name[NAME_SIZE], folder[PATH_SIZE], path[PATH_SIZE];
     enum err err = ERR_OK;
     repair_path(quorum, "", folder);
@@ -90,25 +90,25 @@ static void repair_delete(struct io_job *job, struct fs *fs)
     }
     if (err == ERR_NOT_FOUND)
         err = fs_remove_directory(fs, folder);
-    quorum->clearing_err = err == ERR_OK ? fs_sync_directory(fs, quorum->directory) : err;
+    quorum->repair.err = err == ERR_OK ? fs_sync_directory(fs, quorum->directory) : err;
 }
 
 static void repair_delete_done(struct io_job *job)
 {
-    struct quorum *quorum = CONTAINER_OF(job, struct quorum, clearing);
-    quorum->is_clearing = false;
-    if (quorum->clearing_err != ERR_OK)
+    struct quorum *quorum = CONTAINER_OF(job, struct quorum, repair.job);
+    quorum->repair.is_deleting = false;
+    if (quorum->repair.err != ERR_OK)
         DIAG(quorum->io, DIAG_WARN, "the corrupt metadata files cannot be deleted; the next start repeats the repair",
-             "error=\"%s\"", err_text(quorum->clearing_err));
+             "error=\"%s\"", err_text(quorum->repair.err));
 }
 
 void quorum_look_at_mending(struct quorum *quorum)
 {
-    if (!quorum->has_damaged || quorum->raft.is_repairing || quorum->is_stopping)
+    if (!quorum->repair.has_files || quorum->raft.is_repairing || quorum->is_stopping)
         return;
     DIAG_EVENT(quorum->io, DIAG_INFO, "the metadata log on this node is repaired");
-    quorum->has_damaged = false;
-    quorum->is_clearing = true;
-    quorum->clearing = (struct io_job){.work = repair_delete, .done = repair_delete_done};
-    io_job_start(quorum->io, &quorum->clearing);
+    quorum->repair.has_files = false;
+    quorum->repair.is_deleting = true;
+    quorum->repair.job = (struct io_job){.work = repair_delete, .done = repair_delete_done};
+    io_job_start(quorum->io, &quorum->repair.job);
 }

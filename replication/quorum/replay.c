@@ -347,21 +347,21 @@ enum err quorum_remove_log(const struct quorum *quorum, struct fs *fs)
 
 enum err quorum_replay_all(struct quorum *quorum, struct fs *fs, char why[512])
 {
-    int64_t from = quorum->snapshot.offset;
-    quorum->committed_epoch = quorum->snapshot.epoch;
-    struct replay_place place = {.last = from - 1, .epoch = quorum->snapshot.epoch, .needs_footer = true};
+    int64_t from = quorum->snapshots.newest.offset;
+    quorum->committed_epoch = quorum->snapshots.newest.epoch;
+    struct replay_place place = {.last = from - 1, .epoch = quorum->snapshots.newest.epoch, .needs_footer = true};
     struct listing listing = {0};
     enum err err = ERR_OK;
     if (from > 0) {
         char path[FS_PATH_MAX];
-        quorum_snapshot_path(quorum, quorum->snapshot, path);
+        quorum_snapshot_path(quorum, quorum->snapshots.newest, path);
         err = replay_file(quorum, fs, path, &place, why);
     }
     place = (struct replay_place){.from = from,
                                   .end = log_end_offset(quorum->log),
-                                  .committed = quorum->noted > from ? quorum->noted : from,
+                                  .committed = quorum->checkpoint.offset > from ? quorum->checkpoint.offset : from,
                                   .last = from - 1,
-                                  .epoch = quorum->snapshot.epoch};
+                                  .epoch = quorum->snapshots.newest.epoch};
     if (err == ERR_OK)
         err = list_directory(quorum, fs, &listing);
     for (int i = 0; i < listing.count && err == ERR_OK; i++) {
@@ -377,7 +377,7 @@ enum err quorum_replay_all(struct quorum *quorum, struct fs *fs, char why[512])
                  (long long)place.last);
         err = ERR_CORRUPT;
     }
-    quorum->bytes_since_snapshot = place.bytes;
+    quorum->snapshots.new_bytes = place.bytes;
     quorum->next_offset = place.last + 1;
     quorum->committed = place.last;
     if (!list_empty(&quorum->entries)) {

@@ -37,8 +37,9 @@ static bool parse_name(const char *name, struct raft_point *id, bool *is_whole)
 
 static void insert(struct quorum *quorum, struct quorum_kept *kept)
 {
-    struct list *before = quorum->kept.prev;
-    while (before != &quorum->kept && CONTAINER_OF(before, struct quorum_kept, link)->id.offset > kept->id.offset)
+    struct list *before = quorum->snapshots.kept.prev;
+    while (before != &quorum->snapshots.kept &&
+           CONTAINER_OF(before, struct quorum_kept, link)->id.offset > kept->id.offset)
         before = before->prev;
     list_insert(before, &kept->link);
 }
@@ -103,15 +104,16 @@ enum err quorum_find_snapshots(struct quorum *quorum, struct fs *fs, bool *has_l
     struct finding finding = {.quorum = quorum};
     do { /* each crash leaves at most one partial file */
         finding.partial[0] = '\0';
-        quorum_free_kept(quorum, &quorum->kept);
+        quorum_free_kept(quorum, &quorum->snapshots.kept);
         err = fs_list(fs, quorum->directory, see_file, &finding);
         if (err == ERR_OK && finding.failed)
             err = ERR_NO_MEMORY;
     } while (err == ERR_OK && finding.partial[0] != '\0' && fs_unlink(fs, finding.partial) == ERR_OK);
-    for (struct list *link = quorum->kept.next; link != &quorum->kept && err == ERR_OK; link = link->next) {
+    for (struct list *link = quorum->snapshots.kept.next; link != &quorum->snapshots.kept && err == ERR_OK;
+         link = link->next) {
         struct quorum_kept *kept = CONTAINER_OF(link, struct quorum_kept, link);
         retain_read_header(quorum, fs, kept);
-        quorum->snapshot = kept->id;
+        quorum->snapshots.newest = kept->id;
         quorum->committed_ms = kept->time_ms;
     }
     *has_log = finding.has_log;
@@ -128,9 +130,10 @@ void quorum_free_kept(struct quorum *quorum, struct list *kept)
 
 static void remove_files(struct io_job *job, struct fs *fs)
 {
-    struct quorum *quorum = CONTAINER_OF(job, struct quorum, removal);
+    struct quorum *quorum = CONTAINER_OF(job, struct quorum, retention.job);
     char path[FS_PATH_MAX];
-    for (const struct list *link = quorum->leaving.next; link != &quorum->leaving; link = link->next) {
+    for (const struct list *link = quorum->retention.deleting.next; link != &quorum->retention.deleting;
+         link = link->next) {
         quorum_snapshot_path(quorum, CONTAINER_OF(link, const struct quorum_kept, link)->id, path);
         enum err err = fs_unlink(fs, path);
         MAYBE(err != ERR_OK); /* the next start deletes it */
@@ -141,38 +144,40 @@ static void start_removal(struct quorum *quorum);
 
 static void files_removed(struct io_job *job)
 {
-    struct quorum *quorum = CONTAINER_OF(job, struct quorum, removal);
-    quorum_free_kept(quorum, &quorum->leaving);
-    quorum->is_removing = false;
+    struct quorum *quorum = CONTAINER_OF(job, struct quorum, retention.job);
+    quorum_free_kept(quorum, &quorum->retention.deleting);
+    quorum->retention.is_deleting = false;
     start_removal(quorum);
 }
 
 static void start_removal(struct quorum *quorum)
 {
-    if (quorum->is_removing || list_empty(&quorum->dropped))
+    if (quorum->retention.is_deleting || list_empty(&quorum->retention.dropped))
         return;
-    list_splice(&quorum->leaving, &quorum->dropped);
-    quorum->is_removing = true;
-    quorum->removal = (struct io_job){.work = remove_files, .done = files_removed};
-    io_job_start(quorum->io, &quorum->removal);
+    list_splice(&quorum->retention.deleting, &quorum->retention.dropped);
+    quorum->retention.is_deleting = true;
+    quorum->retention.job = (struct io_job){.work = remove_files, .done = files_removed};
+    io_job_start(quorum->io, &quorum->retention.job);
 }
 
 static void retain_drop(struct quorum *quorum, struct quorum_kept *kept)
 {
     list_remove(&kept->link);
-    list_push_back(&quorum->dropped, &kept->link);
+    list_push_back(&quorum->retention.dropped, &kept->link);
 }
 
 /* ---- retention --------------------------------------------------------------------------------------------------- */
 
 const struct quorum_kept *quorum_oldest_snapshot(const struct quorum *quorum)
 {
-    return list_empty(&quorum->kept) ? NULL : CONTAINER_OF(quorum->kept.next, const struct quorum_kept, link);
+    return list_empty(&quorum->snapshots.kept)
+               ? NULL
+               : CONTAINER_OF(quorum->snapshots.kept.next, const struct quorum_kept, link);
 }
 
 bool quorum_has_snapshot(const struct quorum *quorum, struct raft_point id)
 {
-    for (const struct list *link = quorum->kept.next; link != &quorum->kept; link = link->next) {
+    for (const struct list *link = quorum->snapshots.kept.next; link != &quorum->snapshots.kept; link = link->next) {
         const struct quorum_kept *kept = CONTAINER_OF(link, const struct quorum_kept, link);
         if (kept->id.offset == id.offset && kept->id.epoch == id.epoch)
             return true;
@@ -183,25 +188,25 @@ bool quorum_has_snapshot(const struct quorum *quorum, struct raft_point id)
 static bool retain_is_exceeded(const struct quorum *quorum, const struct quorum_kept *oldest)
 {
     int64_t size_bytes = log_size_bytes(quorum->log), age_ms = io_wall_ms(quorum->io) - oldest->time_ms;
-    for (const struct list *link = quorum->kept.next; link != &quorum->kept; link = link->next)
+    for (const struct list *link = quorum->snapshots.kept.next; link != &quorum->snapshots.kept; link = link->next)
         size_bytes += CONTAINER_OF(link, const struct quorum_kept, link)->size_bytes;
-    return (quorum->retention_bytes >= 0 && size_bytes > quorum->retention_bytes) ||
-           (quorum->retention_ms >= 0 && oldest->time_ms >= 0 && age_ms > quorum->retention_ms);
+    return (quorum->retention.limit_bytes >= 0 && size_bytes > quorum->retention.limit_bytes) ||
+           (quorum->retention.limit_ms >= 0 && oldest->time_ms >= 0 && age_ms > quorum->retention.limit_ms);
 }
 
 static void retain_timer_fired(struct io_timer *timer)
 {
-    quorum_retain(CONTAINER_OF(timer, struct quorum, retain_timer));
+    quorum_retain(CONTAINER_OF(timer, struct quorum, retention.timer));
 }
 
 /* Drops one snapshot at a time. The log's new size is known only after its segments are deleted, which waits until
  * the next segment's directory entry is durable. */
 static bool drop_oldest(struct quorum *quorum)
 {
-    if (list_empty(&quorum->kept) || quorum->kept.next->next == &quorum->kept || quorum->is_cutting ||
-        quorum->load != NULL)
+    if (list_empty(&quorum->snapshots.kept) || quorum->snapshots.kept.next->next == &quorum->snapshots.kept ||
+        quorum->follower.is_truncating || quorum->follower.load != NULL)
         return false;
-    struct quorum_kept *oldest = CONTAINER_OF(quorum->kept.next, struct quorum_kept, link);
+    struct quorum_kept *oldest = CONTAINER_OF(quorum->snapshots.kept.next, struct quorum_kept, link);
     const struct quorum_kept *next = CONTAINER_OF(oldest->link.next, const struct quorum_kept, link);
     if (!retain_is_exceeded(quorum, oldest) || log_advance_start(quorum->log, next->id.offset) != ERR_OK)
         return false;
@@ -218,10 +223,10 @@ void quorum_retain(struct quorum *quorum)
     int64_t next_ms = drop_oldest(quorum) ? RETAIN_CONTINUE_MS : RETAIN_INTERVAL_MS;
     start_removal(quorum);
     log_tick(quorum->log, io_wall_ms(quorum->io));
-    if (quorum->kept.next == quorum->kept.prev && !log_has_removed(quorum->log))
+    if (quorum->snapshots.kept.next == quorum->snapshots.kept.prev && !log_has_removed(quorum->log))
         return; /* nothing can be deleted before the next snapshot */
-    quorum->retain_timer.fire = retain_timer_fired;
-    if (io_timer_start(quorum->io, &quorum->retain_timer, io_now_ns(quorum->io) + next_ms * 1000000) != ERR_OK)
+    quorum->retention.timer.fire = retain_timer_fired;
+    if (io_timer_start(quorum->io, &quorum->retention.timer, io_now_ns(quorum->io) + next_ms * 1000000) != ERR_OK)
         MAYBE(false); /* without memory for the timer, the next snapshot retries */
 }
 
@@ -232,7 +237,7 @@ void quorum_keep_snapshot(struct quorum *quorum, struct quorum_kept *kept)
         return;
     }
     insert(quorum, kept);
-    quorum->snapshot = CONTAINER_OF(quorum->kept.prev, const struct quorum_kept, link)->id;
+    quorum->snapshots.newest = CONTAINER_OF(quorum->snapshots.kept.prev, const struct quorum_kept, link)->id;
     quorum_drop_old_snapshots(quorum);
     quorum_retain(quorum);
 }
@@ -240,10 +245,10 @@ void quorum_keep_snapshot(struct quorum *quorum, struct quorum_kept *kept)
 void quorum_drop_old_snapshots(struct quorum *quorum)
 {
     int64_t start = log_start_offset(quorum->log);
-    LIST_EACH(link, &quorum->kept)
+    LIST_EACH(link, &quorum->snapshots.kept)
     {
         struct quorum_kept *kept = CONTAINER_OF(link, struct quorum_kept, link);
-        if (kept->id.offset < start && link != quorum->kept.prev)
+        if (kept->id.offset < start && link != quorum->snapshots.kept.prev)
             retain_drop(quorum, kept);
     }
 }

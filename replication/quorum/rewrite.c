@@ -20,7 +20,7 @@ bool quorum_is_lame(const struct quorum *quorum)
 bool quorum_may_revive(const struct quorum *quorum)
 {
     return quorum_is_lame(quorum) && quorum->is_started && !quorum->is_stopping && !log_is_busy(quorum->log) &&
-           !quorum->is_writing_snapshot && !quorum->is_noting && !quorum->is_removing;
+           !quorum->snapshots.is_writing && !quorum->checkpoint.is_writing && !quorum->retention.is_deleting;
 }
 
 /* Verifies the file on the device, not in the page cache. */
@@ -77,7 +77,7 @@ static void rewrite_files_done(struct io_job *job)
     struct quorum_snapshot *snapshot = CONTAINER_OF(job, struct quorum_snapshot, _job);
     struct quorum *quorum = snapshot->_quorum;
     struct log *log = NULL;
-    quorum->is_writing_snapshot = false;
+    quorum->snapshots.is_writing = false;
     if (snapshot->err == ERR_OK && quorum->is_stopping)
         snapshot->err = ERR_CANCELED; /* the next start continues from the snapshot */
     if (snapshot->err == ERR_OK)

@@ -33,7 +33,7 @@ static bool route_candidate(const struct quorum *quorum, int32_t id, int route, 
 
 bool quorum_route_to(const struct quorum *quorum, int32_t id, struct quorum_address *address)
 {
-    for (const struct list *link = quorum->nodes.next; link != &quorum->nodes; link = link->next) {
+    for (const struct list *link = quorum->network.nodes.next; link != &quorum->network.nodes; link = link->next) {
         const struct quorum_node *node = CONTAINER_OF(link, const struct quorum_node, link);
         if (node->id == id && route_candidate(quorum, id, node->route, address))
             return true;
@@ -53,6 +53,6 @@ void quorum_route_failed(struct quorum *quorum, struct quorum_node *node)
 
 void quorum_reset_routes(struct quorum *quorum)
 {
-    for (struct list *link = quorum->nodes.next; link != &quorum->nodes; link = link->next)
+    for (struct list *link = quorum->network.nodes.next; link != &quorum->network.nodes; link = link->next)
         CONTAINER_OF(link, struct quorum_node, link)->route = 0;
 }

@@ -63,8 +63,8 @@ bool quorum_address_of(const struct quorum *quorum, int32_t id, struct quorum_ad
         *address = quorum->options.own; /* the stored one may be outdated */
         return true;
     }
-    if (quorum->heard.id == id && quorum->heard.host.length > 0) {
-        *address = quorum->heard;
+    if (quorum->network.leader.id == id && quorum->network.leader.host.length > 0) {
+        *address = quorum->network.leader;
         return true;
     }
     for (int32_t i = 0; i < voters->keys.count; i++)
@@ -96,12 +96,13 @@ static bool quorum_keeps_configured_address(const struct quorum *quorum, int32_t
 void quorum_hear_leader(struct quorum *quorum, const struct quorum_address *address)
 {
     if (address->id < 0 || address->id == quorum->node_id || address->host.length == 0 ||
-        address->host.length >= sizeof quorum->heard_host || address->port == 0 ||
+        address->host.length >= sizeof quorum->network.leader_host || address->port == 0 ||
         quorum_keeps_configured_address(quorum, address->id))
         return;
-    memmove(quorum->heard_host, address->host.data, address->host.length);
-    quorum->heard_host[address->host.length] = '\0';
-    quorum->heard = (struct quorum_address){address->id, slice_from_string(quorum->heard_host), address->port};
+    memmove(quorum->network.leader_host, address->host.data, address->host.length);
+    quorum->network.leader_host[address->host.length] = '\0';
+    quorum->network.leader =
+        (struct quorum_address){address->id, slice_from_string(quorum->network.leader_host), address->port};
 }
 
 /* A follower contacts other servers only when its leader does not respond, so that address is skipped. */
@@ -120,7 +121,7 @@ static bool next_server(struct quorum *quorum, struct quorum_address *address)
     bool is_found = false;
     int count = servers->count > 0 ? servers->count : voters->keys.count;
     for (int i = 0; i < count && (!is_found || is_followed_leader(quorum, address)); i++) {
-        int at = quorum->next_server++ % count;
+        int at = quorum->network.next_server++ % count;
         if (servers->count > 0) {
             *address = servers->items[at];
             address->id = -2 - at;
@@ -135,7 +136,7 @@ static bool next_server(struct quorum *quorum, struct quorum_address *address)
 struct quorum_node *quorum_node_at(struct quorum *quorum, const struct quorum_address *address)
 {
     struct quorum_node *node = NULL;
-    LIST_EACH(link, &quorum->nodes)
+    LIST_EACH(link, &quorum->network.nodes)
     if (CONTAINER_OF(link, struct quorum_node, link)->id == address->id)
         node = CONTAINER_OF(link, struct quorum_node, link);
     if (node == NULL) {
@@ -151,7 +152,7 @@ struct quorum_node *quorum_node_at(struct quorum *quorum, const struct quorum_ad
             node->links[i].purpose = "quorum";
             node->links[i].connect_timeout_ms = quorum->raft.settings.request_timeout_ms;
         }
-        list_push_back(&quorum->nodes, &node->link);
+        list_push_back(&quorum->network.nodes, &node->link);
     }
     const struct node_target target = {.node_id = address->id,
                                        .cluster_id =
@@ -174,24 +175,25 @@ static void link_closed(struct node_link *link)
 void quorum_leave(struct quorum *quorum)
 {
     bool is_acknowledged = quorum->raft.state != RAFT_RESIGNED || raft_next_deadline(&quorum->raft) < 0;
-    if (!quorum->is_stopping || quorum->leave_until_ms < 0 ||
-        (quorum_now_ms(quorum) < quorum->leave_until_ms && (!is_acknowledged || quorum->question_count > 0)))
+    if (!quorum->is_stopping || quorum->network.leave_until_ms < 0 ||
+        (quorum_now_ms(quorum) < quorum->network.leave_until_ms &&
+         (!is_acknowledged || quorum->network.request_count > 0)))
         return;
-    quorum->leave_until_ms = -1;
-    LIST_EACH(link, &quorum->nodes)
+    quorum->network.leave_until_ms = -1;
+    LIST_EACH(link, &quorum->network.nodes)
     for (int i = 0; i < 2; i++)
         node_link_close(&CONTAINER_OF(link, struct quorum_node, link)->links[i], link_closed);
 }
 
 bool quorum_has_left(const struct quorum *quorum)
 {
-    LIST_EACH(link, &quorum->nodes)
+    LIST_EACH(link, &quorum->network.nodes)
     for (int i = 0; i < 2; i++) {
         const struct node_link *one = &CONTAINER_OF(link, const struct quorum_node, link)->links[i];
         if (!node_link_is_off(one))
             return false;
     }
-    return quorum->leave_until_ms < 0;
+    return quorum->network.leave_until_ms < 0;
 }
 
 /* Requests alternate between the leader and the next server, so a full cycle takes two for each server. */
@@ -199,7 +201,7 @@ bool quorum_is_deserted(const struct quorum *quorum)
 {
     int32_t others = quorum_voters(quorum)->keys.count;
     others = others > quorum->options.servers.count ? others : quorum->options.servers.count;
-    return quorum->refused_count >= 2 * others;
+    return quorum->network.refused_count >= 2 * others;
 }
 
 /* ---- responses --------------------------------------------------------------------------------------------------- */
@@ -369,7 +371,8 @@ static void outbound_send_done(struct node_call *call)
     struct raft_reply reply = {.error = RAFT_LOST, .leader = RAFT_NONE};
     struct slice bytes = SLICE_NULL;
     int16_t error = NO_RESPONSE;
-    quorum->refused_count = call->err == ERR_REFUSED || call->err == ERR_UNREACHABLE ? quorum->refused_count + 1 : 0;
+    quorum->network.refused_count =
+        call->err == ERR_REFUSED || call->err == ERR_UNREACHABLE ? quorum->network.refused_count + 1 : 0;
     reply.is_gone = call->err == ERR_REFUSED;
     if (call->err == ERR_OK && outbound->api == RAFT_PING) {
         reply.error = error = KAFKA_ERROR_NONE; /* any response shows that the process is alive */
@@ -400,8 +403,8 @@ static void outbound_send_done(struct node_call *call)
     if (verdict != RAFT_IGNORE)
         quorum_report_leader(quorum);
     if (verdict == RAFT_APPEND && reply.high_watermark > 0) {
-        quorum->told.sent_ns = outbound->sent_ns;
-        quorum->told.high_watermark = reply.high_watermark;
+        quorum->network.last_fetch.sent_ns = outbound->sent_ns;
+        quorum->network.last_fetch.high_watermark = reply.high_watermark;
     }
     if (verdict == RAFT_APPEND && outbound->history.offset > 0)
         raft_log_appended(&quorum->raft);
@@ -412,7 +415,7 @@ static void outbound_send_done(struct node_call *call)
                           reply.snapshot_position == reply.snapshot_bytes);
     else if (verdict == RAFT_DROP_CHUNKS)
         quorum_drop_load(quorum);
-    quorum->question_count--;
+    quorum->network.request_count--;
     arena_fini(&outbound->arena);
     MEM_DELETE(quorum->mem, outbound);
     quorum_event(quorum);
@@ -581,7 +584,7 @@ static bool outbound_send(struct quorum *quorum, const struct raft_message *mess
     outbound->call.arena = &outbound->arena;
     outbound->call.timeout_ms = quorum->raft.settings.request_timeout_ms;
     bool may_wait = message->api == RAFT_FETCH || message->api == RAFT_FETCH_SNAPSHOT;
-    quorum->question_count++;
+    quorum->network.request_count++;
     outbound->link = &node->links[may_wait ? LINK_FETCH : LINK_ELECTION];
     node_link_request(outbound->link, &outbound->call);
     return true;
@@ -591,7 +594,7 @@ void quorum_ask_others(struct quorum *quorum)
 {
     static const struct raft_reply lost = {.error = RAFT_LOST, .leader = RAFT_NONE};
     struct raft_message message;
-    if (quorum->is_stopping && (quorum->raft.state != RAFT_RESIGNED || quorum->leave_until_ms < 0))
+    if (quorum->is_stopping && (quorum->raft.state != RAFT_RESIGNED || quorum->network.leave_until_ms < 0))
         return; /* only a resigned leader still sends, to notify its successors */
     while (raft_next_message(&quorum->raft, &message))
         if (!outbound_send(quorum, &message) &&

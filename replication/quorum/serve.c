@@ -67,15 +67,15 @@ enum { FORGOTTEN_AFTER_MS = 300000 };
 static struct quorum_observer *observer_of(struct quorum *quorum, struct raft_key key, int64_t now_ms)
 {
     struct quorum_observer *oldest = NULL;
-    for (int i = 0; i < quorum->observer_count; i++) {
-        struct quorum_observer *observer = &quorum->observers[i];
+    for (int i = 0; i < quorum->server.observer_count; i++) {
+        struct quorum_observer *observer = &quorum->server.observers[i];
         if (observer->key.id == key.id && uuid_equal(observer->key.directory, key.directory))
             return observer;
         if (oldest == NULL || observer->fetched_ms < oldest->fetched_ms)
             oldest = observer;
     }
-    if (quorum->observer_count < QUORUM_OBSERVERS_MAX)
-        oldest = &quorum->observers[quorum->observer_count++];
+    if (quorum->server.observer_count < QUORUM_OBSERVERS_MAX)
+        oldest = &quorum->server.observers[quorum->server.observer_count++];
     else if (now_ms - oldest->fetched_ms < FORGOTTEN_AFTER_MS)
         return NULL; /* it is served, but DescribeQuorum omits it */
     *oldest = (struct quorum_observer){.key = key, .caught_up_ms = -1, .end_at_fetch = -1};
@@ -117,8 +117,8 @@ int quorum_replicas(const struct quorum *quorum, struct quorum_replica *to, int 
                 : (struct quorum_replica){voters->keys[i], true, peer->end_offset, to_wall_ms(quorum, peer->fetched_ms),
                                           to_wall_ms(quorum, peer->caught_up_ms)};
     }
-    for (int i = 0; i < quorum->observer_count && count < capacity; i++) {
-        const struct quorum_observer *observer = &quorum->observers[i];
+    for (int i = 0; i < quorum->server.observer_count && count < capacity; i++) {
+        const struct quorum_observer *observer = &quorum->server.observers[i];
         if (quorum_now_ms(quorum) - observer->fetched_ms < FORGOTTEN_AFTER_MS &&
             raft_peer_of(&quorum->raft, observer->key) == NULL)
             to[count++] = (struct quorum_replica){observer->key, false, observer->end_offset,
@@ -215,22 +215,22 @@ static bool serve(struct quorum_fetch *fetch, bool at_stop)
 void quorum_serve_parked(struct quorum *quorum, bool at_stop)
 {
     raft_now(&quorum->raft, quorum_now_ms(quorum));
-    LIST_EACH(link, &quorum->fetches)
+    LIST_EACH(link, &quorum->server.fetches)
     {
         struct quorum_fetch *fetch = CONTAINER_OF(link, struct quorum_fetch, _link);
         list_remove(link);
-        quorum->fetch_count--;
+        quorum->server.fetch_count--;
         if (serve(fetch, at_stop))
             continue;
         list_insert(link_next->prev, link); /* where it was */
-        quorum->fetch_count++;
+        quorum->server.fetch_count++;
     }
 }
 
 int64_t quorum_next_patience_ns(const struct quorum *quorum)
 {
     int64_t first_ns = -1;
-    LIST_EACH(link, &quorum->fetches)
+    LIST_EACH(link, &quorum->server.fetches)
     {
         const struct quorum_fetch *fetch = CONTAINER_OF(link, const struct quorum_fetch, _link);
         if (first_ns < 0 || fetch->_until_ns < first_ns)
@@ -243,7 +243,7 @@ void quorum_handle_fetch(struct quorum *quorum, struct quorum_fetch *fetch)
 {
     fetch->_quorum = quorum;
     fetch->_until_ns = io_now_ns(quorum->io) + (int64_t)fetch->max_wait_ms * 1000000;
-    if (is_closed(quorum) || quorum->fetch_count >= QUORUM_FETCHES_MAX) {
+    if (is_closed(quorum) || quorum->server.fetch_count >= QUORUM_FETCHES_MAX) {
         fetch->raft.kind = RAFT_FETCH_REFUSED;
         fetch->raft.error = quorum->is_alone ? KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER : KAFKA_ERROR_BROKER_NOT_AVAILABLE;
         fetch->leader = RAFT_NONE;
@@ -251,8 +251,8 @@ void quorum_handle_fetch(struct quorum *quorum, struct quorum_fetch *fetch)
         fetch->done(fetch);
         return;
     }
-    list_push_back(&quorum->fetches, &fetch->_link);
-    quorum->fetch_count++;
+    list_push_back(&quorum->server.fetches, &fetch->_link);
+    quorum->server.fetch_count++;
     quorum->raft.todo.wake_fetches = true; /* all fetches are served in the next poll */
     quorum_event(quorum);
 }

@@ -125,7 +125,7 @@ static void file_written(struct io_job *job)
 {
     struct quorum_snapshot *snapshot = CONTAINER_OF(job, struct quorum_snapshot, _job);
     struct quorum *quorum = snapshot->_quorum;
-    quorum->is_writing_snapshot = false;
+    quorum->snapshots.is_writing = false;
     if (snapshot->err == ERR_OK) {
         snapshot->_kept->size_bytes = (int64_t)snapshot->_bytes.length;
         quorum_keep_snapshot(quorum, snapshot->_kept);
@@ -138,19 +138,19 @@ static void file_written(struct io_job *job)
 
 bool quorum_wants_snapshot(const struct quorum *quorum)
 {
-    if (quorum->is_writing_snapshot || quorum->failed || quorum->bytes_since_snapshot == 0)
+    if (quorum->snapshots.is_writing || quorum->failed || quorum->snapshots.new_bytes == 0)
         return false;
-    return quorum->bytes_since_snapshot >= quorum->bytes_between_snapshots ||
-           (quorum->snapshot_interval_ms > 0 &&
-            io_wall_ms(quorum->io) - quorum->snapshot_at_ms >= quorum->snapshot_interval_ms);
+    return quorum->snapshots.new_bytes >= quorum->snapshots.interval_bytes ||
+           (quorum->snapshots.interval_ms > 0 &&
+            io_wall_ms(quorum->io) - quorum->snapshots.written_ms >= quorum->snapshots.interval_ms);
 }
 
 void quorum_prepare_snapshot(struct quorum *quorum, struct quorum_snapshot *snapshot)
 {
-    ASSERT(!quorum->is_writing_snapshot && snapshot->image->offset <= snapshot->offset);
-    quorum->is_writing_snapshot = true;
-    quorum->bytes_since_snapshot = 0;
-    quorum->snapshot_at_ms = io_wall_ms(quorum->io);
+    ASSERT(!quorum->snapshots.is_writing && snapshot->image->offset <= snapshot->offset);
+    quorum->snapshots.is_writing = true;
+    quorum->snapshots.new_bytes = 0;
+    quorum->snapshots.written_ms = io_wall_ms(quorum->io);
     snapshot->_quorum = quorum;
     wire_writer_init(&snapshot->_bytes, quorum->mem);
     snapshot->_kept = MEM_NEW(quorum->mem, struct quorum_kept);
@@ -158,7 +158,7 @@ void quorum_prepare_snapshot(struct quorum *quorum, struct quorum_snapshot *snap
     if (snapshot->_kept != NULL) {
         *snapshot->_kept = (struct quorum_kept){
             .id = {snapshot->offset + 1, snapshot->epoch},
-            .time_ms = quorum->committed_ms >= 0 ? quorum->committed_ms : quorum->snapshot_at_ms,
+            .time_ms = quorum->committed_ms >= 0 ? quorum->committed_ms : quorum->snapshots.written_ms,
         };
         quorum_snapshot_path(quorum, snapshot->_kept->id, snapshot->_path);
         snapshot->err = encode_snapshot(quorum, snapshot->image, snapshot->_kept, &snapshot->_bytes);

@@ -10,7 +10,7 @@ static struct raft_point view_end(struct raft_log *view)
 {
     const struct quorum *quorum = seen(view);
     int32_t epoch = log_last_epoch(quorum->log);
-    return (struct raft_point){log_end_offset(quorum->log), epoch >= 0 ? epoch : quorum->snapshot.epoch};
+    return (struct raft_point){log_end_offset(quorum->log), epoch >= 0 ? epoch : quorum->snapshots.newest.epoch};
 }
 
 static int64_t view_flushed(struct raft_log *view)
@@ -34,7 +34,7 @@ static struct raft_point view_end_of_epoch(struct raft_log *view, int32_t epoch)
 
 static bool view_snapshot(struct raft_log *view, struct raft_point *id)
 {
-    *id = seen(view)->snapshot;
+    *id = seen(view)->snapshots.newest;
     return id->offset > 0;
 }
 

@@ -51,10 +51,10 @@ void quorum_note_leader_change(struct quorum *quorum, struct slice value, int32_
     size_t consumed;
     if (wire_decode(&leader_change_message_schema, 0, value, arena, &message, &consumed) != ERR_OK)
         return;
-    quorum->previous_voters.count = 0;
-    quorum->previous_voters_epoch = epoch;
+    quorum->previous.voters.count = 0;
+    quorum->previous.epoch = epoch;
     for (int32_t i = 0; i < message.voters.count && i < RAFT_VOTERS_MAX; i++)
-        quorum->previous_voters.ids[quorum->previous_voters.count++] = message.voters.items[i].voter_id;
+        quorum->previous.voters.ids[quorum->previous.voters.count++] = message.voters.items[i].voter_id;
 }
 
 /* Empty if unknown, or if the node has appended records as a single node since. */
@@ -62,11 +62,12 @@ static struct quorum_ids guard_previous_voters(struct quorum *quorum, struct fs 
 {
     char why[512];
     struct quorum_state stored;
-    int32_t last_epoch = log_last_epoch(quorum->log) >= 0 ? log_last_epoch(quorum->log) : quorum->snapshot.epoch;
+    int32_t last_epoch =
+        log_last_epoch(quorum->log) >= 0 ? log_last_epoch(quorum->log) : quorum->snapshots.newest.epoch;
     bool is_current = quorum_read_election(quorum, fs, &stored, why) == ERR_OK && stored.election.epoch >= last_epoch;
     if (is_current && quorum->kraft_version == 0 && stored.voters.count > 0)
         return stored.voters;
-    return quorum->previous_voters_epoch >= last_epoch ? quorum->previous_voters : (struct quorum_ids){0};
+    return quorum->previous.epoch >= last_epoch ? quorum->previous.voters : (struct quorum_ids){0};
 }
 
 enum err quorum_check_voters(struct quorum *quorum, struct fs *fs, char why[512])

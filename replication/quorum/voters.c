@@ -60,13 +60,13 @@ static void voters_update_raft(struct quorum *quorum)
 /* For a start as a single node, which does not use the voters of the log, and for the recovery of a lost quorum. */
 static void remember_voters(struct quorum *quorum, const struct voters_record *record, int32_t epoch)
 {
-    quorum->previous_voters.count = 0;
-    quorum->previous_voters_epoch = epoch;
+    quorum->previous.voters.count = 0;
+    quorum->previous.epoch = epoch;
     for (int32_t i = 0; i < record->voters.count && i < RAFT_VOTERS_MAX; i++) {
         const struct voters_record_voter *voter = &record->voters.items[i];
-        quorum->previous_voters.ids[quorum->previous_voters.count++] = voter->voter_id;
+        quorum->previous.voters.ids[quorum->previous.voters.count++] = voter->voter_id;
         if (voter->endpoints.count > 0)
-            snprintf(quorum->voters_listener, sizeof quorum->voters_listener, "%.*s",
+            snprintf(quorum->previous.listener, sizeof quorum->previous.listener, "%.*s",
                      SLICE_ARG(voter->endpoints.items[0].name));
     }
 }

@@ -242,7 +242,7 @@ static void a_log_that_ends_before_the_snapshot_begins_anew_behind_it(void **sta
         assert_int_equal(create(metadata, &change, name, (uint8_t)(i + 1)), ERR_OK);
         settle(metadata, &shards);
     }
-    int64_t end = metadata_quorum(metadata)->snapshot.offset;
+    int64_t end = metadata_quorum(metadata)->snapshots.newest.offset;
     assert_true(end > 20);
     metadata_close(metadata);
     snprintf(path, sizeof path, "%s/__cluster_metadata-0/%020d.log", directory, 0);
