@@ -83,14 +83,6 @@ static void event_compare_brokers(struct io *io, const struct image *before, con
 
 /* ---- partitions -------------------------------------------------------------------------------------------------- */
 
-static bool event_has_id(const int32_t *ids, int32_t count, int32_t id)
-{
-    for (int32_t i = 0; i < count; i++)
-        if (ids[i] == id)
-            return true;
-    return false;
-}
-
 static bool event_same_ids(const int32_t *a, int32_t a_count, const int32_t *b, int32_t b_count)
 {
     return a_count == b_count && (a_count == 0 || memcmp(a, b, (size_t)a_count * sizeof *a) == 0);
@@ -107,10 +99,10 @@ static enum event_kind event_of_assignment(const struct image_partition *before,
     if (after->adding_count > 0 || after->removing_count > 0)
         return EVENT_STARTED;
     for (int32_t i = 0; i < before->adding_count; i++)
-        if (!event_has_id(after->replicas, after->replica_count, before->adding[i]))
+        if (!image_partition_has_replica(after, before->adding[i]))
             return EVENT_CANCELED;
     for (int32_t i = 0; i < before->removing_count; i++)
-        if (event_has_id(after->replicas, after->replica_count, before->removing[i]))
+        if (image_partition_has_replica(after, before->removing[i]))
             return EVENT_CANCELED;
     return EVENT_COMPLETED;
 }

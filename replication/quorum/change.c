@@ -49,8 +49,7 @@ static int16_t refuse_early(const struct quorum *quorum, const struct quorum_cha
     return KAFKA_ERROR_NONE;
 }
 
-/* Appends the new voter set as a record. */
-static int16_t write_change(struct quorum *quorum, const struct quorum_voters *next)
+enum err quorum_append_voters(struct quorum *quorum, const struct quorum_voters *next)
 {
     struct wire_writer value;
     wire_writer_init(&value, quorum->mem);
@@ -59,7 +58,12 @@ static int16_t write_change(struct quorum *quorum, const struct quorum_voters *n
         err = quorum_append_controls(quorum,
                                      &(struct quorum_control){CONTROL_VOTERS, slice_of(value.data, value.length)}, 1);
     wire_writer_fini(&value);
-    if (err != ERR_OK)
+    return err;
+}
+
+static int16_t write_change(struct quorum *quorum, const struct quorum_voters *next)
+{
+    if (quorum_append_voters(quorum, next) != ERR_OK)
         return KAFKA_ERROR_REQUEST_TIMED_OUT;
     raft_log_appended(&quorum->raft);
     quorum_event(quorum);
@@ -229,6 +233,18 @@ static int16_t describe(struct quorum *quorum, const struct quorum_change *chang
     return KAFKA_ERROR_NONE;
 }
 
+static int16_t change_address(struct quorum *quorum, int32_t at, struct raft_key key, const struct quorum_address *to)
+{
+    struct quorum_voters *next = copy_voters(quorum);
+    if (next == NULL)
+        return KAFKA_ERROR_REQUEST_TIMED_OUT;
+    quorum_drop_voter(next, at);
+    quorum_put_voter(next, key, to->host, to->port);
+    int16_t error = write_change(quorum, next);
+    MEM_DELETE(quorum->mem, next);
+    return error;
+}
+
 void quorum_update_voter(struct quorum *quorum, struct quorum_change *change)
 {
     const char *why = NULL;
@@ -256,16 +272,7 @@ void quorum_update_voter(struct quorum *quorum, struct quorum_change *change)
         finish(change, error != KAFKA_ERROR_NONE ? error : describe(quorum, change), why);
         return;
     }
-    struct quorum_voters *next = copy_voters(quorum);
-    if (next == NULL) {
-        finish(change, KAFKA_ERROR_REQUEST_TIMED_OUT, why);
-        return;
-    }
-    quorum_drop_voter(next, at);
-    quorum_put_voter(next, change->key, change->address.host, change->address.port);
-    error = write_change(quorum, next);
-    MEM_DELETE(quorum->mem, next);
-    finish(change, error, why);
+    finish(change, change_address(quorum, at, change->key, &change->address), why);
 }
 
 void quorum_update_own_address(struct quorum *quorum)
@@ -282,14 +289,8 @@ void quorum_update_own_address(struct quorum *quorum)
         at++;
     if (voters->ports[at] == own->port && slice_equal_string(own->host, voters->hosts[at]))
         return;
-    struct quorum_voters *next = copy_voters(quorum);
-    if (next == NULL)
-        return;
-    quorum_drop_voter(next, at);
-    quorum_put_voter(next, quorum->raft.self, own->host, own->port);
-    int16_t error = write_change(quorum, next);
+    int16_t error = change_address(quorum, at, quorum->raft.self, own);
     MAYBE(error != KAFKA_ERROR_NONE); /* retried in the next poll */
-    MEM_DELETE(quorum->mem, next);
 }
 
 int16_t quorum_kraft_version(const struct quorum *quorum)

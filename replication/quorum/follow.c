@@ -12,23 +12,13 @@
 static enum err keep_batches(struct quorum *quorum, const struct log_batches *batches, struct list *kept)
 {
     for (int i = 0; i < batches->count; i++) {
-        size_t size = batches->headers[i].size;
-        uint8_t *copy = mem_alloc(quorum->mem, size);
-        if (copy == NULL)
-            return ERR_NO_MEMORY;
-        memcpy(copy, batches->pieces[i].data, size);
-        struct quorum_entry *entry = quorum_new_entry(quorum, copy, size);
+        struct quorum_entry *entry =
+            quorum_copy_entry(quorum, slice_of(batches->pieces[i].data, batches->headers[i].size));
         if (entry == NULL)
             return ERR_NO_MEMORY;
         list_push_back(kept, &entry->link);
     }
     return ERR_OK;
-}
-
-static void free_entries(struct quorum *quorum, struct list *entries)
-{
-    for (struct list *link; (link = list_pop_front(entries)) != NULL;)
-        quorum_free_entry(quorum, CONTAINER_OF(link, struct quorum_entry, link));
 }
 
 static enum err take_batches(struct quorum *quorum, struct log_batches *batches)
@@ -47,7 +37,7 @@ static enum err take_batches(struct quorum *quorum, struct log_batches *batches)
         if ((entry->header.attributes & BATCH_CONTROL) != 0 && err == ERR_OK)
             err = quorum_note_control(quorum, &entry->header, entry->data);
     }
-    free_entries(quorum, &kept);
+    quorum_free_entries(quorum, &kept);
     return err;
 }
 
@@ -162,7 +152,7 @@ static void log_is_restarted(struct log_truncation *truncation)
         load_failed(quorum, err_text(truncation->err));
         return;
     }
-    free_entries(quorum, &quorum->entries);
+    quorum_free_entries(quorum, &quorum->entries);
     quorum_forget_voters(quorum, load->id.offset);
     struct slice bytes = slice_of(load->bytes.data, load->bytes.length);
     *load->kept =

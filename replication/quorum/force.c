@@ -29,19 +29,13 @@ struct quorum_summary quorum_summarize(struct quorum *quorum, struct fs *fs)
 static enum err force_append_voters(struct quorum *quorum, struct raft_key self)
 {
     struct quorum_address address = {.host = SLICE_LITERAL("")};
-    struct wire_writer value;
     struct quorum_voters *voters = MEM_NEW(quorum->mem, struct quorum_voters);
     if (voters == NULL)
         return ERR_NO_MEMORY;
     (void)quorum_address_of(quorum, self.id, &address);
     quorum_put_voter(voters, self, address.host, address.port);
     quorum->options.listener = slice_from_string(quorum->previous.listener);
-    wire_writer_init(&value, quorum->mem);
-    enum err err = quorum_write_voters(quorum, voters, &value);
-    if (err == ERR_OK)
-        err = quorum_append_controls(quorum,
-                                     &(struct quorum_control){CONTROL_VOTERS, slice_of(value.data, value.length)}, 1);
-    wire_writer_fini(&value);
+    enum err err = quorum_append_voters(quorum, voters);
     MEM_DELETE(quorum->mem, voters);
     return err;
 }

@@ -243,8 +243,8 @@ struct quorum_control {
     struct slice value;
 };
 struct slice quorum_make_control(uint8_t *to, int64_t now_ms, const struct quorum_control *records, int count);
-/* Takes the data over; NULL: no memory. */
-struct quorum_entry *quorum_new_entry(struct quorum *quorum, uint8_t *data, size_t size);
+struct quorum_entry *quorum_copy_entry(struct quorum *quorum, struct slice batch); /* NULL: no memory */
+void quorum_free_entries(struct quorum *quorum, struct list *entries);
 void quorum_free_entry(struct quorum *quorum, struct quorum_entry *entry);
 /* Appends entries, in order; those that could not be stay in the list. */
 enum err quorum_append(struct quorum *quorum, struct list *entries, int32_t epoch) MUST_CHECK;
@@ -367,6 +367,7 @@ void quorum_report_voters(struct quorum *quorum);
 
 /* ---- change.c, join.c ---- */
 
+enum err quorum_append_voters(struct quorum *quorum, const struct quorum_voters *next) MUST_CHECK;
 void quorum_update_own_address(struct quorum *quorum); /* the leader stores its address if that has changed */
 void quorum_look_at_change(struct quorum *quorum); /* committed, too late, or this node does not lead any more */
 void quorum_join(struct quorum *quorum);           /* says to the leader who it is, and asks to vote */

@@ -71,15 +71,12 @@ enum err quorum_append_controls(struct quorum *quorum, const struct quorum_contr
 {
     quorum_append_queued(quorum); /* their offsets are already assigned */
     uint8_t *scratch = mem_alloc(quorum->mem, CONTROL_BATCH_MAX);
-    struct slice batch =
-        scratch == NULL ? SLICE_NULL : quorum_make_control(scratch, io_wall_ms(quorum->io), records, count);
-    uint8_t *data = scratch == NULL ? NULL : mem_alloc(quorum->mem, batch.length);
-    if (data != NULL)
-        memcpy(data, batch.data, batch.length);
-    if (scratch != NULL)
-        mem_free(quorum->mem, scratch, CONTROL_BATCH_MAX);
-    ASSERT(data == NULL || quorum_batch_is_sound(data, batch.length));
-    struct quorum_entry *entry = data == NULL ? NULL : quorum_new_entry(quorum, data, batch.length);
+    if (scratch == NULL)
+        return ERR_NO_MEMORY;
+    struct slice batch = quorum_make_control(scratch, io_wall_ms(quorum->io), records, count);
+    ASSERT(quorum_batch_is_sound(batch.data, batch.length));
+    struct quorum_entry *entry = quorum_copy_entry(quorum, batch);
+    mem_free(quorum->mem, scratch, CONTROL_BATCH_MAX);
     if (entry == NULL)
         return ERR_NO_MEMORY;
     struct list one;

@@ -65,7 +65,8 @@ struct slice quorum_make_control(uint8_t *to, int64_t now_ms, const struct quoru
 
 /* ---- entries ---------------------------------------------------------------------------------------------------- */
 
-struct quorum_entry *quorum_new_entry(struct quorum *quorum, uint8_t *data, size_t size)
+/* Takes ownership of the data. NULL: no memory. */
+static struct quorum_entry *quorum_new_entry(struct quorum *quorum, uint8_t *data, size_t size)
 {
     struct quorum_entry *entry = MEM_NEW(quorum->mem, struct quorum_entry);
     if (entry == NULL) {
@@ -76,6 +77,18 @@ struct quorum_entry *quorum_new_entry(struct quorum *quorum, uint8_t *data, size
     enum err err = batch_read_header(data, size, &entry->header);
     ASSERT(err == ERR_OK); /* the batch was built here or has been validated */
     return entry;
+}
+
+struct quorum_entry *quorum_copy_entry(struct quorum *quorum, struct slice batch)
+{
+    uint8_t *copy = mem_alloc(quorum->mem, batch.length);
+    return copy == NULL ? NULL : quorum_new_entry(quorum, memcpy(copy, batch.data, batch.length), batch.length);
+}
+
+void quorum_free_entries(struct quorum *quorum, struct list *entries)
+{
+    for (struct list *link; (link = list_pop_front(entries)) != NULL;)
+        quorum_free_entry(quorum, CONTAINER_OF(link, struct quorum_entry, link));
 }
 
 void quorum_free_entry(struct quorum *quorum, struct quorum_entry *entry)

@@ -230,8 +230,7 @@ static void init(struct quorum *quorum, struct io *io, const struct quorum_optio
 
 static void free_quorum(struct quorum *quorum)
 {
-    for (struct list *link; (link = list_pop_front(&quorum->entries)) != NULL;)
-        quorum_free_entry(quorum, CONTAINER_OF(link, struct quorum_entry, link));
+    quorum_free_entries(quorum, &quorum->entries);
     for (struct list *link; (link = list_pop_front(&quorum->network.nodes)) != NULL;) {
         struct quorum_node *node = CONTAINER_OF(link, struct quorum_node, link);
         for (size_t i = 0; i < COUNT_OF(node->links); i++)

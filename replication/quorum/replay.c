@@ -88,11 +88,7 @@ enum err quorum_tell_batch(struct quorum *quorum, const struct batch_header *hea
 /* Not known to be committed: it waits for the quorum to say so. */
 static enum err keep_batch(struct quorum *quorum, const struct reader *reader)
 {
-    uint8_t *copy = mem_alloc(quorum->mem, reader->header.size);
-    if (copy == NULL)
-        return ERR_NO_MEMORY;
-    memcpy(copy, reader->data, reader->header.size);
-    struct quorum_entry *entry = quorum_new_entry(quorum, copy, reader->header.size);
+    struct quorum_entry *entry = quorum_copy_entry(quorum, slice_of(reader->data, reader->header.size));
     if (entry == NULL)
         return ERR_NO_MEMORY;
     list_push_back(&quorum->entries, &entry->link);

@@ -58,8 +58,7 @@ static void rewrite_switch_log(struct quorum *quorum, struct quorum_snapshot *sn
     log_close(quorum->log);
     quorum->log = log;
     log_listen(log, &quorum->listener);
-    while (!list_empty(&quorum->entries)) /* their proposals have failed */
-        quorum_free_entry(quorum, CONTAINER_OF(list_pop_front(&quorum->entries), struct quorum_entry, link));
+    quorum_free_entries(quorum, &quorum->entries);
     quorum->committed = snapshot->offset;
     quorum->committed_epoch = snapshot->epoch;
     quorum->next_offset = snapshot->offset + 1;

@@ -29,18 +29,13 @@ bool raft_next_response(struct raft *raft, struct raft_call **call)
 
 /* ---- requests ---------------------------------------------------------------------------------------------------- */
 
-static int most_fetched_first(const struct raft_peer *a, const struct raft_peer *b)
-{
-    return (a->end_offset < b->end_offset) - (a->end_offset > b->end_offset);
-}
-
 static void list_successors(const struct raft *raft, struct raft_message *message)
 {
     const struct raft_peer *order[RAFT_VOTERS_MAX];
     bool is_known = false;
     for (int32_t i = 0; i < raft->_peer_count; i++) {
         int32_t place = i;
-        for (; place > 0 && most_fetched_first(&raft->_peers[i], order[place - 1]) < 0; place--)
+        for (; place > 0 && raft->_peers[i].end_offset > order[place - 1]->end_offset; place--)
             order[place] = order[place - 1];
         order[place] = &raft->_peers[i];
         is_known |= raft->_peers[i].end_offset >= 0;
