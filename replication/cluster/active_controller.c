@@ -114,6 +114,9 @@ static enum err active_decide(struct active_controller *active, struct controlle
 {
     const struct broker_config *config = controller->image->config;
     bool fenced, more = false;
+    ASSERT(!active->_is_changing && metadata_is_active(active->node->metadata));
+    ASSERT(controller->image == metadata_latest(active->node->metadata));
+    ASSERT(active->_has_sessions && active->_epoch == quorum_epoch(metadata_quorum(active->node->metadata)));
     if (metadata_is_in_transaction(active->node->metadata))
         return meta_records_add(&controller->records, controller->arena, META_ABORT_TRANSACTION) == NULL ? ERR_NO_MEMORY
                                                                                                          : ERR_OK;
@@ -159,6 +162,7 @@ static void active_wait(struct active_controller *active, const struct image *im
 static void active_changed(struct metadata_change *change)
 {
     struct active_controller *active = CONTAINER_OF(change, struct active_controller, _change);
+    ASSERT(active->_is_changing);
     active->_is_changing = false;
     arena_fini(&active->_arena);
     active_controller_check(active);

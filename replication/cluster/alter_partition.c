@@ -38,6 +38,7 @@ static void isr_send_soon(struct alter_partition_manager *manager)
 /* NULL: no memory. */
 static struct isr_change *isr_enqueue(struct alter_partition_manager *manager, struct partition *partition)
 {
+    ASSERT(partition->replicas->is_changing);
     struct isr_change *change = MEM_NEW(io_mem(manager->options.io), struct isr_change);
     if (change == NULL) {
         partition_isr_drop(partition); /* the next check proposes it again */
@@ -131,6 +132,7 @@ static bool isr_add_partition(struct alter_partition_manager *manager, struct is
 /* False: nothing is pending, or there is no memory now. */
 static bool isr_build_request(struct alter_partition_manager *manager)
 {
+    ASSERT(!manager->is_in_flight); /* the control shard reads the request while it is */
     size_t count = 0;
     LIST_EACH(link, &manager->wanted)
     count++;
@@ -282,6 +284,7 @@ static void isr_retry_in(struct alter_partition_manager *manager, int ms)
 static void isr_send_done(struct io_call *call)
 {
     struct alter_partition_manager *manager = CONTAINER_OF(call, struct alter_partition_manager, call);
+    ASSERT(manager->is_in_flight);
     manager->is_in_flight = false;
     if (manager->is_stopping)
         return;

@@ -133,6 +133,8 @@ static bool probe_failure_counts(const struct probe *probe, enum err why)
 static void probe_end_session(struct probe *probe, enum err why)
 {
     struct active_controller *active = probe->all->_active;
+    ASSERT(probe_is_suspect(probe) && !probe->has_response);
+    ASSERT(probe->is_reachable || probe_is_of_own_node(probe));
     if (!image_broker_by_id(metadata_latest(active->node->metadata), probe->broker_id)->in_controlled_shutdown)
         DIAG(active->node->io, DIAG_WARN, "a broker does not respond on its listener",
              "broker=%d at=%s:%u error=\"%s\"", (int)probe->broker_id, probe->peer.endpoint.host,

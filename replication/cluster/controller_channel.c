@@ -73,6 +73,7 @@ static void channel_note_response(struct controller_channel *channel, const stru
 static void channel_queue_retry(struct channel_queue *queue)
 {
     struct channel_call *call = queue->open;
+    ASSERT(call != NULL && !queue->is_remote);
     queue->open = NULL;
     list_push_front(&queue->waiting, &call->_link);
     queue->pause_until_ns = channel_now_ns(queue->channel) + CHANNEL_PAUSE_MS * (int64_t)1000000;
@@ -82,6 +83,7 @@ static void channel_queue_retry(struct channel_queue *queue)
 static void channel_queue_finish(struct channel_queue *queue, enum err err)
 {
     struct channel_call *call = queue->open;
+    ASSERT(call != NULL && !queue->is_remote);
     queue->open = NULL;
     channel_wake(queue->channel);
     channel_call_complete(call, err);
@@ -188,6 +190,7 @@ static bool channel_queue_send(struct channel_queue *queue, int64_t now_ns)
     struct slice host;
     uint16_t port;
     struct channel_call *call = queue->open;
+    ASSERT(!queue->is_remote); /* one request is in flight at a time */
     if (!quorum_leader_address(metadata_quorum(queue->channel->node->metadata), &host, &port))
         return false;
     int64_t left_ms =

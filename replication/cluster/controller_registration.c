@@ -19,6 +19,7 @@ static void controller_registrar_responded(struct channel_call *call)
 {
     struct controller_registrar *registrar = CONTAINER_OF(call, struct controller_registrar, _call);
     struct controller_registration_response response = {0};
+    ASSERT(registrar->_is_in_flight);
     if (call->err == ERR_OK)
         channel_call_decode(call, &response);
     if (response.error_code != KAFKA_ERROR_NONE)

@@ -163,6 +163,8 @@ static void recovery_elect(struct leader_recovery *recovery, const struct image 
     const struct cluster_node *node = recovery->_node;
     struct recovery_log log = {.observer.elected = recovery_log_election, .io = node->io};
     struct arena arena;
+    ASSERT(!recovery->_is_changing && metadata_is_active(node->metadata) && image == metadata_latest(node->metadata));
+    ASSERT(recovery->_quorum_epoch == quorum_epoch(metadata_quorum(node->metadata)));
     arena_init(&arena, io_mem(node->io), RECOVERY_ARENA_BYTES);
     struct controller controller = {.image = image, .arena = &arena};
     enum err err = controller_recover_leaders(&controller, &recovery->reports, now_ms, &log.observer);
@@ -180,6 +182,7 @@ static void recovery_elect(struct leader_recovery *recovery, const struct image 
 static void recovery_elect_done(struct metadata_change *change)
 {
     struct leader_recovery *recovery = CONTAINER_OF(change, struct leader_recovery, _change);
+    ASSERT(recovery->_is_changing);
     recovery->_is_changing = false;
     recovery_check(recovery);
 }

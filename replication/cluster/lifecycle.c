@@ -64,6 +64,14 @@ static void lifecycle_send_in(struct lifecycle *lifecycle, int64_t ms)
 
 static void lifecycle_enter_state(struct lifecycle *lifecycle, enum lifecycle_state state)
 {
+    static const enum lifecycle_state previous[] = {[LIFECYCLE_REGISTERING] = LIFECYCLE_CATCHING_UP,
+                                                    [LIFECYCLE_CATCHING_UP] = LIFECYCLE_REGISTERING,
+                                                    [LIFECYCLE_LOADING] = LIFECYCLE_CATCHING_UP,
+                                                    [LIFECYCLE_SERVING] = LIFECYCLE_LOADING,
+                                                    [LIFECYCLE_LEFT] = LIFECYCLE_LEAVING,
+                                                    [LIFECYCLE_REFUSED] = LIFECYCLE_REGISTERING};
+    ASSERT(lifecycle->state == previous[state]);
+    ASSERT(state != LIFECYCLE_SERVING || lifecycle->_wants_to_serve); /* the logs are open */
     lifecycle->state = state;
     lifecycle->_begun_ms = lifecycle_now_ms(lifecycle);
     if (state == LIFECYCLE_SERVING) /* the image that unfences this broker may have come first, and may be the last */
@@ -324,6 +332,7 @@ static void lifecycle_responded(struct channel_call *call)
         struct broker_registration_response registration;
         struct broker_heartbeat_response beat;
     } response;
+    ASSERT(lifecycle->_is_in_flight);
     if (call->err == ERR_OK)
         channel_call_decode(call, &response);
     arena_fini(&lifecycle->_arena);

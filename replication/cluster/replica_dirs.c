@@ -181,6 +181,7 @@ static void replica_dirs_responded(struct channel_call *call)
 
 static bool replica_dirs_add_place(struct replica_dirs *dirs, const struct replica_place *place)
 {
+    ASSERT(place->dir < dirs->_request.directories.count);
     struct assign_replicas_to_dirs_request_directory_data *directory = &dirs->_request.directories.items[place->dir];
     struct assign_replicas_to_dirs_request_partition_data *partition =
         ARENA_NEW(&dirs->_arena, struct assign_replicas_to_dirs_request_partition_data);

@@ -30,6 +30,7 @@ static void token_expiry_remove(struct token_expiry *expiry)
 {
     struct io *io = expiry->node->io;
     struct arena arena;
+    ASSERT(!expiry->_is_changing && metadata_is_active(expiry->node->metadata));
     arena_init(&arena, io_mem(io), TOKEN_EXPIRY_ARENA_BYTES);
     struct controller controller = {.image = metadata_latest(expiry->node->metadata), .arena = &arena};
     struct image *image = image_retain(controller.image); /* the records point into it */

@@ -130,6 +130,7 @@ static void election_written(struct io_job *job)
 
 void quorum_store_election(struct quorum *quorum)
 {
+    ASSERT(!quorum->store.is_writing);
     quorum->store.is_writing = true;
     quorum->raft.todo.store_election = false;
     quorum->store.change = raft_election_change(&quorum->raft);

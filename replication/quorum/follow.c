@@ -6,6 +6,18 @@
 
 #include <stdio.h>
 
+struct quorum_load {
+    struct quorum *quorum;
+    struct raft_point id;
+    struct quorum_kept *kept; /* describes the file once it is written */
+    struct wire_writer bytes;
+    struct io_job job;
+    struct log_truncation truncation;
+    enum err err;
+    char path[FS_PATH_MAX];
+    bool is_busy;
+};
+
 /* ---- records ---------------------------------------------------------------------------------------------------- */
 
 /* Copies the batches into entries, which are applied once they are committed. */
@@ -43,6 +55,7 @@ static enum err take_batches(struct quorum *quorum, struct log_batches *batches)
 
 void quorum_take_records(struct quorum *quorum, struct slice records)
 {
+    ASSERT(quorum->raft.state == RAFT_FOLLOWER && !quorum->follower.is_truncating);
     struct log_batches *batches = records.length == 0 ? NULL : MEM_NEW(quorum->mem, struct log_batches);
     enum err err = records.length > 0 && batches == NULL ? ERR_NO_MEMORY : ERR_OK;
     quorum_compare_clocks(quorum, records);
@@ -89,6 +102,8 @@ void quorum_truncate(struct quorum *quorum)
 {
     int64_t to = quorum->raft.todo.truncate_to;
     ASSERT(to > quorum->committed);
+    ASSERT(!quorum->is_alone && !quorum->follower.is_truncating);
+    ASSERT(quorum->follower.load == NULL || !quorum->follower.load->is_busy);
     while (!list_empty(&quorum->entries)) {
         struct quorum_entry *last = CONTAINER_OF(quorum->entries.prev, struct quorum_entry, link);
         if (batch_last_offset(&last->header) < to)
@@ -104,18 +119,6 @@ void quorum_truncate(struct quorum *quorum)
 }
 
 /* ---- a snapshot ------------------------------------------------------------------------------------------------- */
-
-struct quorum_load {
-    struct quorum *quorum;
-    struct raft_point id;
-    struct quorum_kept *kept; /* describes the file once it is written */
-    struct wire_writer bytes;
-    struct io_job job;
-    struct log_truncation truncation;
-    enum err err;
-    char path[FS_PATH_MAX];
-    bool is_busy;
-};
 
 static void free_load(struct quorum *quorum)
 {
@@ -191,6 +194,8 @@ static void snapshot_is_written(struct io_job *job)
         load_failed(load->quorum, err_text(load->err));
         return;
     }
+    ASSERT(load->is_busy && load == load->quorum->follower.load);
+    ASSERT(load->quorum->raft.state != RAFT_LEADER && !load->quorum->follower.is_truncating);
     load->truncation = (struct log_truncation){.done = log_is_restarted, .offset = load->id.offset};
     log_restart_at(load->quorum->log, &load->truncation);
 }

@@ -55,6 +55,7 @@ void quorum_commit(struct quorum *quorum, int64_t end_offset)
         quorum_free_entry(quorum, entry);
         if (proposal != NULL) {
             ASSERT(proposal->offset == quorum->committed); /* its image was built with this offset */
+            ASSERT(!quorum->is_alone || quorum->committed < log_durable_offset(quorum->log));
             proposal->_entry = NULL;
             proposal->err = ERR_OK;
             proposal->done(proposal);

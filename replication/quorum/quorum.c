@@ -98,6 +98,7 @@ static enum err open_log(struct quorum *quorum, struct fs *fs, char why[512])
     if (err == ERR_OK)
         err = log_open(quorum->io, fs, &log_options, &quorum->log);
     if (err == ERR_OK && is_behind_snapshot(quorum)) {
+        ASSERT(quorum_has_snapshot(quorum, quorum->snapshots.newest)); /* it replaces the log */
         log_close(quorum->log);
         quorum->log = NULL;
         err = quorum_remove_log(quorum, fs);
@@ -133,7 +134,12 @@ static void time_is_up(struct io_timer *timer)
 
 static void check_log(const struct io_check *check)
 {
-    log_check(CONTAINER_OF(check, const struct quorum, check)->log);
+    const struct quorum *quorum = CONTAINER_OF(check, const struct quorum, check);
+    log_check(quorum->log);
+    ASSERT(!list_empty(&quorum->voters) && quorum->network.request_count >= 0);
+    ASSERT((quorum->server.fetch_count == 0) == list_empty(&quorum->server.fetches));
+    ASSERT(quorum->retention.is_deleting != list_empty(&quorum->retention.deleting));
+    ASSERT(quorum->snapshots.newest.offset == 0 || quorum_has_snapshot(quorum, quorum->snapshots.newest));
 }
 
 static struct raft_settings settings_of(const struct broker_config *config)

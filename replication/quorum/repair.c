@@ -106,6 +106,7 @@ void quorum_look_at_mending(struct quorum *quorum)
 {
     if (!quorum->repair.has_files || quorum->raft.is_repairing || quorum->is_stopping)
         return;
+    ASSERT(quorum->raft.high_watermark > 0 && !quorum->repair.is_deleting); /* it has caught up with a leader */
     DIAG_EVENT(quorum->io, DIAG_INFO, "the metadata log on this node is repaired");
     quorum->repair.has_files = false;
     quorum->repair.is_deleting = true;

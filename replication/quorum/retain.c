@@ -162,6 +162,8 @@ static void start_removal(struct quorum *quorum)
 
 static void retain_drop(struct quorum *quorum, struct quorum_kept *kept)
 {
+    ASSERT(&kept->link != quorum->snapshots.kept.prev); /* the newest is never deleted */
+    ASSERT(kept->id.offset <= log_start_offset(quorum->log));
     list_remove(&kept->link);
     list_push_back(&quorum->retention.dropped, &kept->link);
 }
@@ -208,6 +210,7 @@ static bool drop_oldest(struct quorum *quorum)
         return false;
     struct quorum_kept *oldest = CONTAINER_OF(quorum->snapshots.kept.next, struct quorum_kept, link);
     const struct quorum_kept *next = CONTAINER_OF(oldest->link.next, const struct quorum_kept, link);
+    ASSERT(oldest->id.offset <= next->id.offset && next->id.offset <= quorum->snapshots.newest.offset);
     if (!retain_is_exceeded(quorum, oldest) || log_advance_start(quorum->log, next->id.offset) != ERR_OK)
         return false;
     retain_drop(quorum, oldest);

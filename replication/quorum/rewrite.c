@@ -45,6 +45,7 @@ static enum err read_back(struct fs *fs, const struct quorum_snapshot *snapshot)
 static void rewrite_files(struct io_job *job, struct fs *fs)
 {
     struct quorum_snapshot *snapshot = CONTAINER_OF(job, struct quorum_snapshot, _job);
+    ASSERT(snapshot->_quorum->is_alone); /* in a cluster, the log may hold records that others have committed */
     if (snapshot->err == ERR_OK)
         snapshot->err = fs_write_file(fs, snapshot->_path, snapshot->_bytes.data, snapshot->_bytes.length);
     if (snapshot->err == ERR_OK)
@@ -55,6 +56,7 @@ static void rewrite_files(struct io_job *job, struct fs *fs)
 
 static void rewrite_switch_log(struct quorum *quorum, struct quorum_snapshot *snapshot, struct log *log)
 {
+    ASSERT(log_is_sealed(quorum->log) && snapshot->offset > quorum->committed);
     log_close(quorum->log);
     quorum->log = log;
     log_listen(log, &quorum->listener);
