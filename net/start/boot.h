@@ -1,7 +1,6 @@
-/* net/start/boot.h -- a broker while it is put together and taken apart: what broker.c and cluster_start.c share.
+/* net/start/boot.h -- the state of a node's start and shutdown, which broker.c, cluster_start.c and stop.c share.
  *
- *   NEW -> APPLYING -> LISTENING -> REGISTERING -> READY -> STOPPING -> ENDED       the only node
- *   NEW -> LISTENING -> REGISTERING -> APPLYING -> READY -> LEAVING -> STOPPING -> ENDED       one of several
+ *   NEW -> the steps of boot_advance (LISTENING, REGISTERING, APPLYING) -> READY -> LEAVING -> STOPPING -> ENDED
  *
  * Core: control shard. Memory: io_mem of that shard.
  */
@@ -79,6 +78,7 @@ struct boot {
     struct log_dirs_unwatch unwatch;
     struct bucket_leave last_backup;
     enum boot_stage stage;
+    size_t next_step;    /* of boot_advance */
     int listening_count; /* shards whose listeners are open */
     bool clean, stop_wanted;
     bool is_joining; /* there are other nodes: cluster_start.c */
@@ -94,9 +94,10 @@ static inline struct io *boot_io(struct boot *boot)
 
 /* ---- broker.c ---- */
 
-void boot_listen(struct boot *boot); /* on every shard; then join_listened, or the start goes on */
-void boot_apply(struct boot *boot);  /* the first image, on every shard; likewise join_applied */
-void boot_ready(struct boot *boot);  /* clients are let in */
+void boot_listen(struct boot *boot);         /* opens the listeners on every shard */
+void boot_apply(struct boot *boot);          /* applies the first image on every shard, which opens the logs */
+void boot_register_alone(struct boot *boot); /* a single node writes its own registration */
+void boot_ready(struct boot *boot);          /* accepts clients */
 /* The advertised listeners, with the ports that were bound. NULL: no memory. */
 struct image_endpoint *boot_endpoints(struct boot *boot, struct arena *arena, int *count);
 
@@ -114,10 +115,8 @@ bool boot_is_idle(const struct boot *boot);                        /* the contro
 bool join_is_needed(const struct boot *boot);
 /* The quorum's options for a node of a cluster. NULL: no memory. */
 const struct quorum_options *join_options(struct boot *boot);
-void join_begin(struct boot *boot);
-void join_listened(struct boot *boot);
-void join_applied(struct boot *boot);
-bool join_leave(struct boot *boot); /* false: no controlled shutdown; else boot_hand_over follows */
+void boot_advance(struct boot *boot); /* runs the next step of the start; each but the last calls it when it is done */
+bool join_leave(struct boot *boot);   /* false: no controlled shutdown; else boot_hand_over follows */
 
 static inline struct boot *boot_of(struct broker *broker)
 {

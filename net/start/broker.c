@@ -41,7 +41,7 @@ static void registered(struct metadata_change *change)
         return;
     }
     lifecycle_begin(&boot->control.member.lifecycle, boot->broker.epoch);
-    boot_ready(boot);
+    boot_advance(boot);
 }
 
 /* The metadata that a node of a cluster starts with may be old, or missing after a disk was replaced. */
@@ -138,10 +138,9 @@ static enum err registration_records(struct boot *boot, struct controller *contr
     return err == ERR_OK ? meta_records_append(&controller->records, controller->arena, &boot->credentials) : err;
 }
 
-static void register_broker(struct boot *boot)
+void boot_register_alone(struct boot *boot)
 {
     struct metadata *metadata = boot->control.metadata;
-    boot->stage = BOOT_REGISTERING;
     boot->broker.epoch = quorum_end_offset(metadata_quorum(metadata));
     arena_init(&boot->arena, io_mem(boot_io(boot)), REGISTRATION_BYTES);
     struct controller controller = {.image = metadata_latest(metadata), .arena = &boot->arena};
@@ -195,12 +194,8 @@ static void listen_here(struct io_call *call)
 void boot_listen(struct boot *boot)
 {
     int next = boot->listening_count;
-    boot->stage = BOOT_LISTENING;
     if (next == boot->broker.data_shards) {
-        if (boot->is_joining)
-            join_listened(boot);
-        else
-            register_broker(boot);
+        boot_advance(boot);
         return;
     }
     boot->shard_calls[next].call = (struct io_call){.run = listen_here, .back = listen_back};
@@ -225,15 +220,11 @@ static void first_image_applied(struct metadata_change *change)
         return;
     put_away_strays(boot);
     boot->is_loaded = true;
-    if (boot->is_joining)
-        join_applied(boot);
-    else
-        boot_listen(boot);
+    boot_advance(boot);
 }
 
 void boot_apply(struct boot *boot)
 {
-    boot->stage = BOOT_APPLYING;
     metadata_start(boot->control.metadata);
     boot->change = (struct metadata_change){.done = first_image_applied};
     enum err err = metadata_change(boot->control.metadata, &boot->change);
@@ -251,10 +242,8 @@ static void begin(struct io_msg *msg, struct io *io)
         boot_fail(boot, "the log directories cannot be monitored", err);
     else if ((err = authenticator_start(boot->broker.authenticator, &broker_control(&boot->broker)->metrics)) != ERR_OK)
         boot_fail(boot, "the JWKS cannot be refreshed", err);
-    else if (boot->is_joining)
-        join_begin(boot);
     else
-        boot_apply(boot);
+        boot_advance(boot);
 }
 
 /* ---- boot: everything that blocks

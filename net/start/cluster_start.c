@@ -1,6 +1,6 @@
-/* Startup and controlled shutdown of a node that is part of a cluster. The order is Kafka's (BrokerServer,
- * ControllerServer): open the listeners, so that the quorum can work; register; catch up with the metadata log; open
- * the partition logs; and accept clients once the controller has unfenced this broker. */
+/* The start sequence of every node (boot_advance), and the steps that only a node of a cluster takes. The order is
+ * Kafka's (BrokerServer, ControllerServer): open the listeners, so that the quorum can work; register; catch up with
+ * the metadata log; open the partition logs; and accept clients once the controller has unfenced this broker. */
 #include "net/start/boot.h"
 
 #include "core/controller/node_ids.h"
@@ -60,7 +60,34 @@ const struct quorum_options *join_options(struct boot *boot)
 
 /* ---- start ------------------------------------------------------------------------------------------------------- */
 
-void join_begin(struct boot *boot)
+static void join_listen(struct boot *boot);
+static void join_register(struct boot *boot);
+static void join_unfence(struct boot *boot);
+
+void boot_advance(struct boot *boot)
+{
+    enum { SINGLE = 1, CLUSTER = 2 };
+    static const struct {
+        void (*run)(struct boot *boot);
+        enum boot_stage stage;
+        int nodes;
+    } steps[] = {
+        {join_listen, BOOT_LISTENING, CLUSTER},     /* the quorum needs the controller listener */
+        {join_register, BOOT_REGISTERING, CLUSTER}, /* fenced; it then catches up with the metadata log */
+        {boot_apply, BOOT_APPLYING, SINGLE | CLUSTER},
+        {boot_listen, BOOT_LISTENING, SINGLE},           /* its ports stay closed during log recovery */
+        {boot_register_alone, BOOT_REGISTERING, SINGLE}, /* unfenced at once, in one batch */
+        {join_unfence, BOOT_REGISTERING, CLUSTER},
+        {boot_ready, BOOT_REGISTERING, SINGLE | CLUSTER},
+    };
+    ASSERT(boot->stage < BOOT_READY && boot->next_step < COUNT_OF(steps));
+    while ((steps[boot->next_step].nodes & (boot->is_joining ? CLUSTER : SINGLE)) == 0)
+        boot->next_step++;
+    boot->stage = steps[boot->next_step].stage;
+    steps[boot->next_step++].run(boot);
+}
+
+static void join_listen(struct boot *boot)
 {
     boot->join.has_new_disk = missing_dirs_were_replaced(boot->broker.dirs, metadata_latest(boot->control.metadata));
     boot_listen(boot);
@@ -210,10 +237,9 @@ static void join_refused(struct boot *boot, const struct lifecycle *lifecycle)
     boot_stop(boot);
 }
 
-void join_listened(struct boot *boot)
+static void join_register(struct boot *boot)
 {
     const struct broker_config *config = boot->config;
-    boot->stage = BOOT_REGISTERING;
     if (boot->stop_wanted) {
         boot_stop(boot);
         return;
@@ -227,22 +253,21 @@ void join_listened(struct boot *boot)
     if (config->controller_listener >= 0 && !join_build_controller_registration(boot))
         boot_fail(boot, "the controller cannot register itself", ERR_NO_MEMORY);
     else if (!config->is_broker)
-        boot_apply(boot);
+        boot_advance(boot);
     else if (join_build_registration(boot))
         lifecycle_register(&boot->control.member.lifecycle, &boot->join.registration, join_moved);
     else
         boot_fail(boot, "the broker cannot register itself", ERR_NO_MEMORY);
 }
 
-void join_applied(struct boot *boot)
+static void join_unfence(struct boot *boot)
 {
-    boot->stage = BOOT_REGISTERING;
     if (boot->stop_wanted)
         boot_stop(boot);
     else if (boot->config->is_broker)
         lifecycle_serve(&boot->control.member.lifecycle);
     else
-        boot_ready(boot);
+        boot_advance(boot);
 }
 
 static void join_moved(struct lifecycle *lifecycle)
@@ -260,10 +285,10 @@ static void join_moved(struct lifecycle *lifecycle)
     case LIFECYCLE_LOADING:
         missing_dirs_review(boot->broker.dirs, metadata_latest(boot->control.metadata), boot->join.has_new_disk);
         missing_dirs_warn(boot->broker.dirs, io);
-        boot_apply(boot);
+        boot_advance(boot);
         break;
     case LIFECYCLE_SERVING:
-        boot_ready(boot);
+        boot_advance(boot);
         break;
     case LIFECYCLE_REFUSED:
         join_refused(boot, lifecycle);

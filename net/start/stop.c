@@ -248,11 +248,7 @@ void boot_hand_over(struct boot *boot)
 
 static void leave(struct boot *boot)
 {
-    if (!boot->is_joining) {
-        boot_stop(boot);
-        return;
-    }
-    bool leads_partitions = join_leave(boot);
+    bool leads_partitions = boot->is_joining && join_leave(boot);
     boot->stage = BOOT_LEAVING;
     if (!leads_partitions)
         boot_hand_over(boot);
