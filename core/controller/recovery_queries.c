@@ -2,6 +2,7 @@
 #include "core/controller/internal.h"
 #include "core/controller/partition_change.h"
 #include "core/controller/recovery.h"
+#include "io/base/topic_partition.h"
 
 enum {
     QUERY_RETRY_MS = 50,
@@ -9,29 +10,19 @@ enum {
 };
 #define QUERY_FETCH_OFFSET (INT64_MAX / 2) /* beyond every log, so that no records are read */
 
-struct recovery_key {
-    struct uuid topic_id;
-    int32_t index;
-};
-
 /* ---- the table --------------------------------------------------------------------------------------------------- */
-
-static uint64_t recovery_hash(struct uuid topic_id, int32_t index)
-{
-    return hash_bytes(topic_id.bytes, sizeof topic_id.bytes, (uint32_t)index);
-}
 
 static bool recovery_key_equal(const void *value, const void *key)
 {
     const struct recovery_partition *partition = value;
-    const struct recovery_key *wanted = key;
-    return partition->index == wanted->index && uuid_equal(partition->topic_id, wanted->topic_id);
+    const struct topic_partition *wanted = key;
+    return partition->index == wanted->partition && uuid_equal(partition->topic_id, wanted->topic_id);
 }
 
 struct recovery_partition *recovery_find(const struct recovery *recovery, struct uuid topic_id, int32_t index)
 {
-    struct recovery_key key = {topic_id, index};
-    return map_find(&recovery->_by_partition, recovery_hash(topic_id, index), recovery_key_equal, &key);
+    struct topic_partition key = {topic_id, index};
+    return map_find(&recovery->_by_partition, topic_partition_hash(key, 0), recovery_key_equal, &key);
 }
 
 static size_t recovery_partition_bytes(int32_t replica_count)
@@ -41,8 +32,8 @@ static size_t recovery_partition_bytes(int32_t replica_count)
 
 static void recovery_remove(struct recovery *recovery, struct recovery_partition *partition)
 {
-    struct recovery_key key = {partition->topic_id, partition->index};
-    map_remove(&recovery->_by_partition, recovery_hash(key.topic_id, key.index), recovery_key_equal, &key);
+    struct topic_partition key = {partition->topic_id, partition->index};
+    map_remove(&recovery->_by_partition, topic_partition_hash(key, 0), recovery_key_equal, &key);
     list_remove(&partition->link);
     mem_free(recovery->_mem, partition, recovery_partition_bytes(partition->replica_count));
 }
@@ -55,7 +46,8 @@ static struct recovery_partition *recovery_add(struct recovery *recovery, const 
     struct recovery_partition *partition = mem_alloc_zero(recovery->_mem, bytes);
     if (partition == NULL)
         return NULL;
-    if (!map_put(&recovery->_by_partition, recovery_hash(topic->id, index), partition)) {
+    if (!map_put(&recovery->_by_partition, topic_partition_hash((struct topic_partition){topic->id, index}, 0),
+                 partition)) {
         mem_free(recovery->_mem, partition, bytes);
         return NULL;
     }

@@ -1,6 +1,7 @@
 #include "net/start/environment.h"
 
 #include "core/dirs/checkpoint.h"
+#include "io/base/prefix.h"
 #include "net/start/format_dirs.h"
 
 #include <ctype.h>
@@ -166,11 +167,10 @@ enum err environment_read(char *const *variables, struct fs *fs, struct arena *a
     for (size_t i = 0; i < COUNT_OF(environment_secrets) && err == ERR_OK; i++)
         err = environment_read_secret(&reader, &environment_secrets[i]);
     for (char *const *variable = variables; *variable != NULL && err == ERR_OK; variable++)
-        if (strncmp(*variable, prefix, strlen(prefix)) == 0 &&
-            strncmp(*variable, bitnami_prefix, strlen(bitnami_prefix)) != 0)
+        if (string_starts_with(*variable, prefix) && !string_starts_with(*variable, bitnami_prefix))
             err = environment_read_variable(&reader, *variable, strlen(prefix));
     for (char *const *variable = variables; *variable != NULL && err == ERR_OK; variable++)
-        if (strncmp(*variable, bitnami_prefix, strlen(bitnami_prefix)) == 0)
+        if (string_starts_with(*variable, bitnami_prefix))
             err = environment_read_variable(&reader, *variable, strlen(bitnami_prefix));
     return err;
 }

@@ -1,5 +1,6 @@
 #include "net/start/format_dirs.h"
 
+#include "io/base/prefix.h"
 #include "io/reactor/fs.h"
 #include "net/broker/features.h"
 
@@ -210,7 +211,7 @@ static bool is_feature(const char *wanted)
     int count;
     const struct feature *known = features(&count);
     for (int i = 0; i < count; i++)
-        if (strncmp(known[i].name, wanted, strlen(known[i].name)) == 0 && wanted[strlen(known[i].name)] == '=')
+        if (string_starts_with(wanted, known[i].name) && wanted[strlen(known[i].name)] == '=')
             return true;
     return false;
 }

@@ -1,6 +1,7 @@
 #include "net/start/secret_files.h"
 
 #include "core/auth/login/settings.h"
+#include "io/base/prefix.h"
 #include "io/real/private_files.h"
 #include "net/start/environment.h"
 
@@ -58,7 +59,7 @@ static bool secret_files_login_has_secret(const char *text)
         for (const char *at = text; (at = strcasestr(at, options[i])) != NULL; at++) {
             const char *value = at + strcspn(at, "= \t\r\n;\"}");
             value += strspn(value, " \t");
-            if (value[0] == '=' && strncmp(value + strspn(value, "= \t\"'"), "${", 2) != 0)
+            if (value[0] == '=' && !string_starts_with(value + strspn(value, "= \t\"'"), "${"))
                 return true;
         }
     return false;
@@ -97,7 +98,7 @@ static bool secret_files_has_secret(const struct config_setting *setting)
     if (strcmp(setting->name, "ringmain.initial.scram.users") == 0 && strstr(setting->value, "password=") != NULL)
         return secret_files_login_has_secret(setting->value);
     return secret_files_is_secret_key(setting->name) && setting->value[0] != '\0' &&
-           strncmp(setting->value, "${", 2) != 0;
+           !string_starts_with(setting->value, "${");
 }
 
 /* ${PROVIDER:PATH:KEY} names the file PATH, or the file KEY in the directory PATH. */

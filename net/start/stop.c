@@ -1,4 +1,5 @@
 /* The stop of a broker, in the order in which nothing is lost: connections, fetchers, logs, control shard, loops. */
+#include "io/base/duration.h"
 #include "net/start/boot.h"
 
 #include "core/coordinator/groups.h"
@@ -12,7 +13,7 @@
 
 #include <stdio.h>
 
-enum { STOP_POLL_NS = 1000000 }; /* for conditions that have no callback */
+enum { STOP_POLL_NS = NS_PER_MS }; /* for conditions that have no callback */
 
 static void end_loop(struct io_msg *msg, struct io *io)
 {
@@ -159,7 +160,7 @@ static void fetchers_stopped(void *context)
 /* A fetcher may wait for an fsync on a hung drive. The logs then stop without it, and refuse what it still appends. */
 static void check_for_stall(struct io_timer *timer)
 {
-    enum { CHECK_NS = 500000000 };
+    enum { CHECK_NS = 500 * NS_PER_MS };
     struct shard_call *shard_call = CONTAINER_OF(timer, struct shard_call, stall_timer);
     struct io *io = shard_call->shard->io;
     if (log_dirs_stalled(shard_call->shard->broker->dirs) == 0) {
@@ -203,7 +204,7 @@ static bool start_deadline(struct boot *boot)
     int64_t limit_ms = boot->config->ringmain_stop_timeout_ms;
     boot->deadline.fire = too_late;
     if (io_timer_running(&boot->deadline) ||
-        io_timer_start(boot_io(boot), &boot->deadline, io_now_ns(boot_io(boot)) + limit_ms * 1000000) == ERR_OK)
+        io_timer_start(boot_io(boot), &boot->deadline, io_now_ns(boot_io(boot)) + limit_ms * NS_PER_MS) == ERR_OK)
         return true;
     boot_end(boot);
     return false;

@@ -1,5 +1,6 @@
 #include "net/start/supervisor.h"
 
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 #include "io/real/host/systemd.h"
 #include "net/start/boot.h"
@@ -7,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { SUPERVISOR_INTERVAL_MAX_NS = 1000000000, SUPERVISOR_PROBES_PER_PERIOD = 4 };
+enum { SUPERVISOR_INTERVAL_MAX_NS = NS_PER_SECOND, SUPERVISOR_PROBES_PER_PERIOD = 4 };
 
 static void supervisor_probe_run(struct io_call *call)
 {
@@ -44,7 +45,7 @@ static void supervisor_log_stalled(const struct supervisor *supervisor)
     for (int shard = 0; shard < io_control_shard(supervisor->_io); shard++)
         if (supervisor->_probes[shard].is_pending)
             DIAG(supervisor->_io, DIAG_ERROR, "a shard does not respond, so systemd's watchdog is not fed",
-                 "stalled_shard=%d waited_ms=%lld", shard, (long long)(waited_ns / 1000000));
+                 "stalled_shard=%d waited_ms=%lld", shard, (long long)(waited_ns / NS_PER_MS));
 }
 
 /* systemd starts the watchdog at READY=1. If the node was reported as ready early, its log recovery comes later and may
@@ -78,7 +79,7 @@ static bool supervisor_waits_for_quorum(const struct supervisor *supervisor)
     struct boot *boot = boot_of(supervisor->_broker);
     return boot->is_joining && boot->stage == BOOT_REGISTERING &&
            quorum_leader(metadata_quorum(boot->control.metadata)) < 0 &&
-           io_now_ns(supervisor->_io) - supervisor->_started_ns >= SUPERVISOR_QUORUM_WAIT_MS * (int64_t)1000000;
+           io_now_ns(supervisor->_io) - supervisor->_started_ns >= SUPERVISOR_QUORUM_WAIT_MS * NS_PER_MS;
 }
 
 static void supervisor_tick(struct io_timer *timer)

@@ -1,9 +1,10 @@
 #include "replication/cluster/acl_loader.h"
 
 #include "core/meta/acl_index.h"
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 
-enum { ACL_LOADER_POLL_NS = 20 * 1000000 };
+enum { ACL_LOADER_POLL_NS = 20 * NS_PER_MS };
 
 static void acl_loader_poll(struct io_timer *timer);
 

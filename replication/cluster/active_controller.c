@@ -1,5 +1,6 @@
 #include "replication/cluster/active_controller.h"
 
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 #include "replication/cluster/controller_call.h"
 #include "replication/cluster/lifecycle.h"
@@ -17,7 +18,7 @@ static struct io *active_io(const struct active_controller *active)
 
 static int64_t active_now_ms(const struct active_controller *active)
 {
-    return io_now_ns(active_io(active)) / 1000000;
+    return io_now_ns(active_io(active)) / NS_PER_MS;
 }
 
 static int64_t active_next_balance_ms(const struct broker_config *config, int64_t now_ms)
@@ -154,7 +155,7 @@ static void active_wait(struct active_controller *active, const struct image *im
     if (has_failed)
         next_ms = now_ms + ACTIVE_TRY_AGAIN_MS;
     active->_next_ms = next_ms;
-    if (io_timer_start(active_io(active), &active->_timer, next_ms * 1000000) != ERR_OK)
+    if (io_timer_start(active_io(active), &active->_timer, next_ms * NS_PER_MS) != ERR_OK)
         DIAG_EVENT(active_io(active), DIAG_ERROR,
                    "no memory for the controller's timer; failed brokers are not fenced");
 }

@@ -5,8 +5,7 @@
 #include "core/partition/leader/lead.h"
 #include "core/shard/shard_data.h"
 #include "core/wire/error.h"
-
-#define MS ((int64_t)1000000)
+#include "io/base/duration.h"
 
 enum { ARENA_BYTES = 64 << 20, AGAIN_MS = 50, MEMBERS_MAX = 1024 };
 
@@ -275,7 +274,7 @@ static void isr_apply_result(struct alter_partition_manager *manager, const stru
 
 static void isr_retry_in(struct alter_partition_manager *manager, int ms)
 {
-    int64_t at_ns = io_now_ns(manager->options.io) + ms * MS;
+    int64_t at_ns = io_now_ns(manager->options.io) + ms * NS_PER_MS;
     if (!manager->is_stopping && (!io_timer_running(&manager->timer) || manager->timer.deadline_ns > at_ns) &&
         io_timer_start(manager->options.io, &manager->timer, at_ns) != ERR_OK)
         MAYBE(false); /* the next fetch of a follower retries */

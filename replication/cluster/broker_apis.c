@@ -2,11 +2,12 @@
 
 #include "core/controller/initial_users.h"
 #include "core/controller/sessions.h"
+#include "io/base/duration.h"
 #include "replication/cluster/active_controller.h"
 
 static int64_t broker_apis_now_ms(const struct controller_call *call)
 {
-    return io_now_ns(call->active->node->io) / 1000000;
+    return io_now_ns(call->active->node->io) / NS_PER_MS;
 }
 
 static enum err register_decide(struct controller_call *call, struct controller *controller, const void *body,

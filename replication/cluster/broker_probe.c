@@ -1,6 +1,8 @@
 #include "replication/cluster/broker_probe.h"
 
 #include "core/peer/peer.h"
+#include "io/base/backoff.h"
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 #include "replication/cluster/active_controller.h"
 
@@ -12,7 +14,6 @@ enum {
     PROBE_ROUTINE_INTERVAL_MS = 10000,
     PROBE_ROUTINE_FAILURES_MAX = 2, /* one may be the failure that the next election is about */
     KAFKA_HEARTBEAT_INTERVAL_MS = 2000,
-    NS_PER_MS = 1000000,
 };
 
 /* One epoch of one broker. */
@@ -196,9 +197,8 @@ static void probe_responded(struct peer *peer)
 /* Until a broker is reached, the pause between attempts grows from 100 ms to the routine interval. */
 static int64_t probe_routine_pause_ms(const struct probe *probe)
 {
-    enum { DOUBLINGS_MAX = 7 };
-    bool is_retry = !probe->is_reachable && probe->failure_count <= DOUBLINGS_MAX;
-    return is_retry ? (int64_t)PROBE_PAUSE_MS << probe->failure_count : PROBE_ROUTINE_INTERVAL_MS;
+    return probe->is_reachable ? PROBE_ROUTINE_INTERVAL_MS
+                               : backoff_after(probe->failure_count, PROBE_PAUSE_MS, PROBE_ROUTINE_INTERVAL_MS);
 }
 
 /* Apache Kafka's controllers need no TLS settings for brokers, so a configuration that comes from there may lack them.

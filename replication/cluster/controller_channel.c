@@ -1,6 +1,7 @@
 #include "replication/cluster/controller_channel.h"
 
 #include "core/wire/codes.h"
+#include "io/base/duration.h"
 
 enum {
     CHANNEL_PAUSE_MS = 100,             /* between two attempts */
@@ -38,7 +39,7 @@ void controller_channel_send(struct controller_channel *channel, struct channel_
     ASSERT(call->done != NULL && call->arena != NULL && call->request != NULL);
     call->_queue = queue;
     call->_response = NULL;
-    call->_until_ns = call->timeout_ms > 0 ? channel_now_ns(channel) + call->timeout_ms * (int64_t)1000000 : INT64_MAX;
+    call->_until_ns = call->timeout_ms > 0 ? channel_now_ns(channel) + call->timeout_ms * NS_PER_MS : INT64_MAX;
     list_push_back(&queue->waiting, &call->_link);
     channel_wake(channel);
 }
@@ -76,7 +77,7 @@ static void channel_queue_retry(struct channel_queue *queue)
     ASSERT(call != NULL && !queue->is_remote);
     queue->open = NULL;
     list_push_front(&queue->waiting, &call->_link);
-    queue->pause_until_ns = channel_now_ns(queue->channel) + CHANNEL_PAUSE_MS * (int64_t)1000000;
+    queue->pause_until_ns = channel_now_ns(queue->channel) + CHANNEL_PAUSE_MS * NS_PER_MS;
     channel_wake(queue->channel);
 }
 
@@ -194,7 +195,7 @@ static bool channel_queue_send(struct channel_queue *queue, int64_t now_ns)
     if (!quorum_leader_address(metadata_quorum(queue->channel->node->metadata), &host, &port))
         return false;
     int64_t left_ms =
-        call->_until_ns == INT64_MAX ? CHANNEL_REQUEST_TIMEOUT_MS : (call->_until_ns - now_ns) / 1000000 + 1;
+        call->_until_ns == INT64_MAX ? CHANNEL_REQUEST_TIMEOUT_MS : (call->_until_ns - now_ns) / NS_PER_MS + 1;
     queue->was_used = queue->is_remote = true;
     queue->link.connect_timeout_ms =
         (int32_t)(left_ms < CHANNEL_REQUEST_TIMEOUT_MS ? left_ms : CHANNEL_REQUEST_TIMEOUT_MS);

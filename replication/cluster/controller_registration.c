@@ -1,5 +1,6 @@
 #include "replication/cluster/controller_registration.h"
 
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 
 enum {
@@ -31,7 +32,7 @@ static void controller_registrar_responded(struct channel_call *call)
         return;
     struct io *io = registrar->channel->node->io;
     registrar->_retry.fire = controller_registrar_retry;
-    if (io_timer_start(io, &registrar->_retry, io_now_ns(io) + REGISTRATION_RETRY_MS * INT64_C(1000000)) != ERR_OK)
+    if (io_timer_start(io, &registrar->_retry, io_now_ns(io) + REGISTRATION_RETRY_MS * NS_PER_MS) != ERR_OK)
         MAYBE(false); /* the next image retries */
 }
 

@@ -2,10 +2,9 @@
 
 #include "core/partition/context.h"
 #include "core/shard/shard_data.h"
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 #include "replication/cluster/alter_partition.h"
-
-#define MS ((int64_t)1000000)
 
 enum {
     HANDOVER_POLL_MS = 125,
@@ -24,7 +23,7 @@ static void handover_poll_in(struct alter_partition_manager *manager, int ms)
 {
     struct io *io = manager->options.io;
     manager->handover.timer.fire = handover_poll;
-    if (!manager->is_stopping && io_timer_start(io, &manager->handover.timer, io_now_ns(io) + ms * MS) != ERR_OK)
+    if (!manager->is_stopping && io_timer_start(io, &manager->handover.timer, io_now_ns(io) + ms * NS_PER_MS) != ERR_OK)
         MAYBE(false);
 }
 
@@ -66,12 +65,12 @@ static void handover_log(struct alter_partition_manager *manager, int dir, int c
     struct handover_dir *state = &manager->handover.dirs[dir];
     const char *path = log_dirs_path(shard_data_context(manager->options.data)->dirs, dir);
     int64_t waited_ns = manager->handover.disks[dir].waited_ns;
-    if (state->logged_ns != 0 && io_now_ns(io) - state->logged_ns < HANDOVER_LOG_EVERY_MS * MS)
+    if (state->logged_ns != 0 && io_now_ns(io) - state->logged_ns < HANDOVER_LOG_EVERY_MS * NS_PER_MS)
         return;
     state->logged_ns = io_now_ns(io);
     if (waited_ns > 0)
         DIAG(io, DIAG_WARN, "handing leadership over to other in-sync replicas because this broker's disk is stalled",
-             "path=%s partitions=%d waited_ms=%lld", path, count, (long long)(waited_ns / MS));
+             "path=%s partitions=%d waited_ms=%lld", path, count, (long long)(waited_ns / NS_PER_MS));
     else
         DIAG(io, DIAG_WARN, "handing leadership over to other in-sync replicas because a log directory is full",
              "path=%s partitions=%d", path, count);
@@ -94,10 +93,10 @@ static void handover_attempt(struct alter_partition_manager *manager, int dir)
     stalled_disk_delay_rejoin(shard_data_context(manager->options.data));
     if (backs_off)
         return;
-    bool is_repeated = state->attempted_ns != 0 && now_ns < due_ns + HANDOVER_CALM_MS * MS && !is_proven;
-    state->backoff_ns = is_repeated ? state->backoff_ns * HANDOVER_BACKOFF_FACTOR : HANDOVER_BACKOFF_MIN_MS * MS;
-    if (state->backoff_ns > HANDOVER_BACKOFF_MAX_MS * MS)
-        state->backoff_ns = HANDOVER_BACKOFF_MAX_MS * MS;
+    bool is_repeated = state->attempted_ns != 0 && now_ns < due_ns + HANDOVER_CALM_MS * NS_PER_MS && !is_proven;
+    state->backoff_ns = is_repeated ? state->backoff_ns * HANDOVER_BACKOFF_FACTOR : HANDOVER_BACKOFF_MIN_MS * NS_PER_MS;
+    if (state->backoff_ns > HANDOVER_BACKOFF_MAX_MS * NS_PER_MS)
+        state->backoff_ns = HANDOVER_BACKOFF_MAX_MS * NS_PER_MS;
     state->attempted_ns = now_ns;
 }
 

@@ -1,5 +1,6 @@
 #include "replication/cluster/leader_recovery.h"
 
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 #include "replication/cluster/controller_call.h"
 
@@ -31,7 +32,7 @@ struct recovery_log {
 
 static int64_t recovery_now_ms(const struct leader_recovery *recovery)
 {
-    return io_now_ns(recovery->_node->io) / 1000000;
+    return io_now_ns(recovery->_node->io) / NS_PER_MS;
 }
 
 static void recovery_check(struct leader_recovery *recovery)
@@ -215,7 +216,7 @@ static void recovery_run(struct io_hook *hook)
             recovery_elect(recovery, image, now_ms); /* last: it replaces the image */
     }
     int64_t tick_ms = recovery_is_querying(&recovery->reports) ? RECOVERY_TICK_MS : RECOVERY_IDLE_TICK_MS;
-    enum err ignored = io_timer_start(recovery->_node->io, &recovery->_timer, (now_ms + tick_ms) * 1000000);
+    enum err ignored = io_timer_start(recovery->_node->io, &recovery->_timer, (now_ms + tick_ms) * NS_PER_MS);
     MAYBE(ignored != ERR_OK); /* the next image checks again */
 }
 

@@ -3,6 +3,7 @@
 #include "core/controller/node_ids.h"
 #include "core/dirs/log_dirs_cordon.h"
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 #include "replication/cluster/replica_dirs.h"
 #include "replication/cluster/liveness.h"
@@ -28,7 +29,7 @@ static struct io *lifecycle_io(const struct lifecycle *lifecycle)
 
 static int64_t lifecycle_now_ms(const struct lifecycle *lifecycle)
 {
-    return io_now_ns(lifecycle_io(lifecycle)) / 1000000;
+    return io_now_ns(lifecycle_io(lifecycle)) / NS_PER_MS;
 }
 
 static const struct broker_config *lifecycle_config(const struct lifecycle *lifecycle)
@@ -57,7 +58,7 @@ static void lifecycle_send_in(struct lifecycle *lifecycle, int64_t ms)
         return;
     }
     if (!lifecycle->_is_stopped && io_timer_start(lifecycle_io(lifecycle), &lifecycle->_timer,
-                                                  io_now_ns(lifecycle_io(lifecycle)) + ms * 1000000) != ERR_OK)
+                                                  io_now_ns(lifecycle_io(lifecycle)) + ms * NS_PER_MS) != ERR_OK)
         DIAG_EVENT(lifecycle_io(lifecycle), DIAG_ERROR,
                    "no memory for the heartbeat timer; this broker will be fenced");
 }

@@ -1,5 +1,6 @@
 #include "replication/cluster/liveness.h"
 
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 
 static struct io *liveness_io(const struct liveness *liveness)
@@ -13,7 +14,7 @@ static int64_t liveness_round_ns(const struct liveness *liveness)
     enum { ROUNDS_IN_A_SESSION = 8 };
     int64_t session_ms = metadata_latest(liveness->node->metadata)->config->ringmain_session_timeout_ms;
     int64_t network_ms = 2 * liveness->_round_trip_ms < session_ms ? 2 * liveness->_round_trip_ms : session_ms;
-    return session_ms * 1000000 / ROUNDS_IN_A_SESSION + network_ms * 1000000;
+    return session_ms * NS_PER_MS / ROUNDS_IN_A_SESSION + network_ms * NS_PER_MS;
 }
 
 static void liveness_conclude(struct liveness *liveness, bool is_isolated)
@@ -37,8 +38,8 @@ static void liveness_extend(struct liveness *liveness, int64_t now_ns, int64_t c
     int64_t session_ms = metadata_latest(liveness->node->metadata)->config->ringmain_session_timeout_ms;
     int64_t until_ns = atomic_load(&liveness->_current_until_ns);
     if (until_ns != 0 && now_ns > until_ns)
-        atomic_store(&liveness->_current_from_ns, now_ns + session_ms * 1000000);
-    atomic_store(&liveness->_current_until_ns, contact_ns + session_ms * 1000000 / 5);
+        atomic_store(&liveness->_current_from_ns, now_ns + session_ms * NS_PER_MS);
+    atomic_store(&liveness->_current_until_ns, contact_ns + session_ms * NS_PER_MS / 5);
 }
 
 bool liveness_may_be_replaced(const struct liveness *liveness, int64_t now_ns)
@@ -51,7 +52,7 @@ bool liveness_may_be_replaced(const struct liveness *liveness, int64_t now_ns)
 void liveness_note_heartbeat(struct liveness *liveness)
 {
     int64_t followed_ms = quorum_majority_heard_ms(metadata_quorum(liveness->node->metadata));
-    int64_t now_ns = io_now_ns(liveness_io(liveness)), contact_ns = followed_ms < 0 ? now_ns : followed_ms * 1000000;
+    int64_t now_ns = io_now_ns(liveness_io(liveness)), contact_ns = followed_ms < 0 ? now_ns : followed_ms * NS_PER_MS;
     bool is_late = now_ns - contact_ns >= liveness_round_ns(liveness);
     liveness_extend(liveness, now_ns, contact_ns);
     if (liveness->_is_stopped || (is_late && io_timer_running(&liveness->_timer)))

@@ -4,6 +4,7 @@
 #include "core/dirs/log_dirs.h"
 #include "core/partition/context.h"
 #include "core/shard/shard_data.h"
+#include "io/base/duration.h"
 #include "replication/cluster/lifecycle.h"
 
 enum { REPLICAS_MAX = 2250 /* Kafka's, of one request */, REPLICA_ARENA_BYTES = 16 << 20, REPLICA_RETRY_MS = 1000 };
@@ -110,7 +111,7 @@ static void replica_dirs_retry_later(struct replica_dirs *dirs)
     struct io *io = dirs->channel->node->io;
     dirs->_retry.fire = replica_dirs_retry;
     if (!dirs->channel->is_stopping &&
-        io_timer_start(io, &dirs->_retry, io_now_ns(io) + REPLICA_RETRY_MS * INT64_C(1000000)) != ERR_OK)
+        io_timer_start(io, &dirs->_retry, io_now_ns(io) + REPLICA_RETRY_MS * NS_PER_MS) != ERR_OK)
         MAYBE(false); /* the next image retries */
 }
 

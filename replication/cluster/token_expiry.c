@@ -2,6 +2,7 @@
 
 #include "core/controller/security.h"
 #include "core/meta/credentials.h"
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 
 enum { TOKEN_EXPIRY_ARENA_BYTES = 64 << 20 };
@@ -21,7 +22,7 @@ void token_expiry_schedule(struct token_expiry *expiry)
     if (interval_ms > TOKEN_EXPIRY_INTERVAL_MAX_MS)
         interval_ms = TOKEN_EXPIRY_INTERVAL_MAX_MS;
     expiry->_timer.fire = token_expiry_check;
-    if (io_timer_start(expiry->node->io, &expiry->_timer, io_now_ns(expiry->node->io) + interval_ms * 1000000) !=
+    if (io_timer_start(expiry->node->io, &expiry->_timer, io_now_ns(expiry->node->io) + interval_ms * NS_PER_MS) !=
         ERR_OK)
         MAYBE(false); /* the next image schedules it again */
 }

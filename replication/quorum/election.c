@@ -1,5 +1,6 @@
 /* quorum-state holds the epoch, leader and vote as one line of JSON (Kafka's FileQuorumStateStore). It is durable
  * before any other node learns of them. */
+#include "io/base/duration.h"
 #include "replication/quorum/internal.h"
 
 #include "io/reactor/diag.h"
@@ -122,7 +123,7 @@ static void election_written(struct io_job *job)
              "quorum-state cannot be written; this node does not take part in elections until the write succeeds",
              "error=\"%s\"", err_text(quorum->store.err));
         quorum->raft.todo.store_election = true;
-        if (io_timer_start(quorum->io, &quorum->timer, io_now_ns(quorum->io) + QUORUM_PAUSE_MS * 1000000LL) == ERR_OK)
+        if (io_timer_start(quorum->io, &quorum->timer, io_now_ns(quorum->io) + QUORUM_PAUSE_MS * NS_PER_MS) == ERR_OK)
             return;
     }
     quorum_event(quorum);

@@ -4,6 +4,7 @@
  *   event -> state machine -> truncate, begin an epoch, append, store quorum-state -> apply committed records
  *                          -> send responses and requests, once the state that they depend on is on disk
  */
+#include "io/base/duration.h"
 #include "replication/quorum/internal.h"
 
 #include "core/wire/schema/quorum/quorum_records.h"
@@ -173,24 +174,25 @@ static void poll_send_responses(struct quorum *quorum)
 static void set_timer(struct quorum *quorum)
 {
     int64_t at_ms = raft_next_deadline(&quorum->raft), now_ns = io_now_ns(quorum->io);
-    int64_t at_ns = at_ms < 0 ? INT64_MAX : at_ms * 1000000;
+    int64_t at_ns = at_ms < 0 ? INT64_MAX : at_ms * NS_PER_MS;
     int64_t fetch_deadline_ns = quorum_next_patience_ns(quorum);
     if (fetch_deadline_ns >= 0 && fetch_deadline_ns < at_ns)
         at_ns = fetch_deadline_ns;
-    if (quorum->join.due_ms >= 0 && quorum->join.due_ms * 1000000 < at_ns)
-        at_ns = quorum->join.due_ms * 1000000;
-    if (quorum->changes.open != NULL && quorum->changes.open->_until_ms * 1000000 < at_ns)
-        at_ns = quorum->changes.open->_until_ms * 1000000;
-    if (quorum->is_stopping && quorum->network.leave_until_ms >= 0 && quorum->network.leave_until_ms * 1000000 < at_ns)
-        at_ns = quorum->network.leave_until_ms * 1000000;
+    if (quorum->join.due_ms >= 0 && quorum->join.due_ms * NS_PER_MS < at_ns)
+        at_ns = quorum->join.due_ms * NS_PER_MS;
+    if (quorum->changes.open != NULL && quorum->changes.open->_until_ms * NS_PER_MS < at_ns)
+        at_ns = quorum->changes.open->_until_ms * NS_PER_MS;
+    if (quorum->is_stopping && quorum->network.leave_until_ms >= 0 &&
+        quorum->network.leave_until_ms * NS_PER_MS < at_ns)
+        at_ns = quorum->network.leave_until_ms * NS_PER_MS;
     bool is_short = quorum->raft.todo.begin_epoch || quorum->raft.todo.store_election;
-    if (is_short && at_ns > now_ns + QUORUM_PAUSE_MS * 1000000LL)
-        at_ns = now_ns + QUORUM_PAUSE_MS * 1000000LL;
+    if (is_short && at_ns > now_ns + QUORUM_PAUSE_MS * NS_PER_MS)
+        at_ns = now_ns + QUORUM_PAUSE_MS * NS_PER_MS;
     if (at_ns == INT64_MAX) {
         io_timer_stop(quorum->io, &quorum->timer);
         return;
     }
-    if (io_timer_start(quorum->io, &quorum->timer, at_ns > now_ns ? at_ns : now_ns + 1000000) != ERR_OK)
+    if (io_timer_start(quorum->io, &quorum->timer, at_ns > now_ns ? at_ns : now_ns + NS_PER_MS) != ERR_OK)
         MAYBE(false); /* without memory for the timer, the next event polls again */
 }
 

@@ -4,6 +4,7 @@
  *       does not vote -> it reaches the high watermark -> it votes again, and `damaged/` is deleted
  *
  * A start that finds `damaged/` restarts the repair. The epoch and the vote (`quorum-state`) are kept. */
+#include "io/base/prefix.h"
 #include "replication/quorum/internal.h"
 
 #include "core/dirs/log_dirs.h"
@@ -23,7 +24,7 @@ static bool see_file(void *context, const char *name, bool is_directory)
 {
     static const char first_snapshot[] = "00000000000000000000-";
     bool is_ours = (name[0] >= '0' && name[0] <= '9') || strstr(name, "-checkpoint") != NULL;
-    if (is_directory || !is_ours || strncmp(name, first_snapshot, strlen(first_snapshot)) == 0)
+    if (is_directory || !is_ours || string_starts_with(name, first_snapshot))
         return true;
     snprintf(context, NAME_SIZE, "%s", name);
     return false;

@@ -7,6 +7,7 @@
  * The oldest snapshot is deleted while the log and snapshots together exceed metadata.max.retention.bytes, or it is
  * older than metadata.max.retention.ms. The newest is kept, because its records may exist nowhere else. After a
  * crash at any point, some snapshot ends at or beyond the log start offset. */
+#include "io/base/duration.h"
 #include "replication/quorum/internal.h"
 
 #include <stdio.h>
@@ -229,7 +230,7 @@ void quorum_retain(struct quorum *quorum)
     if (quorum->snapshots.kept.next == quorum->snapshots.kept.prev && !log_has_removed(quorum->log))
         return; /* nothing can be deleted before the next snapshot */
     quorum->retention.timer.fire = retain_timer_fired;
-    if (io_timer_start(quorum->io, &quorum->retention.timer, io_now_ns(quorum->io) + next_ms * 1000000) != ERR_OK)
+    if (io_timer_start(quorum->io, &quorum->retention.timer, io_now_ns(quorum->io) + next_ms * NS_PER_MS) != ERR_OK)
         MAYBE(false); /* without memory for the timer, the next snapshot retries */
 }
 

@@ -1,4 +1,5 @@
 /* Handles inbound KRaft requests: Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch and FetchSnapshot. */
+#include "io/base/duration.h"
 #include "replication/quorum/internal.h"
 
 #include "core/wire/error.h"
@@ -181,7 +182,7 @@ static bool is_held_back(struct quorum_fetch *fetch)
         quorum->raft.election.leader != RAFT_NONE)
         return false;
     if (fetch->max_wait_ms > PAUSE_MS) {
-        fetch->_until_ns -= (int64_t)(fetch->max_wait_ms - PAUSE_MS) * 1000000;
+        fetch->_until_ns -= (int64_t)(fetch->max_wait_ms - PAUSE_MS) * NS_PER_MS;
         fetch->max_wait_ms = PAUSE_MS;
     }
     return io_now_ns(quorum->io) < fetch->_until_ns;
@@ -242,7 +243,7 @@ int64_t quorum_next_patience_ns(const struct quorum *quorum)
 void quorum_handle_fetch(struct quorum *quorum, struct quorum_fetch *fetch)
 {
     fetch->_quorum = quorum;
-    fetch->_until_ns = io_now_ns(quorum->io) + (int64_t)fetch->max_wait_ms * 1000000;
+    fetch->_until_ns = io_now_ns(quorum->io) + (int64_t)fetch->max_wait_ms * NS_PER_MS;
     if (is_closed(quorum) || quorum->server.fetch_count >= QUORUM_FETCHES_MAX) {
         fetch->raft.kind = RAFT_FETCH_REFUSED;
         fetch->raft.error = quorum->is_alone ? KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER : KAFKA_ERROR_BROKER_NOT_AVAILABLE;

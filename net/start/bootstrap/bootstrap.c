@@ -1,4 +1,5 @@
 /* What --cluster and --join have in common: the state of the directories, requests to other nodes, and formatting. */
+#include "io/base/prefix.h"
 #include "net/start/bootstrap/bootstrap_internal.h"
 
 #include "core/wire/error.h"
@@ -107,7 +108,7 @@ bool bootstrap_has_partitions(const struct bootstrap_run *run)
 static bool bootstrap_see_metadata(void *context, const char *name, bool is_directory)
 {
     bool *found = context;
-    *found = is_directory || (name[0] == '0' && strncmp(name, "00000000000000000000.", 21) != 0);
+    *found = is_directory || (name[0] == '0' && !string_starts_with(name, "00000000000000000000."));
     return !*found;
 }
 

@@ -3,6 +3,7 @@
  * An empty node at the address of a fenced broker is that broker with a replaced disk, and takes its id. Any other
  * empty node proposes the next unused id. The controller accepts that registration only while the id is still unused
  * (cluster_start.c), so of two nodes that start at the same time one is rejected and proposes the next id. */
+#include "io/base/duration.h"
 #include "net/start/bootstrap/bootstrap_internal.h"
 
 #include "core/wire/error.h"
@@ -184,7 +185,7 @@ static enum err join_choose_id(const struct bootstrap_run *run, struct client *c
                                int32_t *id)
 {
     const struct describe_cluster_response_describe_cluster_broker *same = join_find_by_address(run, view);
-    int64_t until_ns = io_now_ns(run->io) + (int64_t)JOIN_FENCE_WAIT_MS * 1000000;
+    int64_t until_ns = io_now_ns(run->io) + (int64_t)JOIN_FENCE_WAIT_MS * NS_PER_MS;
     while (same != NULL && !same->is_fenced) { /* it has just crashed, or it is running */
         if (client_gives_up(client, until_ns))
             return BOOTSTRAP_REFUSE_FOR_NOW(
