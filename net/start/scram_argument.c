@@ -4,9 +4,9 @@
 #include "core/auth/credential/scram_keys.h"
 #include "core/auth/login/config_providers.h"
 #include "core/wire/text.h"
+#include "io/base/base64.h"
 
 #include <ctype.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 
 #define SCRAM_ARGUMENT_FORM "expected SCRAM-SHA-256=[name=NAME,password=PASSWORD], or the same with SCRAM-SHA-512"
@@ -89,20 +89,19 @@ static const char *scram_argument_split(struct slice text, struct scram_argument
     return config_has_placeholder(argument->password) ? "the password has a ${...} placeholder" : NULL;
 }
 
-/* The padding is optional, as in Java. Null: it is not base64, or there is no memory. */
+/* Java's decoder needs no padding and ignores the unused bits of the last digit. Filling the last group with zero
+ * digits makes the strict decoder accept both. Null: it is not base64, or there is no memory. */
 static struct slice scram_argument_decode(struct slice text, struct arena *arena)
 {
     while (text.length > 0 && text.data[text.length - 1] == '=')
         text.length--;
-    for (size_t i = 0; i < text.length; i++)
-        if (!isalnum(text.data[i]) && text.data[i] != '+' && text.data[i] != '/')
-            return SLICE_NULL;
     size_t padded_length = (text.length + 3) / 4 * 4;
     uint8_t *padded = arena_alloc(arena, padded_length + 1), *bytes = arena_alloc(arena, padded_length + 1);
     if (padded == NULL || bytes == NULL || text.length == 0 || text.length % 4 == 1 || padded_length > INT16_MAX)
         return SLICE_NULL;
-    memcpy(memset(padded, '=', padded_length), text.data, text.length);
-    return EVP_DecodeBlock(bytes, padded, (int)padded_length) < 0 ? SLICE_NULL : slice_of(bytes, text.length * 3 / 4);
+    memcpy(memset(padded, 'A', padded_length), text.data, text.length);
+    struct slice decoded = base64_decode(BASE64_STANDARD, slice_of(padded, padded_length), bytes, padded_length);
+    return slice_is_null(decoded) ? SLICE_NULL : slice_of(bytes, text.length * 3 / 4);
 }
 
 /* 0: it is not a number in the range. */

@@ -32,6 +32,7 @@ static void a_password_and_its_salted_form_give_the_same_credential(void **state
 {
     static const char *const forms[] = {
         "SCRAM-SHA-256=[name=user,password=pencil,salt=W22ZaJ0SNY7soEsUEjb6gQ==]",
+        "SCRAM-SHA-256=[name=user,password=pencil,salt=W22ZaJ0SNY7soEsUEjb6gf==]", /* unused bits are set */
         " SCRAM-SHA-256=[salt=\"W22ZaJ0SNY7soEsUEjb6gQ\",iterations=4096,name=\"user\",password=\"pencil\"]\n",
         "SCRAM-SHA-256=[name=user,salt=\"W22ZaJ0SNY7soEsUEjb6gQ==\","
         "saltedpassword=\"xKSVEDI6tPlSysH6mUQZOeeOp01r6B3fcJbodRPcYV0=\"]"};
@@ -66,6 +67,9 @@ static void an_error_names_the_cause_and_no_secret(void **state)
         {"SCRAM-SHA-256=[name=a,saltedpassword=hunter2]", "give either password"},
         {"SCRAM-SHA-256=[name=a,salt=AAAA,saltedpassword=hunter2!]", "base64"},
         {"SCRAM-SHA-256=[name=a,salt=A,password=hunter2]", "base64"},
+        {"SCRAM-SHA-256=[name=a,salt=AA=A,password=hunter2]", "base64"},
+        {"SCRAM-SHA-256=[name=a,salt=AA A,password=hunter2]", "base64"},
+        {"SCRAM-SHA-256=[name=a,salt=AA-_,password=hunter2]", "base64"},
         {"SCRAM-SHA-256=[name=a,salt=AAAA,password=hunter2,iterations=4095]", "4096 to 16384"},
         {"SCRAM-SHA-256=[name=a,salt=AAAA,password=hunter2,iterations=4294971392]", "4096 to 16384"}};
     for (size_t i = 0; i < COUNT_OF(cases); i++) {
