@@ -3,9 +3,11 @@
 #include "core/coordinator/shares_internal.h"
 #include "core/share/state.h"
 #include "core/wire/error.h"
+#include "io/base/backoff.h"
+#include "io/base/duration.h"
 #include "io/reactor/scatter.h"
 
-enum { NS_PER_MS = 1000000, RETRY_FIRST_MS = 20, RETRY_DOUBLINGS = 5, TIMEOUTS_PER_REQUEST = 3 };
+enum { RETRY_FIRST_MS = 20, RETRY_MAX_MS = 640, TIMEOUTS_PER_REQUEST = 3 };
 
 /* ---- the way of a request ---------------------------------------------------------------------------------------- */
 
@@ -85,8 +87,8 @@ void shares_attempt_done(struct share_request *request)
 {
     struct shares *shares = request->_shares;
     if (shares != NULL && shares_may_retry(shares, request)) {
-        int doublings = request->_attempt_count < RETRY_DOUBLINGS ? request->_attempt_count++ : RETRY_DOUBLINGS;
-        request->_retry_ms = shares_now_ms(shares) + (RETRY_FIRST_MS << doublings);
+        request->_retry_ms =
+            shares_now_ms(shares) + backoff_after(request->_attempt_count++, RETRY_FIRST_MS, RETRY_MAX_MS);
         if (shares_wake_by(shares, request->_retry_ms)) {
             list_push_back(&shares->paused, &request->_link);
             return;

@@ -38,7 +38,7 @@ struct remote_shard {
     int64_t enabled_ns;     /* when tiering was last turned on for one of the shard's open replicas */
     int64_t handover_ns;    /* when the shard last became a leader, or gave up the work for a partition */
     struct {                /* the last download that failed for a lasting reason, until that object is read again */
-        struct catalog_key partition;
+        struct topic_partition partition;
         int64_t start_offset, failed_ns;
         enum err err; /* ERR_OK: there is none */
         char key[OBJECT_KEY_SIZE];

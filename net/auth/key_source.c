@@ -1,5 +1,7 @@
 #include "net/auth/key_source.h"
 
+#include "io/base/backoff.h"
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 
 #include <stdio.h>
@@ -81,7 +83,7 @@ static void key_source_step(struct key_source *source)
 static void key_source_schedule(struct key_source *source, int64_t delay_ms)
 {
     struct io *io = source->_verifier->io;
-    if (io_timer_start(io, &source->_timer, io_now_ns(io) + delay_ms * 1000000) != ERR_OK)
+    if (io_timer_start(io, &source->_timer, io_now_ns(io) + delay_ms * NS_PER_MS) != ERR_OK)
         UNREACHABLE();
 }
 
@@ -125,8 +127,8 @@ static void key_source_work_done(struct verifier_task *task)
         key_source_schedule(source, KEY_SOURCE_POLL_MS);
         return;
     }
-    int64_t backoff_ms = source->_has_failed ? 2 * source->_backoff_ms : source->_first_backoff_ms;
-    source->_backoff_ms = backoff_ms < source->_backoff_max_ms ? backoff_ms : source->_backoff_max_ms;
+    source->_backoff_ms =
+        backoff_next(source->_has_failed ? source->_backoff_ms : 0, source->_first_backoff_ms, source->_backoff_max_ms);
     key_source_report(source);
     key_source_schedule(source, source->_has_failed ? source->_backoff_ms : source->_refresh_ms);
     key_source_release_waiters(source);
@@ -137,7 +139,7 @@ static void key_source_add_waiter(struct io_call *call)
     struct key_source_wait *wait = CONTAINER_OF(call, struct key_source_wait, _call);
     struct key_source *source = wait->_source;
     bool may_begin = source->_endpoint.path != NULL ||
-                     io_now_ns(call->io) - source->_began_ns >= KEY_SOURCE_ON_DEMAND_MS * (int64_t)1000000;
+                     io_now_ns(call->io) - source->_began_ns >= KEY_SOURCE_ON_DEMAND_MS * NS_PER_MS;
     if (source->_verifier->is_stopping || (!source->_is_fetching && !may_begin)) {
         io_call_release(call);
         return;

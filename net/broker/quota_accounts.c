@@ -1,6 +1,6 @@
 #include "net/broker/quota_accounts.h"
 
-#define QUOTA_SECOND_NS ((int64_t)1000000000)
+#include "io/base/duration.h"
 
 /* ---- accounts ---------------------------------------------------------------------------------------------------- */
 
@@ -197,7 +197,7 @@ static void quota_cache_expire(struct quota_cache *cache, int64_t now_ns)
         if (list_empty(&cache->_by_use))
             return;
         struct quota_handle *oldest = CONTAINER_OF(cache->_by_use.next, struct quota_handle, _link);
-        bool is_idle = now_ns - oldest->_used_ns > QUOTA_IDLE_SECONDS * QUOTA_SECOND_NS;
+        bool is_idle = now_ns - oldest->_used_ns > QUOTA_IDLE_SECONDS * NS_PER_SECOND;
         if (oldest->pins > 0 || (!is_idle && cache->_bytes <= QUOTA_CACHE_BYTES))
             return;
         quota_cache_drop(cache, oldest);
@@ -208,10 +208,10 @@ static struct quota_rate quota_cache_shape(enum quota_kind kind, const struct br
 {
     if (kind == QUOTA_MUTATION)
         return (struct quota_rate){.origin_ns = now_ns,
-                                   .sample_ns = config->controller_quota_window_size_seconds * QUOTA_SECOND_NS,
+                                   .sample_ns = config->controller_quota_window_size_seconds * NS_PER_SECOND,
                                    .count = config->controller_quota_window_num};
     return (struct quota_rate){.origin_ns = now_ns,
-                               .sample_ns = config->quota_window_size_seconds * QUOTA_SECOND_NS,
+                               .sample_ns = config->quota_window_size_seconds * NS_PER_SECOND,
                                .count = config->quota_window_num};
 }
 

@@ -1,5 +1,7 @@
 #include "net/broker/quota_rate.h"
 
+#include "io/base/duration.h"
+
 #include <stdbool.h>
 
 enum { QUOTA_AMOUNT_BITS = 44 }; /* 17 TB or 4.8 hours of request time in one sample; more is not counted */
@@ -49,7 +51,7 @@ uint64_t quota_rate_sum(const struct quota_rate *rate, int64_t now_ns)
 double quota_rate_span_seconds(const struct quota_rate *rate, int64_t now_ns)
 {
     int64_t span_ns = (rate->count - 1) * rate->sample_ns + quota_rate_elapsed_ns(rate, now_ns) % rate->sample_ns;
-    return span_ns < 1000000 ? 0.001 : (double)span_ns / 1e9;
+    return span_ns < NS_PER_MS ? 0.001 : (double)span_ns / 1e9;
 }
 
 static int32_t quota_round_ms(double seconds)

@@ -1,5 +1,6 @@
 #include "net/broker/quotas.h"
 
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 #include "net/broker/control.h"
 
@@ -65,7 +66,7 @@ static int32_t quotas_throttle_ms(const struct quota_use *use, uint64_t more)
 
 static int32_t quotas_at_most_one_sample(const struct quota_use *use, int32_t throttle_ms)
 {
-    int64_t sample_ms = use->handle->account->rate.sample_ns / 1000000;
+    int64_t sample_ms = use->handle->account->rate.sample_ns / NS_PER_MS;
     return throttle_ms < sample_ms ? throttle_ms : (int32_t)sample_ms;
 }
 

@@ -2,6 +2,7 @@
 
 #include "core/config/listener_keys.h"
 #include "io/base/pattern.h"
+#include "io/base/prefix.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -273,7 +274,7 @@ static enum err providers_resolve_setting(struct variable *variable, struct conf
 
 static bool providers_is_option(const struct config_setting *setting)
 {
-    return strncmp(setting->name, PROVIDERS_KEY ".", strlen(PROVIDERS_KEY ".")) == 0;
+    return string_starts_with(setting->name, PROVIDERS_KEY ".");
 }
 
 enum err config_providers_resolve(struct fs *fs, struct arena *arena, struct config_settings *settings,
@@ -347,7 +348,7 @@ const char *config_resolved_problem(const struct config_resolved *resolved, cons
     bool is_dynamic = config_setting(&resolved->_broker, name) != NULL;
     for (int i = 0; i < resolved->problems.count; i++) {
         const struct config_problem *problem = &resolved->problems.items[i];
-        if (strncmp(problem->text, name, strlen(name)) == 0 && problem->text[strlen(name)] == ':' &&
+        if (string_starts_with(problem->text, name) && problem->text[strlen(name)] == ':' &&
             (problem->line == CONFIG_LINE_DYNAMIC) == is_dynamic)
             return problem->text;
     }

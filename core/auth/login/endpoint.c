@@ -2,6 +2,7 @@
 #include "core/auth/login/settings.h"
 
 #include "core/config/listener_keys.h"
+#include "io/base/prefix.h"
 #include "io/stream/tls_stores.h"
 
 #include <strings.h>
@@ -49,7 +50,7 @@ bool sasl_settings_endpoint(struct sasl_settings *settings, const char *key, con
         return sasl_settings_fail(settings, key, "the key is not set");
     if (strncasecmp(url, "file:", strlen("file:")) == 0) {
         endpoint->path = url + strlen("file:");
-        endpoint->path += strncmp(endpoint->path, "///", 3) == 0 ? 2 : 0;
+        endpoint->path += string_starts_with(endpoint->path, "///") ? 2 : 0;
         return true;
     }
     bool is_https = strncasecmp(url, "https://", strlen("https://")) == 0;

@@ -2,6 +2,7 @@
 #include "core/auth/login/settings.h"
 
 #include "core/config/listener_keys.h"
+#include "io/base/prefix.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -50,7 +51,7 @@ const char *sasl_settings_file_of_environment(struct arena *arena)
     if (path == NULL)
         return NULL;
     path += strspn(path, "=\"'");
-    path += strncmp(path, "file:", strlen("file:")) == 0 ? strlen("file:") : 0;
+    path += string_starts_with(path, "file:") ? strlen("file:") : 0;
     return arena_string(arena, path, strcspn(path, " \t\r\n\"'"));
 }
 

@@ -1,6 +1,7 @@
 #include "core/auth/login/settings.h"
 
 #include "core/config/listener_keys.h"
+#include "io/base/prefix.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -74,7 +75,7 @@ const char *sasl_settings_class(struct sasl_settings *settings, const char *key,
     const char *name = sasl_settings_text(settings, key);
     if (name == NULL)
         return NULL;
-    bool is_kafkas = strncmp(name, package, strlen(package)) == 0;
+    bool is_kafkas = string_starts_with(name, package);
     for (struct slice rest = slice_from_string(known); is_kafkas && rest.length > 0;)
         if (slice_equal_string(sasl_take_field(&rest, ' '), strrchr(name, '.') + 1))
             return strrchr(name, '.') + 1;

@@ -1,6 +1,7 @@
 #include "core/auth/sasl/plain.h"
 
 #include "core/auth/credential/scram_keys.h"
+#include "io/base/prefix.h"
 
 #include <openssl/crypto.h>
 
@@ -95,7 +96,7 @@ bool plain_has_users(const struct jaas_module *users)
 {
     for (const struct jaas_option *option = users == NULL ? NULL : users->options; option != NULL;
          option = option->next)
-        if (strncmp(option->name, "user_", strlen("user_")) == 0)
+        if (string_starts_with(option->name, "user_"))
             return true;
     return false;
 }

@@ -1,6 +1,7 @@
 #include "core/auth/sasl/scram.h"
 
 #include "io/base/base64.h"
+#include "io/base/prefix.h"
 
 #include <openssl/crypto.h>
 #include <stdatomic.h>
@@ -99,11 +100,6 @@ static bool scram_is_nonce(struct slice text)
     return true;
 }
 
-static bool scram_begins_with(struct slice text, struct slice prefix)
-{
-    return text.length >= prefix.length && memcmp(text.data, prefix.data, prefix.length) == 0;
-}
-
 /* ---- the server -------------------------------------------------------------------------------------------------- */
 
 static bool scram_read_extensions(struct slice rest, struct sasl_result *result)
@@ -156,7 +152,7 @@ enum sasl_status scram_server_challenge(struct scram_server *server, struct slic
 static bool scram_nonce_matches(const struct scram_transcript *transcript, struct slice nonce)
 {
     struct slice own = scram_client_nonce(transcript), expected = scram_nonce(transcript);
-    if (nonce.length == own.length + expected.length && scram_begins_with(nonce, own))
+    if (nonce.length == own.length + expected.length && slice_starts_with(nonce, own))
         nonce = slice_of(nonce.data + own.length, expected.length);
     return slice_equal(nonce, expected);
 }
@@ -247,7 +243,7 @@ const char *scram_client_read(struct scram_client *client, struct slice challeng
     if (!scram_attribute(&rest, "r=", &nonce) || !scram_is_nonce(nonce) || !scram_attribute(&rest, "s=", &salt) ||
         !scram_attribute(&rest, "i=", &iterations))
         return scram_malformed;
-    if (nonce.length <= transcript->client_nonce_length || !scram_begins_with(nonce, scram_client_nonce(transcript)))
+    if (nonce.length <= transcript->client_nonce_length || !slice_starts_with(nonce, scram_client_nonce(transcript)))
         return "the server's SCRAM nonce does not extend ours";
     client->_salt_length = base64_decode(BASE64_STANDARD, salt, client->_salt, sizeof client->_salt).length;
     if (client->_salt_length == 0)

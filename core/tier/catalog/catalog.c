@@ -1,29 +1,23 @@
 #include "core/tier/catalog/catalog.h"
 
-static uint64_t catalog_key_hash(struct catalog_key key)
-{
-    return hash_bytes(key.topic_id.bytes, sizeof key.topic_id.bytes, (uint32_t)key.partition);
-}
-
 static bool catalog_key_equal(const void *value, const void *key)
 {
-    const struct catalog_key *stored = value, *wanted = key;
-    return stored->partition == wanted->partition && uuid_equal(stored->topic_id, wanted->topic_id);
+    return topic_partition_equal(*(const struct topic_partition *)value, *(const struct topic_partition *)key);
 }
 
-void *catalog_map_find(const struct map *map, struct catalog_key key)
+void *catalog_map_find(const struct map *map, struct topic_partition key)
 {
-    return map_find(map, catalog_key_hash(key), catalog_key_equal, &key);
+    return map_find(map, topic_partition_hash(key, 0), catalog_key_equal, &key);
 }
 
-bool catalog_map_put(struct map *map, struct catalog_key *value)
+bool catalog_map_put(struct map *map, struct topic_partition *value)
 {
-    return map_put(map, catalog_key_hash(*value), value);
+    return map_put(map, topic_partition_hash(*value, 0), value);
 }
 
-void catalog_map_remove(struct map *map, struct catalog_key key)
+void catalog_map_remove(struct map *map, struct topic_partition key)
 {
-    map_remove(map, catalog_key_hash(key), catalog_key_equal, &key);
+    map_remove(map, topic_partition_hash(key, 0), catalog_key_equal, &key);
 }
 
 void catalog_init(struct catalog *catalog, struct mem *mem)
@@ -34,7 +28,7 @@ void catalog_init(struct catalog *catalog, struct mem *mem)
 
 struct catalog_log *catalog_find(const struct catalog *catalog, struct uuid topic_id, int32_t partition)
 {
-    return catalog_map_find(&catalog->logs, (struct catalog_key){topic_id, partition});
+    return catalog_map_find(&catalog->logs, (struct topic_partition){topic_id, partition});
 }
 
 static size_t catalog_segment_bytes(int32_t epoch_count)
@@ -232,7 +226,7 @@ static struct catalog_log *catalog_add_log(struct catalog *catalog, const struct
     struct catalog_log *log = MEM_NEW(catalog->mem, struct catalog_log);
     if (log == NULL)
         return NULL;
-    log->key = (struct catalog_key){name->topic_id, name->partition};
+    log->key = (struct topic_partition){name->topic_id, name->partition};
     log->topic = mem_copy_string(catalog->mem, (const char *)name->topic.data, name->topic.length);
     if (log->topic != NULL && catalog_map_put(&catalog->logs, &log->key))
         return log;

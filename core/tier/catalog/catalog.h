@@ -21,7 +21,7 @@
 #define RINGMAIN_CORE_TIER_CATALOG_CATALOG_H
 
 #include "core/tier/catalog/record.h"
-#include "io/base/hash.h"
+#include "io/base/topic_partition.h"
 
 struct catalog_segment {
     struct uuid id;
@@ -38,19 +38,14 @@ struct catalog_segment {
     struct manifest_epoch epochs[]; /* ascending */
 };
 
-struct catalog_key {
-    struct uuid topic_id;
-    int32_t partition;
-};
-
-/* For a map of structs whose first member is their catalog_key. */
-void *catalog_map_find(const struct map *map, struct catalog_key key);
-bool catalog_map_put(struct map *map, struct catalog_key *value) MUST_CHECK;
-void catalog_map_remove(struct map *map, struct catalog_key key);
+/* For a map of structs whose first member is their topic_partition. */
+void *catalog_map_find(const struct map *map, struct topic_partition key);
+bool catalog_map_put(struct map *map, struct topic_partition *value) MUST_CHECK;
+void catalog_map_remove(struct map *map, struct topic_partition key);
 
 /* The remote segments of one partition. */
 struct catalog_log {
-    struct catalog_key key;
+    struct topic_partition key;
     int32_t count;
     struct catalog_segment **segments;
     char *topic;

@@ -1,6 +1,7 @@
 #include "core/tier/objects/names.h"
 
 #include "core/wire/varint.h"
+#include "io/base/prefix.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -63,7 +64,7 @@ static bool object_parse_id(const char *text, struct uuid *id)
 /* It reads leniently, and accepts the result only if that formats to the same key. */
 bool object_key_parse(const char *prefix, const char *key, struct object_name *name, enum object_kind *kind)
 {
-    if (strncmp(key, prefix, strlen(prefix)) != 0)
+    if (!string_starts_with(key, prefix))
         return false;
     const char *topic = key + strlen(prefix);
     const char *partition = strchr(topic, '/'), *file = partition == NULL ? NULL : strchr(partition + 1, '/');

@@ -4,10 +4,10 @@
  * for a later one, which waits instead; so every reader advances, however many there are. */
 #include "core/tier/read/internal.h"
 
-#define RETRY_NS  REMOTE_SECOND_NS
-#define IDLE_NS   REMOTE_SECOND_NS
-#define STALE_NS  (5 * REMOTE_SECOND_NS) /* its reader has probably gone */
-#define EXPIRE_NS (30 * REMOTE_SECOND_NS)
+#define RETRY_NS  NS_PER_SECOND
+#define IDLE_NS   NS_PER_SECOND
+#define STALE_NS  (5 * NS_PER_SECOND) /* its reader has probably gone */
+#define EXPIRE_NS (30 * NS_PER_SECOND)
 
 enum { QUEUED_MAX = 4096 };
 

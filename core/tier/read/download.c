@@ -111,7 +111,7 @@ static void remote_download_note(const struct remote_item *item, enum err err)
     struct partition_context *context = segment->reader->context;
     struct remote_shard *remote = context->remote;
     if (err == ERR_NOT_FOUND || err == ERR_CORRUPT || err == ERR_ACCESS) {
-        remote->unreadable.partition = (struct catalog_key){segment->topic_id, segment->partition};
+        remote->unreadable.partition = (struct topic_partition){segment->topic_id, segment->partition};
         remote->unreadable.start_offset = segment->extent.start_offset;
         remote->unreadable.failed_ns = io_now_ns(context->io);
         remote->unreadable.err = err;

@@ -57,7 +57,7 @@ void remote_find(struct partition *partition, struct remote_find *find)
     find->_partition = partition->index;
     find->_wanted_ms = find->at == LOG_AT_MAX ? -1 : find->at;
     find->_next_offset = find->_indexed_offset = 0;
-    find->_deadline_ns = io_now_ns(context->io) + (timeout_ms < INT32_MAX ? timeout_ms : INT32_MAX) * 1000000;
+    find->_deadline_ns = io_now_ns(context->io) + (timeout_ms < INT32_MAX ? timeout_ms : INT32_MAX) * NS_PER_MS;
     if (!is_tiered || find->at == LOG_AT_MAX) {
         remote_find_local(find, partition);
         return;

@@ -19,8 +19,7 @@
 #include "core/partition/remote_log.h"
 #include "core/tier/read/remote_read.h"
 #include "core/tier/read/segment_format.h"
-
-#define REMOTE_SECOND_NS INT64_C(1000000000)
+#include "io/base/duration.h"
 
 enum { REMOTE_RANGE_MIN_BYTES = 64 << 10, REMOTE_RANGE_MAX_BYTES = 4 << 20 };
 

@@ -1,9 +1,9 @@
 /* A shard's reader: its periodic work, which runs only while it has something cached or waiting, and the quota. */
 #include "core/tier/read/internal.h"
 
-#define TICK_NS        (REMOTE_SECOND_NS / 5)
-#define STREAM_IDLE_NS (10 * REMOTE_SECOND_NS)
-#define QUOTA_BURST_NS (REMOTE_SECOND_NS / 10)
+#define TICK_NS        (NS_PER_SECOND / 5)
+#define STREAM_IDLE_NS (10 * NS_PER_SECOND)
+#define QUOTA_BURST_NS (NS_PER_SECOND / 10)
 
 _Static_assert((int)REMOTE_POOL_COUNT == (int)NODE_REMOTE_POOLS, "the broker has a limit for each pool");
 
@@ -144,7 +144,7 @@ void remote_quota_count(struct remote_reader *reader, size_t bytes)
     int64_t rate = reader->context->config->remote_log_manager_fetch_max_bytes_per_second;
     if (rate == INT64_MAX)
         return;
-    int64_t cost_ns = (int64_t)size_min(bytes, 1 << 27) * REMOTE_SECOND_NS / rate;
+    int64_t cost_ns = (int64_t)size_min(bytes, 1 << 27) * NS_PER_SECOND / rate;
     int64_t least_ns = io_now_ns(reader->context->io) - QUOTA_BURST_NS, next_ns = atomic_load(&reader->quota->_next_ns);
     while (!atomic_compare_exchange_weak(&reader->quota->_next_ns, &next_ns,
                                          (next_ns > least_ns ? next_ns : least_ns) + cost_ns))

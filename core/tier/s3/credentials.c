@@ -4,6 +4,8 @@
 
 #include "core/tier/s3/documents.h"
 #include "core/wire/text.h"
+#include "io/base/duration.h"
+#include "io/base/prefix.h"
 #include "io/reactor/fs.h"
 
 #include <stdarg.h>
@@ -42,7 +44,7 @@ static const char *credentials_variable(const struct s3_credentials *credentials
 static void credentials_end(struct s3_credentials *credentials)
 {
     credentials->_is_renewing = credentials->_is_rejected = false;
-    credentials->_earliest_ns = io_now_ns(credentials->_io) + CREDENTIALS_PAUSE_MS * 1000000LL;
+    credentials->_earliest_ns = io_now_ns(credentials->_io) + CREDENTIALS_PAUSE_MS * NS_PER_MS;
     io_at_turn_end(credentials->_io, credentials->_hook);
 }
 
@@ -57,7 +59,7 @@ static void credentials_accept(struct s3_credentials *credentials, const struct 
     credentials->keys = *keys;
     credentials->source = credentials->_candidate;
     credentials->_has_keys = true;
-    credentials->_renew_ns = io_now_ns(credentials->_io) + renew_ms * 1000000;
+    credentials->_renew_ns = io_now_ns(credentials->_io) + renew_ms * NS_PER_MS;
     credentials->why[0] = '\0';
     credentials_end(credentials);
 }
@@ -251,8 +253,8 @@ static void credentials_from_instance(struct s3_credentials *credentials)
 static bool credentials_is_container_url(const char *url)
 {
     static const char *const hosts[] = {"localhost", "[::1]", "169.254.170.2", "169.254.170.23", "[fd00:ec2::23]"};
-    if (strncmp(url, "http://", 7) != 0)
-        return strncmp(url, "https://", 8) == 0;
+    if (!string_starts_with(url, "http://"))
+        return string_starts_with(url, "https://");
     const char *host = url + 7;
     size_t length = host[0] == '[' ? strcspn(host, "]") : strcspn(host, ":/");
     length += host[length] == ']';
@@ -354,7 +356,7 @@ static const char *credentials_sts_ca_file(const struct s3_credentials *credenti
 {
     const struct s3_settings *settings = credentials->_settings;
     const char *endpoint = s3_settings_endpoint(settings);
-    bool is_store = url != NULL && endpoint != NULL && strncmp(url, endpoint, strlen(endpoint)) == 0;
+    bool is_store = url != NULL && endpoint != NULL && string_starts_with(url, endpoint);
     return is_store && settings->ca_file != NULL ? settings->ca_file
                                                  : credentials_variable(credentials, "AWS_CA_BUNDLE");
 }

@@ -1,6 +1,8 @@
 #include "core/tier/s3/s3.h"
 
 #include "core/tier/s3/call.h"
+#include "io/base/backoff.h"
+#include "io/base/duration.h"
 
 #include <stdio.h>
 
@@ -53,8 +55,7 @@ static int64_t s3_call_pause_ms(struct s3_call *call, enum s3_retry retry)
 {
     if (retry == S3_RETRY_BRIEFLY)
         return call->refusal_count++ == 0 ? 0 : S3_REFUSAL_PAUSE_MS;
-    size_t limit_ms =
-        size_min((size_t)S3_BACKOFF_FIRST_MS << size_min((size_t)call->failure_count++, 10), S3_BACKOFF_MAX_MS);
+    size_t limit_ms = (size_t)backoff_after(call->failure_count++, S3_BACKOFF_FIRST_MS, S3_BACKOFF_MAX_MS);
     return (int64_t)(limit_ms / 2 + io_random(call->client->io) % (limit_ms / 2));
 }
 
@@ -63,7 +64,7 @@ static void s3_call_conclude(struct s3_call *call, const struct s3_verdict *verd
 {
     struct io *io = call->client->io;
     if (verdict->retry != S3_RETRY_NEVER) {
-        int64_t retry_ns = io_now_ns(io) + s3_call_pause_ms(call, verdict->retry) * 1000000;
+        int64_t retry_ns = io_now_ns(io) + s3_call_pause_ms(call, verdict->retry) * NS_PER_MS;
         if (retry_ns <= call->give_up_ns && call->refusal_count < S3_REFUSALS_MAX &&
             io_timer_start(io, &call->backoff, retry_ns) == ERR_OK)
             return;
@@ -153,7 +154,7 @@ static void s3_admit(struct s3_client *client, enum s3_priority priority)
     while (client->slots_used[priority] < s3_slot_counts[priority] && !list_empty(&client->queued[priority])) {
         struct s3_call *call = CONTAINER_OF(list_pop_front(&client->queued[priority]), struct s3_call, link);
         int64_t retry_ms = call->request->retry_ms > 0 ? call->request->retry_ms : S3_RETRY_DEFAULT_MS;
-        call->give_up_ns = io_now_ns(client->io) + (retry_ms < INT32_MAX ? retry_ms : INT32_MAX) * 1000000;
+        call->give_up_ns = io_now_ns(client->io) + (retry_ms < INT32_MAX ? retry_ms : INT32_MAX) * NS_PER_MS;
         call->has_slot = true;
         client->slots_used[priority]++;
         list_push_back(&client->ready, &call->link);

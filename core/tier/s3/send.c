@@ -1,4 +1,5 @@
 #include "core/tier/s3/call.h"
+#include "io/base/prefix.h"
 
 #include <stdio.h>
 
@@ -44,7 +45,7 @@ static const char *s3_send_locate(const struct s3_call *call, struct s3_unsigned
     }
     const char *key = call->operation == S3_LIST ? "" : s3_encode(slice_from_string(call->key), "/", arena);
     request->path = is_virtual ? arena_printf(arena, "/%s", key) : arena_printf(arena, "/%s/%s", settings->bucket, key);
-    return endpoint != NULL && strncmp(endpoint, "http:", 5) == 0 ? "http" : "https";
+    return endpoint != NULL && string_starts_with(endpoint, "http:") ? "http" : "https";
 }
 
 static const char *s3_send_query(const struct s3_call *call, struct arena *arena)

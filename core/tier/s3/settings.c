@@ -2,6 +2,7 @@
 
 #include "core/tier/s3/signature.h"
 #include "core/wire/text.h"
+#include "io/base/prefix.h"
 
 #include <stdio.h>
 
@@ -28,7 +29,7 @@ bool s3_is_region(const char *text)
 
 bool s3_settings_parse_url(struct s3_settings *settings, const char *url, struct arena *arena, char why[S3_WHY_SIZE])
 {
-    if (strncmp(url, "s3://", 5) != 0 || url[5] == '\0' || url[5] == '/')
+    if (!string_starts_with(url, "s3://") || url[5] == '\0' || url[5] == '/')
         return s3_settings_refuse(why, "the URL must have the form s3://BUCKET or s3://BUCKET/PREFIX");
     size_t bucket_length = strcspn(url + 5, "/");
     const char *path = url + 5 + bucket_length;
@@ -41,7 +42,7 @@ bool s3_settings_parse_url(struct s3_settings *settings, const char *url, struct
 
 static bool s3_is_endpoint(const char *url)
 {
-    size_t scheme = strncmp(url, "https://", 8) == 0 ? 8 : strncmp(url, "http://", 7) == 0 ? 7 : 0;
+    size_t scheme = string_starts_with(url, "https://") ? 8 : string_starts_with(url, "http://") ? 7 : 0;
     size_t length = strcspn(url + scheme, "/");
     char host[S3_ENDPOINT_MAX + 2];
     snprintf(host, sizeof host, "%.*s", (int)length, url + scheme);

@@ -1,6 +1,7 @@
 #include "core/tier/s3/signature.h"
 
 #include "io/base/array.h"
+#include "io/base/prefix.h"
 
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
@@ -40,7 +41,7 @@ void s3_headers_add(struct s3_headers *headers, const char *header)
 
 const char *s3_aws_domain(const char *region)
 {
-    return strncmp(region, "cn-", 3) == 0 ? "amazonaws.com.cn" : "amazonaws.com";
+    return string_starts_with(region, "cn-") ? "amazonaws.com.cn" : "amazonaws.com";
 }
 
 const char *s3_encode(struct slice text, const char *kept, struct arena *arena)

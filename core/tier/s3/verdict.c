@@ -2,6 +2,7 @@
 #include "core/tier/s3/call.h"
 #include "core/tier/s3/documents.h"
 #include "core/wire/text.h"
+#include "io/base/prefix.h"
 #include "io/reactor/diag.h"
 
 #include <stdarg.h>
@@ -74,7 +75,7 @@ static void s3_judge_page(struct s3_call *call, struct s3_verdict *verdict)
     if (err == ERR_OK && call->token != NULL && page->next_token != NULL && strcmp(call->token, page->next_token) == 0)
         err = ERR_CORRUPT;
     for (int i = 0; err == ERR_OK && i < page->count; i++)
-        if (strncmp(page->entries[i].key, call->key, strlen(call->key)) != 0)
+        if (!string_starts_with(page->entries[i].key, call->key))
             err = ERR_CORRUPT;
     if (err == ERR_OK)
         return;

@@ -1,10 +1,10 @@
 #include "net/broker/share/acquire.h"
 
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "net/broker/control.h"
 
 enum {
-    NS_PER_MS = 1000000,
     ABORTED_AT_FIRST = 16,
     BATCHES_AT_FIRST = 32,
     SMALL_BATCH_BYTES = 2048, /* behind such a batch, one read takes several headers */

@@ -2,12 +2,12 @@
 
 #include "core/wire/error.h"
 #include "core/wire/text.h"
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 
 #define SHARE_PARTITION_OF(link) CONTAINER_OF(link, struct share_partition, _link)
 
 enum {
-    NS_PER_MS = 1000000,
     IDLE_MS = 30000, /* below the default session timeout, after which the group's offsets may be altered */
     BATCHES_AT_FIRST = 16,
 };

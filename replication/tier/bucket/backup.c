@@ -14,7 +14,7 @@
 
 enum { BACKUP_SCRATCH_BYTES = 64 << 20 };
 
-#define BACKUP_REWRITE_NS (24 * 3600 * 1000000000LL)
+#define BACKUP_REWRITE_NS (NS_PER_SECOND * 24 * 3600)
 
 static void backup_continue(struct bucket *bucket);
 

@@ -1,6 +1,7 @@
 /* A round:  GET the owner -> [none: claim.c -> PUT it] -> backup.c -> bucket_end_round -> the timer */
 #include "core/tier/catalog/record.h"
 #include "core/wire/text.h"
+#include "io/base/backoff.h"
 #include "io/reactor/diag.h"
 #include "replication/tier/bucket/internal.h"
 
@@ -13,7 +14,7 @@ enum { BUCKET_LAST_RETRY_MS = 300, BUCKET_LAST_FAILING_MS = 1000 };
 enum err bucket_timer_start(struct bucket *bucket, struct io_timer *timer, int64_t delay_ms)
 {
     struct io *io = bucket->node->io;
-    return io_timer_start(io, timer, io_now_ns(io) + (delay_ms < INT32_MAX ? delay_ms : INT32_MAX) * 1000000);
+    return io_timer_start(io, timer, io_now_ns(io) + (delay_ms < INT32_MAX ? delay_ms : INT32_MAX) * NS_PER_MS);
 }
 
 void bucket_call_start(struct bucket *bucket, int shard, struct io_call *call)
@@ -110,8 +111,7 @@ void bucket_end_round(struct bucket *bucket, enum err err, const char *why)
     if (err != ERR_CANCELED && !err_is_shortage(err))
         bucket_note_problem(bucket, bucket_problem_of(err), why);
     bool retries = err != ERR_OK || bucket->backup.is_incomplete;
-    int64_t retry_ms = bucket->retry_ms == 0 ? BUCKET_RETRY_FIRST_MS : 2 * bucket->retry_ms;
-    bucket->retry_ms = !retries ? 0 : retry_ms < BUCKET_RETRY_MAX_MS ? retry_ms : BUCKET_RETRY_MAX_MS;
+    bucket->retry_ms = retries ? backoff_next(bucket->retry_ms, BUCKET_RETRY_FIRST_MS, BUCKET_RETRY_MAX_MS) : 0;
     int64_t interval_ms = bucket->image->config->ringmain_tier_backup_interval_ms;
     if (bucket->is_due)
         bucket_begin_round_in(bucket, 0);

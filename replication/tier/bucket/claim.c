@@ -77,7 +77,7 @@ static void claim_sample_here(struct io_call *call)
     struct bucket *bucket = CONTAINER_OF(call, struct bucket, claim.call);
     const struct partition_context *context = shard_data_context(bucket->node->shards[bucket->claim.shard]);
     const struct remote_shard *remote = context->remote;
-    int64_t oldest_ns = io_now_ns(call->io) - (int64_t)CLAIM_CATALOG_MS * 1000000;
+    int64_t oldest_ns = io_now_ns(call->io) - CLAIM_CATALOG_MS * NS_PER_MS;
     bucket->claim.is_complete &= remote->position_count > 0;
     for (int32_t i = 0; i < remote->position_count; i++)
         bucket->claim.is_complete &=
@@ -104,7 +104,7 @@ static void claim_without_segments(struct bucket *bucket)
     }
     if (claim->waiting_since_ns == 0)
         claim->waiting_since_ns = now_ns;
-    if (now_ns - claim->waiting_since_ns < (int64_t)CLAIM_ENTITLED_MS * 1000000)
+    if (now_ns - claim->waiting_since_ns < CLAIM_ENTITLED_MS * NS_PER_MS)
         bucket_end_round(bucket, ERR_CANCELED, "");
     else
         bucket_refuse_location(bucket,

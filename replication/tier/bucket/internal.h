@@ -4,6 +4,7 @@
 
 #include "core/tier/objects/backup.h"
 #include "core/tier/s3/s3.h"
+#include "io/base/duration.h"
 #include "io/reactor/scatter.h"
 #include "replication/tier/bucket/bucket.h"
 

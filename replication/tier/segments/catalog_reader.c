@@ -63,7 +63,7 @@ static void reader_resume_later(struct tiering *tiering)
     struct io *io = tiering->node->io;
     if (io_timer_running(&tiering->resume_timer))
         return;
-    enum err err = io_timer_start(io, &tiering->resume_timer, io_now_ns(io) + READER_PAUSE_MS * TIERING_MS);
+    enum err err = io_timer_start(io, &tiering->resume_timer, io_now_ns(io) + READER_PAUSE_MS * NS_PER_MS);
     MAYBE(err != ERR_OK); /* the next response or image resumes */
 }
 
@@ -114,7 +114,7 @@ void catalog_reader_resume(struct tiering *tiering)
 void catalog_cursor_pause(const struct tiering *tiering, struct catalog_cursor *cursor)
 {
     cursor->state = CURSOR_IDLE;
-    cursor->paused_until_ns = io_now_ns(tiering->node->io) + READER_PAUSE_MS * TIERING_MS;
+    cursor->paused_until_ns = io_now_ns(tiering->node->io) + READER_PAUSE_MS * NS_PER_MS;
 }
 
 /* ---- what both requests share ---- */

@@ -14,7 +14,7 @@ bool catalog_trim_is_due(struct tiering *tiering)
     if (now_ns < tiering->next_trim_ns)
         return false;
     tiering->next_trim_ns =
-        now_ns + (interval_ms < TRIM_INTERVAL_MAX_MS ? interval_ms : TRIM_INTERVAL_MAX_MS) * TIERING_MS;
+        now_ns + (interval_ms < TRIM_INTERVAL_MAX_MS ? interval_ms : TRIM_INTERVAL_MAX_MS) * NS_PER_MS;
     return true;
 }
 

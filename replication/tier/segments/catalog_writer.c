@@ -20,7 +20,7 @@ bool catalog_write_start(struct tier_worker *worker, struct catalog_write *write
     if (topic == NULL)
         return false;
     write->catalog_partition = catalog_partition_of(name->topic_id, name->partition, topic->partition_count);
-    write->deadline_ns = io_now_ns(worker->io) + WRITER_TIMEOUT_MS * TIERING_MS;
+    write->deadline_ns = io_now_ns(worker->io) + WRITER_TIMEOUT_MS * NS_PER_MS;
     write->offset = -1;
     return broker_sender_add(&worker->writer, worker->context->image,
                              topic->partitions[write->catalog_partition].leader, &write->link);

@@ -7,8 +7,8 @@
 
 #include <stdio.h>
 
-#define GAP_DELAY_NS      (10 * TIERING_SECOND) /* before the listing */
-#define GAP_LIST_AGAIN_NS (300 * TIERING_SECOND)
+#define GAP_DELAY_NS      (10 * NS_PER_SECOND) /* before the listing */
+#define GAP_LIST_AGAIN_NS (300 * NS_PER_SECOND)
 
 /* A partition of the catalog with too few in-sync replicas may hide committed records behind its high watermark. */
 static bool gap_catalog_is_healthy(const struct tier_partition *owner)

@@ -2,12 +2,12 @@
 
 #include "replication/tier/segments/internal.h"
 
-#define HEALTH_REPORTED_NS (60 * TIERING_SECOND)
+#define HEALTH_REPORTED_NS (60 * NS_PER_SECOND)
 
 bool health_deletions_fail(const struct tiering *tiering)
 {
     int64_t failed_ns = tiering == NULL ? 0 : atomic_load(&tiering->deletion_failed_ns);
-    return failed_ns > 0 && (io_now_ns(tiering->node->io) - failed_ns - HEALTH_REPORTED_NS) / TIERING_MS <
+    return failed_ns > 0 && (io_now_ns(tiering->node->io) - failed_ns - HEALTH_REPORTED_NS) / NS_PER_MS <
                                 tiering->image->config->remote_log_manager_task_interval_ms;
 }
 

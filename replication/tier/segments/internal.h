@@ -11,16 +11,15 @@
 #include "core/shard/shard_data.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 #include "io/reactor/scatter.h"
 #include "replication/tier/segments/tiering.h"
 
 #include <stdatomic.h>
 
-#define TIERING_MS     ((int64_t)1000000)
-#define TIERING_SECOND (1000 * TIERING_MS)
 /* Knowledge of the catalog or the metadata that is older than this starts no work. */
-#define TIERING_FRESH_NS (5 * TIERING_SECOND)
+#define TIERING_FRESH_NS (5 * NS_PER_SECOND)
 
 /* ---- the control shard ---- */
 
@@ -188,7 +187,7 @@ struct tier_gap {
 /* A partition whose remote segments this broker is responsible for: it is the leader, or the topic has been deleted and
  * it leads the partition of __remote_log_metadata that lists them. */
 struct tier_partition {
-    struct catalog_key key;
+    struct topic_partition key;
     struct tier_worker *worker;
     int32_t leader_epoch; /* -1: the topic has been deleted */
     int64_t since_ns;     /* when this responsibility began */

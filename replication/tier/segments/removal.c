@@ -55,7 +55,7 @@ static void removal_fail(struct removal *removal)
     while (removal_has_manifest(removal) && removal->link.next != &owner->tasks[TIER_REMOVAL].running)
         removal_free(REMOVAL_OF(removal->link.next));
     worker_count(owner, METRIC_REMOTE_DELETE_ERRORS, 1);
-    owner->tasks[TIER_REMOVAL].paused_until_ns = io_now_ns(owner->worker->io) + REMOVAL_PAUSE_MS * TIERING_MS;
+    owner->tasks[TIER_REMOVAL].paused_until_ns = io_now_ns(owner->worker->io) + REMOVAL_PAUSE_MS * NS_PER_MS;
     owner->needs_full_scan = true;
     removal_free(removal);
 }
@@ -254,7 +254,7 @@ static bool removal_may_purge(struct tier_partition *owner, const struct partiti
         const struct broker_config *config = worker->context->config;
         bool waits = partition == NULL && config->names_others;
         owner->purge.offset = partition != NULL ? log->purge_record_offset : INT64_MAX;
-        owner->purge.made_ns = now_ns + (waits ? config->controller_quorum_fetch_timeout_ms * TIERING_MS * 2 : 0);
+        owner->purge.made_ns = now_ns + (waits ? config->controller_quorum_fetch_timeout_ms * NS_PER_MS * 2 : 0);
     }
     return worker_has_confirmed(worker, &owner->purge) && now_ns - worker->metadata_ns < TIERING_FRESH_NS;
 }
@@ -267,7 +267,7 @@ static bool removal_is_abandoned(const struct tier_partition *owner, const struc
     struct tier_worker *worker = owner->worker;
     int64_t limit_ms = worker->context->config->ringmain_tier_abandoned_upload_ms;
     int64_t last_ns = owner->canceled_ns > owner->since_ns ? owner->canceled_ns : owner->since_ns;
-    if (upload_has_id(owner, segment->id) || io_now_ns(worker->io) - last_ns < REMOVAL_QUIET_MS * TIERING_MS)
+    if (upload_has_id(owner, segment->id) || io_now_ns(worker->io) - last_ns < REMOVAL_QUIET_MS * NS_PER_MS)
         return false;
     if (segment->end_offset < owner->deletable_offset)
         return true;

@@ -124,7 +124,7 @@ static void retention_expire(struct tier_partition *owner, struct partition *par
     int64_t interval_ms = worker->context->config->remote_log_manager_task_interval_ms;
     interval_ms = interval_ms < INTERVAL_MAX_MS ? interval_ms : INTERVAL_MAX_MS;
     interval_ms -= (int64_t)(io_random(worker->io) % (uint64_t)(interval_ms / 4 + 1));
-    owner->next_expiry_ns = now_ns + interval_ms * TIERING_MS;
+    owner->next_expiry_ns = now_ns + interval_ms * NS_PER_MS;
     owner->needs_full_scan = true;
     int64_t offset = retention_new_start(partition, io_wall_ms(worker->io));
     if (offset > start)

@@ -116,7 +116,7 @@ static void tiering_create_topic_done(struct channel_call *call)
         DIAG(tiering->node->io, DIAG_WARN, "__remote_log_metadata cannot be created, so nothing is uploaded; retrying",
              "error=%s reason=\"%s\" setting=rlmm.config.remote.log.metadata.topic.replication.factor",
              kafka_error_name(error), text_quotable(response.topics.items[0].error_message, reason, sizeof reason));
-    tiering_create_later(tiering, (is_refused ? 5 : 1) * TIERING_SECOND);
+    tiering_create_later(tiering, (is_refused ? 5 : 1) * NS_PER_SECOND);
 }
 
 static void tiering_create_topic(struct io_timer *timer)
@@ -128,7 +128,7 @@ static void tiering_create_topic(struct io_timer *timer)
         return;
     struct controller controller = {.image = tiering->image, .arena = &tiering->creation.arena};
     if (controller_auto_request(&controller, SLICE_LITERAL(CATALOG_TOPIC), &tiering->creation.request) != ERR_OK) {
-        tiering_create_later(tiering, TIERING_SECOND);
+        tiering_create_later(tiering, NS_PER_SECOND);
         return;
     }
     tiering->creation.call = (struct channel_call){.done = tiering_create_topic_done,

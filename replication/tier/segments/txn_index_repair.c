@@ -11,7 +11,7 @@ enum { REPAIR_ARENA_BYTES = 1 << 30, REPAIR_RETRY_MS = 5000, REPAIR_CORRUPT_PAUS
 
 struct txn_index_repair {
     struct tier_worker *worker;
-    struct catalog_key key;
+    struct topic_partition key;
     const struct log *log;     /* the export keeps it open */
     struct log_sealed segment; /* that is being read */
     struct log_export export;
@@ -125,7 +125,7 @@ static void txn_index_repair_finish(struct txn_index_repair *repair, struct part
              "repeats",
              "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
         partition->tiered.next_index_repair_ns =
-            io_now_ns(worker->io) + (err_is_shortage(err) ? REPAIR_RETRY_MS : REPAIR_CORRUPT_PAUSE_MS) * TIERING_MS;
+            io_now_ns(worker->io) + (err_is_shortage(err) ? REPAIR_RETRY_MS : REPAIR_CORRUPT_PAUSE_MS) * NS_PER_MS;
     }
     producer_state_fini(&repair->producers);
     arena_fini(&repair->arena);

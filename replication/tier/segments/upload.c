@@ -10,6 +10,7 @@
 #include "core/log/log_export.h"
 #include "core/log/log_sealed.h"
 #include "core/log/log_tiered.h"
+#include "io/base/backoff.h"
 #include "replication/tier/segments/internal.h"
 
 #include <stdio.h>
@@ -116,7 +117,7 @@ static void upload_pause(struct tier_partition *owner, const char *problem, int6
 {
     worker_count(owner, METRIC_REMOTE_COPY_ERRORS, 1);
     owner->copy_problem = problem;
-    owner->tasks[TIER_UPLOAD].paused_until_ns = io_now_ns(owner->worker->io) + pause_ms * TIERING_MS;
+    owner->tasks[TIER_UPLOAD].paused_until_ns = io_now_ns(owner->worker->io) + pause_ms * NS_PER_MS;
 }
 
 static bool upload_is_paused(const struct tier_partition *owner)
@@ -221,7 +222,7 @@ static int64_t upload_next_offset(const struct tier_partition *owner, const stru
 static bool upload_is_overdue(const struct upload *upload)
 {
     const struct tier_worker *worker = upload->owner->worker;
-    int64_t age_ms = (io_now_ns(worker->io) - upload->started_ns) / TIERING_MS;
+    int64_t age_ms = (io_now_ns(worker->io) - upload->started_ns) / NS_PER_MS;
     return age_ms > worker->context->config->ringmain_tier_abandoned_upload_ms / 4;
 }
 
@@ -408,15 +409,13 @@ static void upload_read_done(struct log_export *export)
 static void upload_run_step_after(struct upload *upload, int64_t delay_ms)
 {
     struct io *io = upload->owner->worker->io;
-    if (io_timer_start(io, &upload->retry, io_now_ns(io) + delay_ms * TIERING_MS) != ERR_OK)
+    if (io_timer_start(io, &upload->retry, io_now_ns(io) + delay_ms * NS_PER_MS) != ERR_OK)
         upload_cancel_all(upload->owner);
 }
 
 static void upload_retry_later(struct upload *upload, const char *problem)
 {
-    upload->backoff_ms = upload->backoff_ms == 0 ? UPLOAD_BACKOFF_MIN_MS : upload->backoff_ms * 2;
-    if (upload->backoff_ms > UPLOAD_BACKOFF_MAX_MS)
-        upload->backoff_ms = UPLOAD_BACKOFF_MAX_MS;
+    upload->backoff_ms = backoff_next(upload->backoff_ms, UPLOAD_BACKOFF_MIN_MS, UPLOAD_BACKOFF_MAX_MS);
     upload_pause(upload->owner, problem, upload->backoff_ms);
     upload_run_step_after(upload, upload->backoff_ms);
 }
@@ -452,7 +451,7 @@ static bool upload_is_superseded(const struct upload *upload, const struct parti
 static bool upload_awaits_catalog(const struct upload *upload, const struct partition *partition)
 {
     return upload->step == UPLOAD_FINISHING &&
-           (!remote_log_is_current(partition, upload->finishing_ns - UPLOAD_CATALOG_AGE_MS * TIERING_MS) ||
+           (!remote_log_is_current(partition, upload->finishing_ns - UPLOAD_CATALOG_AGE_MS * NS_PER_MS) ||
             !worker_catalog_is_fresh(upload->owner->worker, partition->topic_id, partition->index));
 }
 

@@ -7,7 +7,7 @@
 
 struct tier_partition *worker_find(const struct tier_worker *worker, struct uuid topic_id, int32_t index)
 {
-    return catalog_map_find(&worker->by_id, (struct catalog_key){topic_id, index});
+    return catalog_map_find(&worker->by_id, (struct topic_partition){topic_id, index});
 }
 
 /* ---- responsibility for a partition ---- */
@@ -231,7 +231,7 @@ static void worker_schedule(struct tier_worker *worker)
 {
     int64_t interval_ms = worker->context->config->remote_log_manager_task_interval_ms;
     interval_ms = interval_ms > 1000 ? 1000 : interval_ms < 10 ? 10 : interval_ms;
-    enum err err = io_timer_start(worker->io, &worker->timer, io_now_ns(worker->io) + interval_ms * TIERING_MS);
+    enum err err = io_timer_start(worker->io, &worker->timer, io_now_ns(worker->io) + interval_ms * NS_PER_MS);
     MAYBE(err != ERR_OK); /* the next delivery tries again */
 }
 
@@ -239,7 +239,7 @@ static void worker_schedule(struct tier_worker *worker)
 static bool worker_roll_is_due(struct tier_worker *worker)
 {
     enum { ROLL_INTERVAL_MAX_MS = 30000 };
-    int64_t now_ms = io_now_ns(worker->io) / TIERING_MS, waited_ms = now_ms - worker->rolled_ms;
+    int64_t now_ms = io_now_ns(worker->io) / NS_PER_MS, waited_ms = now_ms - worker->rolled_ms;
     if (waited_ms < ROLL_INTERVAL_MAX_MS && waited_ms < worker->context->config->log_retention_check_interval_ms)
         return false;
     worker->rolled_ms = now_ms;
@@ -456,7 +456,7 @@ static void worker_finish_stop(struct io_timer *timer)
         io_call_release(&worker->stop_call);
         return;
     }
-    enum err err = io_timer_start(worker->io, timer, io_now_ns(worker->io) + TIERING_MS);
+    enum err err = io_timer_start(worker->io, timer, io_now_ns(worker->io) + NS_PER_MS);
     MAYBE(err != ERR_OK); /* then the shutdown ends at its time limit */
 }
 

@@ -15,7 +15,7 @@
 
 struct gap {
     struct slice topic;
-    struct catalog_key key;
+    struct topic_partition key;
     int64_t start_offset, end_offset; /* the end is inclusive */
 };
 

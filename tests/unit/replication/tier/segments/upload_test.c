@@ -415,7 +415,7 @@ static void a_rebuilt_transaction_index_stays_in_memory_while_it_is_written_agai
     struct segment *segment = log_segment_of(log, 3);
     segment->aborted_dirty = log->aborted.is_dirty = true; /* as after a failed write */
     log_save_aborted(log);
-    segment->used_ns -= (int64_t)3600 * TIERING_SECOND;
+    segment->used_ns -= (int64_t)3600 * NS_PER_SECOND;
     log_tick(log, io_wall_ms(log->io));
     assert_true(log->aborted.saves == 1 && segment->aborted_count == 1);
 }
