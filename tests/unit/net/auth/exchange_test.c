@@ -381,6 +381,23 @@ static void a_password_or_token_can_be_checked_without_an_exchange(void **state)
     assert_false(is_valid(NULL, make_token('b', "carol")));
 }
 
+static int authenticate_carol_as(const char *authzid)
+{
+    connect_to(SECURE_PORT);
+    assert_int_equal(handshake(1, "OAUTHBEARER"), 0);
+    return authenticate(slice_from_string(
+        arena_printf(&handler.arena, "n,a=%s,\1auth=Bearer %s\1\1", authzid, make_token('a', "carol"))));
+}
+
+static void the_authorization_id_must_be_the_subject_of_the_token(void **state)
+{
+    restart_with_all_mechanisms(NULL);
+    assert_int_equal(authenticate_carol_as("alice"), KAFKA_ERROR_SASL_AUTHENTICATION_FAILED);
+    disconnect();
+    assert_int_equal(authenticate_carol_as("carol"), 0);
+    assert_served_as("carol");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -401,6 +418,7 @@ int main(void)
         SASL_TEST(a_shortage_of_memory_closes_but_never_refuses_or_admits),
         SASL_TEST(the_broker_stops_cleanly_during_logins),
         SASL_TEST(a_password_or_token_can_be_checked_without_an_exchange),
+        SASL_TEST(the_authorization_id_must_be_the_subject_of_the_token),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

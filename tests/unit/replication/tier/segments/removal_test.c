@@ -1,5 +1,6 @@
 /* Goal:   remote segments are deleted when they are no longer needed, and never before.
  * Method: a simulated broker and store; see fixture.h. A watcher in the store checks every deletion. */
+#include "replication/tier/segments/internal.h"
 #include "tests/unit/replication/tier/segments/fixture.h"
 
 static void before_request(struct sim_store_watch *watch, struct sim_node *node, enum io_http_method method,
@@ -280,6 +281,57 @@ static void a_malformed_list_of_ignored_records_is_refused(void **state)
         assert_int_not_equal(try_ignore(lists[i]), KAFKA_ERROR_NONE);
 }
 
+/* A single node's metadata is always current, so the test delays the confirmation by postdating the decision. */
+static void retention_waits_until_the_metadata_is_confirmed(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.ms=1", "retention.ms=10000"));
+    produce(3);
+    pass(SETTLE_MS);
+    const struct broker *broker = handler.host.broker;
+    struct tier_partition *owner =
+        worker_find(broker->tiering->workers[shard_map_find(broker->shard_map, topic.id, 0)], topic.id, 0);
+    for (int waited_ms = 0; owner->new_start.made_ns == 0; waited_ms++) {
+        assert_in_range(waited_ms, 0, SETTLE_MS);
+        pass(1);
+    }
+    owner->new_start.made_ns += 4 * NS_PER_SECOND;
+    pass(3000);
+    assert_int_equal(log_start(), 0);
+    pass(SETTLE_MS);
+    assert_int_equal(log_start(), 3);
+}
+
+/* The second replica never fetches. */
+static void set_isr_count(int32_t count)
+{
+    static int32_t replicas[] = {1, 2};
+    static struct uuid directories[2];
+    struct meta_record record;
+    meta_record_init(&record, META_PARTITION_CHANGE);
+    record.partition_change.topic_id = topic.id;
+    record.partition_change.partition_id = 0;
+    record.partition_change.replicas.items = record.partition_change.isr.items = replicas;
+    record.partition_change.directories.items = directories;
+    record.partition_change.replicas.count = record.partition_change.directories.count = 2;
+    record.partition_change.isr.count = count;
+    handler_commit(&record);
+}
+
+static void objects_stay_until_every_in_sync_replica_has_the_new_start(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.bytes=1"));
+    produce(4);
+    pass(SETTLE_MS);
+    set_isr_count(2);
+    alter(SETTINGS("retention.bytes=1"));
+    pass(SETTLE_MS);
+    assert_int_equal(log_start(), 3);
+    assert_int_equal(object_count(), 9);
+    set_isr_count(1);
+    pass(SETTLE_MS);
+    assert_int_equal(object_count(), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -296,6 +348,8 @@ int main(void)
         TIERING_TEST(deletions_resume_when_all_undecodable_records_are_ignored),
         TIERING_TEST(a_corrupt_batch_is_told_from_records_that_a_client_has_produced),
         TIERING_TEST(a_malformed_list_of_ignored_records_is_refused),
+        TIERING_TEST(retention_waits_until_the_metadata_is_confirmed),
+        TIERING_TEST(objects_stay_until_every_in_sync_replica_has_the_new_start),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

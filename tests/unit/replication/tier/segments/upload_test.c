@@ -493,6 +493,21 @@ static void an_upload_that_is_too_slow_to_finish_is_reported(void **state)
     assert_int_equal(*metrics_remote_at(replica_of(topic.id)->tiered.counts, METRIC_REMOTE_COPY_ERRORS), 1);
 }
 
+static void a_segment_is_not_uploaded_before_its_fsync(void **state)
+{
+    struct sim_disk_faults *faults = sim_disk_faults(sim_node_disk(handler.host.node));
+    create(SETTINGS(TIERED, SMALL, "ringmain.durability=os"));
+    pass(SETTLE_MS);
+    faults->spares_buffered_writes = true;
+    faults->hangs_until_ns = sim_now_ns(handler.host.sim) + 2 * NS_PER_SECOND;
+    produce(2);
+    pass(1000);
+    assert_string_equal(status().copy_state, "waiting for fsync");
+    assert_int_equal(object_count(), 0);
+    pass(SETTLE_MS);
+    assert_int_equal(object_count(), 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -520,6 +535,7 @@ int main(void)
         TIERING_TEST(a_topic_is_deleted_during_a_repair),
         TIERING_TEST(the_copy_quota_limits_the_rate),
         TIERING_TEST(an_upload_that_is_too_slow_to_finish_is_reported),
+        TIERING_TEST(a_segment_is_not_uploaded_before_its_fsync),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
