@@ -34,7 +34,7 @@ static bool open_in(const struct folder *folder, const char *name, io_file *file
     return log_dirs_path_of(folder->path, name, path) && fs_open(folder->fs, path, FS_READ, file) == ERR_OK;
 }
 
-static void ask_for(const struct folder *folder, const char *name, int64_t from)
+static void prefetch(const struct folder *folder, const char *name, int64_t from)
 {
     struct fs_info info;
     io_file file;
@@ -87,7 +87,7 @@ static bool visit(void *context, const char *name, bool is_directory)
 {
     if (strcmp(suffix_of(name), ".snapshot") == 0 || strcmp(suffix_of(name), ".txnindex") == 0 ||
         strcmp(name, "partition.metadata") == 0 || strcmp(name, "leader-epoch-checkpoint") == 0)
-        ask_for(context, name, 0);
+        prefetch(context, name, 0);
     return note_newest(context, name, is_directory);
 }
 
@@ -97,9 +97,9 @@ static void warm_partition(struct fs *fs, const char *directory, const char *nam
     if (!log_dirs_path_of(directory, name, folder.path) || fs_list(fs, folder.path, visit, &folder) != ERR_OK ||
         folder.newest[0] == '\0')
         return;
-    ask_for(&folder, newest_with(&folder, ".timeindex"), 0);
+    prefetch(&folder, newest_with(&folder, ".timeindex"), 0);
     int64_t from = last_indexed_pos(&folder);
-    ask_for(&folder, newest_with(&folder, ".log"), from);
+    prefetch(&folder, newest_with(&folder, ".log"), from);
 }
 
 static void warm_lane(void *context, struct fs *fs, int lane)
