@@ -64,7 +64,7 @@ struct journal_source {
     int64_t pending_bytes; /* added, but not yet reported by written() */
     /* Private: */
     struct list _link;            /* sorted by _since */
-    uint64_t _since, _flushed_to; /* its oldest needed block; the block being filled when its flush began */
+    uint64_t _since, _flushed_to; /* its oldest needed block; its first one since its flush began */
     int64_t _since_pos, _flushed_to_pos, _since_ns, _flushed_to_ns;
     uint32_t _adds, _flushed_adds;
     uint64_t _mark_number; /* the block whose marks[_mark] is this source's */

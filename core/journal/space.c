@@ -76,7 +76,10 @@ struct journal_place journal_needed(const struct journal *journal, struct journa
 
 void journal_source_in(struct journal *journal, struct journal_source *source, const struct journal_write *write)
 {
-    source->_adds++;
+    if (source->_adds++ == source->_flushed_adds) { /* its first entry since a flush began */
+        source->_flushed_to = write->number;
+        source->_flushed_to_pos = write->pos;
+    }
     if (!list_empty(&source->_link))
         return;
     source->_since = write->number;
@@ -102,8 +105,6 @@ void journal_flush_begins(struct journal *journal, struct journal_source *source
 {
     source->_is_flushing = true;
     source->_flushed_adds = source->_adds;
-    source->_flushed_to = journal->filling != NULL ? journal->filling->number : journal->next_number;
-    source->_flushed_to_pos = journal->filling != NULL ? journal->filling->pos : journal->next_pos;
     source->_flushed_to_ns = io_now_ns(journal->io);
 }
 
@@ -116,7 +117,7 @@ void journal_flush_ended(struct journal *journal, struct journal_source *source,
         return;
     source_out(journal, source);
     if (source->_adds != source->_flushed_adds) {
-        /* Entries added during the flush are in the block that was being filled at its start, or in later ones. */
+        /* The entries that were added during the flush are still needed. */
         if (source->_since < source->_flushed_to) {
             source->_since = source->_flushed_to;
             source->_since_pos = source->_flushed_to_pos;

@@ -225,6 +225,7 @@ static void send_block(struct journal *journal)
     struct journal_place needed = journal_needed(journal, (struct journal_place){write->number, write->pos});
     ASSERT(write->length <= journal->block_bytes && write->pos >= JOURNAL_PAGE);
     ASSERT(write->pos + bytes <= journal->capacity);
+    ASSERT(needed.number != journal->tail.number || needed.pos == journal->tail.pos);
     write->needed = needed.number;
     write->needed_pos = needed.pos;
     struct journal_block block = {.incarnation = journal->incarnation,

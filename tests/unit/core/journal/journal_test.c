@@ -662,6 +662,48 @@ static void blocks_that_follow_each_other_share_their_memory(void **state)
     close_world(&world, false);
 }
 
+static void flush_now(struct world *world, struct fake *log)
+{
+    (void)flush(&log->source);
+    sim_node_wake(world->node);
+    while (log->flushing)
+        assert_true(sim_step(world->sim));
+}
+
+/* Advances the ring by one block that no log needs. */
+static void write_obsolete_block(struct world *world)
+{
+    append(world, &world->logs[2], 100);
+    flush_now(world, &world->logs[2]);
+    write_now(world);
+}
+
+static void an_append_during_a_flush_is_not_overwritten_wherever_the_ring_wraps(void **state)
+{
+    enum { PAGES = 16 };
+    for (int start = 0; start < PAGES; start++) {
+        struct world world;
+        struct fake *fast = &world.logs[0], *slow = &world.logs[1];
+        open_world(&world, 1, PAGES * JOURNAL_PAGE);
+        world.lag_ppm = 1000000;
+        for (int i = 0; i < start; i++)
+            write_obsolete_block(&world);
+        append(&world, slow, 100);
+        write_now(&world);
+        assert_true(flush(&slow->source));
+        append(&world, fast, 100);
+        append(&world, slow, 100);
+        flush_now(&world, slow); /* only waits for the running flush */
+        for (int i = 0; i < 2 * PAGES; i++) {
+            if (i == PAGES)
+                flush_now(&world, fast);
+            write_obsolete_block(&world);
+            cut_and_check(&world);
+        }
+        close_world(&world, true);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -678,6 +720,7 @@ int main(void)
         cmocka_unit_test(logs_that_came_together_are_flushed_one_by_one),
         cmocka_unit_test(a_replay_vouches_for_nothing_behind_a_gap),
         cmocka_unit_test(blocks_that_follow_each_other_share_their_memory),
+        cmocka_unit_test(an_append_during_a_flush_is_not_overwritten_wherever_the_ring_wraps),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
