@@ -38,10 +38,13 @@ static void behind_done(struct io_op *op)
         log->listener->moved(log->listener);
 }
 
-static int64_t enough_to_send(const struct log_budget *budget, bool is_time, int64_t now_ns)
+static int64_t enough_to_send(const struct log *log, bool is_time, int64_t now_ns)
 {
+    const struct log_budget *budget = log->budget;
     if (budget->dirty_bytes > budget->limit_bytes / 2)
         return BEHIND_BYTES_PRESSED;
+    if (is_time && log->load.is_follower && log->buffer != NULL) /* only clean pages can be evicted */
+        return BEHIND_BYTES_CALM;
     return is_time && now_ns - budget->_sent_ns >= BEHIND_CALM_NS ? BEHIND_BYTES_CALM : BEHIND_BYTES;
 }
 
@@ -49,7 +52,7 @@ void log_write_behind(struct log *log, struct segment *segment, bool is_time)
 {
     struct log_budget *budget = log->budget;
     int64_t now_ns = io_now_ns(log->io), end_pos = write_buffer_written_pos(segment);
-    if (budget == NULL || segment->settling || end_pos - segment->settled_pos < enough_to_send(budget, is_time, now_ns))
+    if (budget == NULL || segment->settling || end_pos - segment->settled_pos < enough_to_send(log, is_time, now_ns))
         return;
     for (int i = 0; i < LOG_WRITEBACKS; i++) {
         struct log_writeback *behind = &budget->_writebacks[i];
