@@ -22,6 +22,10 @@ enum {
     SEEDS_PER_WORKER = 500 /* every seed leaves mappings of its destroyed arenas, and a process may have 65,530 */
 };
 
+/* By default jemalloc does not split a large free extent for a small allocation. The memory of a simulated node would
+ * hardly be used again, and page faults would take half of a large seed's time. */
+const char *malloc_conf = "lg_extent_max_active_fit:40,oversize_threshold:0";
+
 static bool is_cluster;
 static struct cluster_plan plan;
 static uint64_t walk_every = 1;
