@@ -233,20 +233,6 @@ struct rest_problem rest_parse_v3_record(struct json_span object, struct arena *
 
 /* ---- writing ---- */
 
-static void rest_write_base64(struct json_writer *json, struct slice bytes)
-{
-    if (slice_is_null(bytes)) {
-        json_write_null(json);
-        return;
-    }
-    size_t length = base64_padded_length(bytes.length);
-    uint8_t *text = json_write_reserve(json, length + 2);
-    if (text == NULL)
-        return;
-    text[0] = text[length + 1] = '"';
-    base64_encode_padded(BASE64_STANDARD, bytes, (char *)text + 1);
-}
-
 /* The format in which the bytes can be written; REST_NO_FORMAT if not in the wanted one. */
 static enum rest_format rest_check_data(struct slice bytes, enum rest_format format)
 {
@@ -261,7 +247,7 @@ static void rest_write_data(struct json_writer *json, const char *name, struct s
 {
     json_write_name(json, name);
     if (format == REST_BINARY)
-        rest_write_base64(json, bytes);
+        json_write_base64(json, bytes);
     else if (format == REST_JSON)
         json_write_json(json, bytes);
     else
