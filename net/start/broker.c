@@ -346,6 +346,19 @@ static enum err check_levels(const struct boot *boot, char why[512])
     return ERR_OK;
 }
 
+/* Apache Kafka 4.4 writes no bootstrap.checkpoint; its records are in the first snapshot (KIP-1170). */
+static bool find_bootstrap_records(const struct boot *boot, struct fs *fs, char path[FS_PATH_MAX])
+{
+    static const char *const names[] = {FORMATTED_BOOTSTRAP, "__cluster_metadata-0/" FORMATTED_VOTERS};
+    struct fs_info info;
+    for (size_t i = 0; i < COUNT_OF(names); i++) {
+        int used = snprintf(path, FS_PATH_MAX, "%s/%s", boot->config->metadata_dir, names[i]);
+        if (used > 0 && used < FS_PATH_MAX && fs_info(fs, path, &info) == ERR_OK)
+            return true;
+    }
+    return false;
+}
+
 /* Formatting may have chosen the levels that a fresh cluster begins with. */
 static void read_levels(struct boot *boot, struct io *io)
 {
@@ -359,8 +372,7 @@ static void read_levels(struct boot *boot, struct io *io)
     for (int i = 0; i < boot->level_count; i++)
         boot->levels[i] = (struct controller_feature){
             .name = known[i].name, .min = known[i].min, .max = known[i].max, .fresh = known[i].fresh};
-    int used = snprintf(path, sizeof path, "%s/" FORMATTED_BOOTSTRAP, boot->config->metadata_dir);
-    if (metadata_latest(boot->control.metadata)->feature_count > 0 || used < 0 || used >= (int)sizeof path ||
+    if (metadata_latest(boot->control.metadata)->feature_count > 0 || !find_bootstrap_records(boot, io_fs(io), path) ||
         fs_read_file(io_fs(io), io_mem(io), path, BOOTSTRAP_BYTES, &bytes, &length) != ERR_OK)
         return;
     arena_init(&boot->formatted, io_mem(io), (size_t)BOOTSTRAP_BYTES * 16);
@@ -368,7 +380,7 @@ static void read_levels(struct boot *boot, struct io *io)
     bool is_whole =
         kept != NULL && formatted_read_bootstrap(slice_of(kept, length), &boot->formatted, &records) == ERR_OK;
     boot->credentials.items = records.items;
-    for (int i = 0; is_whole && i < boot->level_count; i++) {
+    for (int i = 0; is_whole && records.count > 0 && i < boot->level_count; i++) {
         boot->levels[i].fresh = 0;
         for (int k = 0; k < records.count; k++)
             if (records.items[k].type == META_FEATURE_LEVEL &&

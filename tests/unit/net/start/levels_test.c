@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-static void format(struct sim_broker *host, int16_t level)
+static void format(struct sim_broker *host, const char *path, int16_t level)
 {
     struct fs *fs = sim_disk_fs(sim_node_disk(host->node));
     struct meta_record records[] = {
@@ -16,9 +16,11 @@ static void format(struct sim_broker *host, int16_t level)
         {.type = META_SCRAM_CREDENTIAL, .scram_credential = {.name = SLICE_LITERAL("admin"), .mechanism = 1}}};
     struct wire_writer out;
     sim_tree_empty(fs, "/a");
+    if (strstr(path, FORMATTED_VOTERS) != NULL)
+        assert_int_equal(fs_make_directory(fs, "/a/__cluster_metadata-0"), ERR_OK);
     wire_writer_init(&out, host->mem);
     assert_int_equal(formatted_put_bootstrap(records, COUNT_OF(records), 1, &out), ERR_OK);
-    assert_int_equal(fs_write_file(fs, "/a/" FORMATTED_BOOTSTRAP, out.data, out.length), ERR_OK);
+    assert_int_equal(fs_write_file(fs, path, out.data, out.length), ERR_OK);
     wire_writer_fini(&out);
 }
 
@@ -31,17 +33,17 @@ static int16_t metadata_level(const struct sim_broker *host)
     return 0;
 }
 
-static void a_cluster_does_not_begin_at_levels_that_are_not_known(void **state)
+static void expect_levels_from(const char *path)
 {
     static struct sim_broker host;
     const char *const settings[] = {"log.dirs=/a"};
     char why[512] = "";
     sim_broker_open(&host, 1, settings, COUNT_OF(settings));
     sim_broker_stop(&host);
-    format(&host, 31);
+    format(&host, path, 31);
     assert_int_equal(sim_broker_try_boot(&host, why), ERR_UNSUPPORTED);
     assert_non_null(strstr(why, "/a is formatted for metadata.version 31"));
-    format(&host, 30); /* of Kafka 4.3 */
+    format(&host, path, 30); /* of Kafka 4.3 */
     assert_int_equal(sim_broker_try_boot(&host, why), ERR_OK);
     while (!host.ready)
         assert_true(sim_step(host.sim));
@@ -50,8 +52,19 @@ static void a_cluster_does_not_begin_at_levels_that_are_not_known(void **state)
     sim_broker_close(&host);
 }
 
+static void a_cluster_does_not_begin_at_levels_that_are_not_known(void **state)
+{
+    expect_levels_from("/a/" FORMATTED_BOOTSTRAP);
+}
+
+static void levels_and_users_are_also_read_from_the_first_snapshot(void **state)
+{
+    expect_levels_from("/a/__cluster_metadata-0/" FORMATTED_VOTERS);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_cluster_does_not_begin_at_levels_that_are_not_known)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_cluster_does_not_begin_at_levels_that_are_not_known),
+                                       cmocka_unit_test(levels_and_users_are_also_read_from_the_first_snapshot)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
