@@ -242,7 +242,8 @@ static void find_next(struct log *log, struct log_find *find, struct list *link)
         return;
     plan->segment = segment;
     log_hold(segment);
-    enum err err = log_open_segment(log, segment);
+    /* The job writes the write buffer. Where that is not allowed, log_segment_file says why. */
+    enum err err = log->sealed || log_is_stalled(log) ? log_segment_file(log, segment) : log_open_segment(log, segment);
     if (err != ERR_OK) {
         find_finish(find, err);
         return;

@@ -118,18 +118,23 @@ static bool walk_has_zeros(struct walk *walk, int64_t pos)
            have == BATCH_HEADER_BYTES && memcmp(at, zeros, sizeof(zeros)) == 0;
 }
 
-/* A copy of an active segment can end inside a batch. If the journal was copied later, its replay leaves zeros from
- * there up to the batches that it restores. */
 bool walk_is_blank(struct walk *walk)
 {
-    const uint8_t *at;
-    size_t have;
+    return walk_has_zeros(walk, walk->pos);
+}
+
+/* Zeroed disk blocks are corruption. They rarely begin at such a boundary, and do not end where a batch begins. */
+bool walk_passed_gap(struct walk *walk, int64_t batch_pos)
+{
+    enum { BOUNDARY_BYTES = 128 << 10 }; /* divides the default size of a write buffer, and bounds its batches */
+    int64_t from_pos = (batch_pos / BOUNDARY_BYTES + 1) * BOUNDARY_BYTES, last_pos = walk->pos - BATCH_HEADER_BYTES;
     struct batch_header header;
-    if (walk_has_zeros(walk, walk->pos))
-        return true;
-    return fill(walk, walk->pos, BATCH_HEADER_BYTES, &at, &have) == ERR_OK &&
-           batch_read_stored(at, have, &header) == ERR_OK && header.base_offset == walk->next_offset &&
-           walk_has_zeros(walk, walk->pos + (int64_t)header.size);
+    bool is_gap = from_pos <= last_pos && (from_pos - batch_pos < BATCH_HEADER_BYTES ||
+                  (header_at(walk, batch_pos, &header) == ERR_OK && from_pos < batch_pos + (int64_t)header.size &&
+                   batch_pos + (int64_t)header.size <= last_pos));
+    for (int64_t pos = from_pos; is_gap && pos < last_pos; pos += BATCH_HEADER_BYTES)
+        is_gap = walk_has_zeros(walk, pos);
+    return is_gap && walk_has_zeros(walk, last_pos);
 }
 
 enum err walk_bytes(struct walk *walk, int64_t pos, size_t most, struct slice *bytes)

@@ -40,6 +40,9 @@ enum err walk_next(struct walk *walk, struct batch_header *header, int64_t *pos)
 bool walk_is_torn(struct walk *walk);
 /* Nothing was ever written at pos, and something behind it: zeros. */
 bool walk_is_blank(struct walk *walk);
+/* After walk_resync from batch_pos: the file was copied while it ended inside that batch (write_buffer.h), and the
+ * replay of a later copy of the journal has left only zeros from there to the walk's position. */
+bool walk_passed_gap(struct walk *walk, int64_t batch_pos);
 /* The first bytes of the batch that walk_next has just given, at most `most` and what fits the window. */
 enum err walk_bytes(struct walk *walk, int64_t pos, size_t most, struct slice *bytes) MUST_CHECK;
 /* Moves to the next good batch behind pos with offsets in [next_offset, below_offset); next_offset becomes its first.

@@ -110,6 +110,7 @@ static enum err find_end(struct survey *survey)
     bool is_torn = walk_is_torn(walk);
     find->is_hole = walk_is_blank(walk);
     enum err err = walk_resync(walk, survey->end_offset);
+    find->is_hole |= err == ERR_OK && walk_passed_gap(walk, find->pos);
     if (err == ERR_NOT_FOUND) {
         find->is_hole |= is_torn;
         walk->pos = walk->size;

@@ -11,6 +11,7 @@ static enum err pass_damage(struct log *log, struct segment *segment, const stru
     bool is_torn = walk_is_torn(walk);
     damage.is_hole = walk_is_blank(walk);
     enum err err = walk_resync(walk, walk->below_offset);
+    damage.is_hole |= err == ERR_OK && walk_passed_gap(walk, damage.pos);
     if (err == ERR_NOT_FOUND) {
         damage.is_hole |= is_torn;
         walk->pos = walk->size;

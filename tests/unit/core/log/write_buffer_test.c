@@ -276,6 +276,34 @@ static void a_copy_that_ends_inside_a_batch_and_continues_later_has_a_hole(void 
     assert_true(log_damage_at(tested, 0)->is_hole);
 }
 
+static void zeroed_blocks_are_corruption_and_not_a_hole(void **state)
+{
+    buffer_fill();
+    flush(node, tested);
+    memset(actual, 0, sizeof actual);
+    assert_int_equal(fs_write(io_fs(io), log_active(tested)->file, actual, 64 << 10, CHUNK), ERR_OK);
+    log_close(tested);
+    tested = open_on(node, 40, NULL);
+    assert_int_equal(log_damage_count(tested), 1);
+    assert_false(log_damage_at(tested, 0)->is_hole);
+}
+
+static void buffer_find_refused(struct log_find *find)
+{
+    assert_int_equal(find->err, ERR_AGAIN);
+}
+
+static void a_search_by_timestamp_does_not_write_to_a_stalled_directory(void **state)
+{
+    static const _Atomic(bool) is_stalled = true;
+    buffer_fill();
+    log_watch_stall(tested, &is_stalled);
+    struct log_find find = {.done = buffer_find_refused, .at = LOG_AT_MAX, .below = log_end_offset(tested)};
+    log_find(tested, &find);
+    buffer_run_for(INT64_C(10) * MS);
+    assert_true(find.err == ERR_AGAIN && log_has_buffered_bytes(tested));
+}
+
 static void buffer_write_done(struct log_write *write)
 {
     assert_int_equal(write->err, ERR_OK);
@@ -428,6 +456,8 @@ int main(void)
         BUFFER_TEST(a_reader_of_the_file_finds_all_bytes_there_and_ends_the_buffering),
         BUFFER_TEST(a_search_by_timestamp_finds_a_buffered_record_without_a_write_on_the_event_loop),
         BUFFER_TEST(a_copy_that_ends_inside_a_batch_and_continues_later_has_a_hole),
+        BUFFER_TEST(zeroed_blocks_are_corruption_and_not_a_hole),
+        BUFFER_TEST(a_search_by_timestamp_does_not_write_to_a_stalled_directory),
         cmocka_unit_test(random_operations_keep_every_read_and_every_durable_record_intact),
         BUFFER_TEST(concurrent_appends_share_journal_writes_and_a_lone_one_is_not_delayed),
         BUFFER_TEST(only_a_follower_without_readers_is_evicted_from_the_page_cache),
