@@ -360,7 +360,7 @@ static bool find_bootstrap_records(const struct boot *boot, struct fs *fs, char 
 }
 
 /* Formatting may have chosen the levels that a fresh cluster begins with. */
-static void read_levels(struct boot *boot, struct io *io)
+static enum err read_levels(struct boot *boot, struct io *io, char why[512])
 {
     enum { BOOTSTRAP_BYTES = 1 << 20 };
     const struct feature *known = features(&boot->level_count);
@@ -372,9 +372,13 @@ static void read_levels(struct boot *boot, struct io *io)
     for (int i = 0; i < boot->level_count; i++)
         boot->levels[i] = (struct controller_feature){
             .name = known[i].name, .min = known[i].min, .max = known[i].max, .fresh = known[i].fresh};
-    if (metadata_latest(boot->control.metadata)->feature_count > 0 || !find_bootstrap_records(boot, io_fs(io), path) ||
-        fs_read_file(io_fs(io), io_mem(io), path, BOOTSTRAP_BYTES, &bytes, &length) != ERR_OK)
-        return;
+    if (metadata_latest(boot->control.metadata)->feature_count > 0 || !find_bootstrap_records(boot, io_fs(io), path))
+        return ERR_OK;
+    enum err err = fs_read_file(io_fs(io), io_mem(io), path, BOOTSTRAP_BYTES, &bytes, &length);
+    if (err != ERR_OK) {
+        snprintf(why, 512, "cannot read %.400s: %s", path, err_text(err));
+        return err;
+    }
     arena_init(&boot->formatted, io_mem(io), (size_t)BOOTSTRAP_BYTES * 16);
     const void *kept = arena_copy(&boot->formatted, bytes, length + 1);
     bool is_whole =
@@ -394,6 +398,7 @@ static void read_levels(struct boot *boot, struct io *io)
         DIAG(io, DIAG_WARN, "bootstrap.checkpoint is corrupt; the cluster starts with the default feature levels",
              "path=%s", path);
     mem_free(io_mem(io), bytes, length + 1);
+    return ERR_OK;
 }
 
 static enum err open_metadata(struct boot *boot, const struct broker_options *options, struct io *io, char why[512])
@@ -415,7 +420,9 @@ static enum err open_metadata(struct boot *boot, const struct broker_options *op
     control_begin(&boot->control, boot->datas);
     boot->control.member.channel.find_api = handler_controller_api;
     boot->control.member.active.initial_users = boot->initial_users;
-    read_levels(boot, io);
+    err = read_levels(boot, io, why);
+    if (err != ERR_OK && boot->config->is_controller) /* only a controller uses them */
+        return err;
     if (metadata_latest(boot->control.metadata)->feature_count == 0) { /* the users of formatting come last, and win */
         struct controller first = {.image = metadata_latest(boot->control.metadata), .arena = &boot->secrets};
         if (initial_users_apply(&first, &boot->initial_users, INITIAL_USERS_CREATE) != ERR_OK ||

@@ -91,14 +91,16 @@ enum err quorum_check_voters(struct quorum *quorum, struct fs *fs, char why[512]
     return ERR_INVALID;
 }
 
-/* `ringmain format` and kafka-storage.sh leave bootstrap.checkpoint; a directory that formatted itself has none. */
+/* `ringmain format` and kafka-storage.sh leave bootstrap.checkpoint or, since Kafka 4.4, a first snapshot. A directory
+ * that formatted itself has neither. */
 bool quorum_may_imply_voter(struct quorum *quorum, struct fs *fs)
 {
-    char path[FS_PATH_MAX], why[512];
+    char path[FS_PATH_MAX], snapshot[FS_PATH_MAX], why[512];
     struct fs_info info;
     struct quorum_state stored;
     snprintf(path, sizeof path, "%.900s/" FORMATTED_BOOTSTRAP, quorum->options.directory);
-    if (fs_info(fs, path, &info) == ERR_NOT_FOUND)
+    quorum_snapshot_path(quorum, (struct raft_point){0}, snapshot);
+    if (fs_info(fs, path, &info) == ERR_NOT_FOUND && fs_info(fs, snapshot, &info) == ERR_NOT_FOUND)
         return true;
     enum err err = quorum_read_election(quorum, fs, &stored, why);
     if (err == ERR_NOT_FOUND) /* it has run as a single node, which keeps no quorum-state */
