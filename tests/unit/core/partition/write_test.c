@@ -160,16 +160,33 @@ static void a_checkpoint_during_a_write_takes_its_snapshot_before_the_next_write
     hold_writes = false;
 }
 
-/* Only with a journal does the high watermark wait for the flush, which ends here during the second write. */
-static void what_is_acknowledged_is_visible_while_the_next_write_is_running(void **state)
+static void reopen_with_journal(void)
 {
-    static struct sent sent[2];
     close_all();
     broker.ringmain_journal_bytes = 1 << 20;
     open_all();
     apply(&image);
     while (!journal_is_ready(data->context.journals[0]))
         machine_turn(machine, true);
+}
+
+static void an_acks_1_record_is_visible_only_when_it_is_durable(void **state)
+{
+    static struct sent sent;
+    reopen_with_journal();
+    send_batch(&sent, 1, -1, -1, 2);
+    await(&sent);
+    assert_int_equal(first()->high_watermark, log_durable_offset(first()->log));
+    while (log_durable_offset(first()->log) < 2)
+        machine_turn(machine, true);
+    assert_int_equal(first()->high_watermark, 2);
+}
+
+/* Only with a journal does the high watermark wait for the flush, which ends here during the second write. */
+static void what_is_acknowledged_is_visible_while_the_next_write_is_running(void **state)
+{
+    static struct sent sent[2];
+    reopen_with_journal();
     interpose();
     with_budget(0);
     hold_writes = true;
@@ -422,6 +439,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ON_DISK(over_the_budget_appends_go_through_the_ring_in_order_and_unseen_until_written),
         ON_DISK(a_checkpoint_during_a_write_takes_its_snapshot_before_the_next_write),
+        ON_DISK(an_acks_1_record_is_visible_only_when_it_is_durable),
         ON_DISK(what_is_acknowledged_is_visible_while_the_next_write_is_running),
         ON_DISK(a_write_by_a_thread_preallocates_its_segment),
         ON_DISK(producers_do_not_expire_before_their_failed_write_is_undone),
