@@ -52,6 +52,14 @@ def wait_for(condition: Callable[[], bool], seconds: float, pause: float = 0.05)
     return condition()
 
 
+def pause_process(process: subprocess.Popen[Any]) -> None:
+    """Returns when all threads have stopped. SIGSTOP wakes only one of them, and the others work on until that one gets a CPU."""
+    process.send_signal(signal.SIGSTOP)
+    options = os.WSTOPPED | os.WEXITED | os.WNOHANG | os.WNOWAIT
+    if not wait_for(lambda: process.poll() is not None or os.waitid(os.P_PID, process.pid, options) is not None, 60, 0.001):
+        raise RuntimeError(f"process {process.pid} did not stop")
+
+
 @dataclass
 class Plan:
     """One node: "R" is Ringmain, "A" Apache; "b" makes it a broker, "c" a controller: "Rbc"."""
@@ -303,7 +311,8 @@ class Node:
             self.process.wait(30)
 
     def pause(self) -> None:
-        self.signal(signal.SIGSTOP)
+        if self.process is not None:
+            pause_process(self.process)
 
     def resume(self) -> None:
         self.signal(signal.SIGCONT)

@@ -6,6 +6,7 @@ import ctypes
 import fcntl
 import json
 import re
+import select
 import signal
 import socket
 import struct
@@ -118,9 +119,11 @@ def check_slow_request(cluster: Cluster) -> list[str]:
         body = struct.pack(">hhii", -1, -1, 60000, 1) + frames.string("mirrored") + struct.pack(">iii", 1, 0, len(frames.batch()))
         connection.sendall(frames.request(frames.PRODUCE, 7, body + frames.batch()))
         wait_for(lambda: metrics(leader).get('ringmain_partition_durable_offset{topic="mirrored",partition="0"}', 0) >= 2, PATIENCE_S)
-        time.sleep(0.2)
+        is_early = select.select([connection], [], [], 0.2)[0]  # twice ringmain.slow.request.ms
         follower.resume()
-        frames.receive(connection)
+        response = frames.receive(connection)
+    if is_early:
+        return [f"the produce did not wait for the paused follower: {response!r}"]
 
     def is_listed() -> bool:
         line = r"^[\d:]+ +1 +Produce +[\d.]+ +x +[\d.]+ +the followers of mirrored-0$"
