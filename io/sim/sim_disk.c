@@ -6,9 +6,11 @@
  */
 #include "io/sim/sim_disk.h"
 
+#include "io/base/hash.h"
+
 #include <stdlib.h>
 
-enum { SECTOR = 512, HANDLES_STEP = 64, SWEEP_MIN = 256 };
+enum { SECTOR = SIM_PAGE_BYTES / 8, HANDLES_STEP = 64, SWEEP_MIN = 256 };
 
 /* ---- inodes ---------------------------------------------------------------------------------------------------------
  */
@@ -27,13 +29,22 @@ static struct sim_inode *new_inode(struct sim_disk *disk, bool is_directory)
     return inode;
 }
 
+static void sim_disk_free_entries(struct sim_entries *entries)
+{
+    free(entries->items);
+    free(entries->hashes);
+}
+
 static void free_inode(struct sim_inode *inode)
 {
-    free(inode->data);
-    free(inode->stored);
+    for (int64_t i = 0; i < inode->capacity / SIM_PAGE_BYTES; i++) {
+        sim_page_assign(&inode->pages[i].data, NULL);
+        sim_page_assign(&inode->pages[i].stored, NULL);
+    }
+    free(inode->pages);
     free(inode->dirty);
-    free(inode->now.items);
-    free(inode->kept.items);
+    sim_disk_free_entries(&inode->now);
+    sim_disk_free_entries(&inode->kept);
     free(inode->changes);
     free(inode);
 }
@@ -41,10 +52,16 @@ static void free_inode(struct sim_inode *inode)
 /* ---- directories
  * ------------------------------------------------------------------------------------------------------ */
 
+static uint8_t sim_disk_hash_name(const char *name)
+{
+    return (uint8_t)hash_bytes(name, strlen(name), 0);
+}
+
 static struct sim_entry *find_entry(const struct sim_entries *entries, const char *name)
 {
+    uint8_t hash = sim_disk_hash_name(name);
     for (int i = 0; i < entries->count; i++)
-        if (strcmp(entries->items[i].name, name) == 0)
+        if (entries->hashes[i] == hash && strcmp(entries->items[i].name, name) == 0)
             return &entries->items[i];
     return NULL;
 }
@@ -58,7 +75,9 @@ static void set_entry(struct sim_entries *entries, const char *name, struct sim_
         return;
     }
     if (entry != NULL) {
-        memmove(entry, entry + 1, (size_t)(&entries->items[--entries->count] - entry) * sizeof(*entry));
+        size_t at = (size_t)(entry - entries->items), later_count = (size_t)--entries->count - at;
+        memmove(entry, entry + 1, later_count * sizeof(*entry));
+        memmove(entries->hashes + at, entries->hashes + at + 1, later_count);
         return;
     }
     if (inode == NULL)
@@ -66,7 +85,9 @@ static void set_entry(struct sim_entries *entries, const char *name, struct sim_
     if (entries->count == entries->capacity) {
         entries->capacity = entries->capacity == 0 ? 8 : 2 * entries->capacity;
         entries->items = sim_grow(entries->items, (size_t)entries->capacity * sizeof(*entries->items));
+        entries->hashes = sim_grow(entries->hashes, (size_t)entries->capacity);
     }
+    entries->hashes[entries->count] = sim_disk_hash_name(name);
     entry = &entries->items[entries->count++];
     entry->inode = inode;
     memcpy(entry->name, name, strlen(name) + 1);
@@ -91,13 +112,18 @@ static void change_directory(struct sim_inode *directory, const char *from, cons
     change->inode = inode;
     memcpy(change->from, from, strlen(from) + 1);
     memcpy(change->to, to, strlen(to) + 1);
+    struct sim_entry *replaced = find_entry(&directory->now, to);
+    if (replaced != NULL)
+        replaced->inode->is_unlinked = true;
     apply_change(&directory->now, change);
 }
 
-void sim_disk_keep_directory(struct sim_inode *directory)
+void sim_disk_keep_directory(struct sim_disk *disk, struct sim_inode *directory)
 {
-    for (int i = 0; i < directory->change_count; i++)
+    for (int i = 0; i < directory->change_count; i++) {
+        disk->needs_sweep |= find_entry(&directory->kept, directory->changes[i].to) != NULL;
         apply_change(&directory->kept, &directory->changes[i]);
+    }
     directory->change_count = 0;
 }
 
@@ -213,8 +239,8 @@ enum err sim_disk_rename(struct sim_disk *disk, const char *from, const char *to
     /* Between directories it is one entry of the file system's journal, with what came before it. */
     change_directory(to_parent, "", to_name, inode);
     change_directory(from_parent, "", from_name, NULL);
-    sim_disk_keep_directory(to_parent);
-    sim_disk_keep_directory(from_parent);
+    sim_disk_keep_directory(disk, to_parent);
+    sim_disk_keep_directory(disk, from_parent);
     return ERR_OK;
 }
 
@@ -236,6 +262,10 @@ static void mark(struct sim_inode *inode)
 
 static void sweep(struct sim_disk *disk)
 {
+    disk->sweep_at = size_max(SWEEP_MIN, 2 * disk->inode_count);
+    if (!disk->needs_sweep)
+        return;
+    disk->needs_sweep = false;
     mark(disk->root);
     for (int i = 0; i < disk->handle_count; i++)
         mark(disk->handles[i]);
@@ -265,7 +295,7 @@ struct sim_inode *sim_disk_handle(const struct sim_disk *disk, io_file file)
 
 static io_file new_handle(struct sim_disk *disk, struct sim_inode *inode)
 {
-    io_file file = 0;
+    io_file file = disk->first_free;
     while (file < disk->handle_count && disk->handles[file] != NULL)
         file++;
     if (file == disk->handle_count) {
@@ -274,6 +304,8 @@ static io_file new_handle(struct sim_disk *disk, struct sim_inode *inode)
         memset(&disk->handles[file], 0, HANDLES_STEP * sizeof(struct sim_inode *));
     }
     disk->handles[file] = inode;
+    disk->first_free = file + 1;
+    disk->open_count++;
     return file;
 }
 
@@ -309,6 +341,9 @@ void sim_disk_close(struct sim_disk *disk, io_file file)
     if (inode->lock == file)
         inode->lock = IO_NONE;
     disk->handles[file] = NULL;
+    disk->first_free = file < disk->first_free ? file : disk->first_free;
+    disk->open_count--;
+    disk->needs_sweep |= inode->is_unlinked;
 }
 
 void sim_disk_close_all(struct sim_disk *disk)
@@ -320,10 +355,7 @@ void sim_disk_close_all(struct sim_disk *disk)
 
 int sim_disk_open_files(const struct sim_disk *disk)
 {
-    int count = 0;
-    for (int i = 0; i < disk->handle_count; i++)
-        count += disk->handles[i] != NULL;
-    return count;
+    return disk->open_count;
 }
 
 /* ---- bytes
@@ -347,13 +379,33 @@ static void make_room(struct sim_inode *inode, int64_t size)
     int64_t capacity = inode->capacity == 0 ? 8 * SECTOR : inode->capacity;
     while (capacity < size)
         capacity *= 2;
-    inode->data = sim_grow(inode->data, (size_t)capacity);
-    inode->stored = sim_grow(inode->stored, (size_t)capacity);
-    inode->dirty = sim_grow(inode->dirty, (size_t)capacity / SECTOR / 8);
-    memset(inode->data + inode->capacity, 0, (size_t)(capacity - inode->capacity));
-    memset(inode->stored + inode->capacity, 0, (size_t)(capacity - inode->capacity));
-    memset(inode->dirty + inode->capacity / SECTOR / 8, 0, (size_t)(capacity - inode->capacity) / SECTOR / 8);
+    size_t old_count = (size_t)inode->capacity / SIM_PAGE_BYTES, count = (size_t)capacity / SIM_PAGE_BYTES;
+    inode->pages = sim_grow(inode->pages, count * sizeof(*inode->pages));
+    inode->dirty = sim_grow(inode->dirty, count);
+    memset(inode->pages + old_count, 0, (count - old_count) * sizeof(*inode->pages));
+    memset(inode->dirty + old_count, 0, count - old_count);
     inode->capacity = capacity;
+}
+
+/* The length of the part of [pos, end) that lies in the page of pos. */
+static size_t sim_disk_bytes_in_page(int64_t pos, int64_t end)
+{
+    return size_min((size_t)(end - pos), SIM_PAGE_BYTES - (size_t)pos % SIM_PAGE_BYTES);
+}
+
+/* Writes to the page cache. bytes NULL: zeros. */
+static void sim_disk_set_data(struct sim_inode *inode, const uint8_t *bytes, int64_t pos, int64_t end)
+{
+    for (int64_t at = pos; at < end; at += (int64_t)sim_disk_bytes_in_page(at, end))
+        sim_page_write(&inode->pages[at / SIM_PAGE_BYTES].data, (size_t)at % SIM_PAGE_BYTES,
+                       bytes == NULL ? sim_page_bytes(NULL) : bytes + (at - pos), sim_disk_bytes_in_page(at, end));
+}
+
+static void sim_disk_copy_sector(struct sim_page **to, const struct sim_page *from, int64_t sector)
+{
+    size_t pos = (size_t)sector % 8 * SECTOR;
+    if (*to != from)
+        sim_page_write(to, pos, sim_page_bytes(from) + pos, SECTOR);
 }
 
 bool sim_disk_fits(struct sim_disk *disk, int64_t bytes)
@@ -375,7 +427,7 @@ size_t sim_disk_put(struct sim_disk *disk, struct sim_inode *inode, const void *
         return 0;
     int64_t end = pos + (int64_t)length;
     make_room(inode, end);
-    memcpy(inode->data + pos, data, length);
+    sim_disk_set_data(inode, data, pos, end);
     disk->written_bytes += (int64_t)length;
     if (pos > inode->size) /* a hole */
         set_dirty(inode, inode->size, pos);
@@ -395,7 +447,10 @@ size_t sim_disk_get(const struct sim_inode *inode, void *buffer, size_t length, 
     if (pos >= inode->size)
         return 0;
     length = size_min(length, (size_t)(inode->size - pos));
-    memcpy(buffer, inode->data + pos, length);
+    for (int64_t at = pos, end = pos + (int64_t)length; at < end; at += (int64_t)sim_disk_bytes_in_page(at, end)) {
+        const uint8_t *page = sim_page_bytes(inode->pages[at / SIM_PAGE_BYTES].data);
+        memmove((uint8_t *)buffer + (at - pos), page + at % SIM_PAGE_BYTES, sim_disk_bytes_in_page(at, end));
+    }
     return length;
 }
 
@@ -404,7 +459,7 @@ void sim_disk_cut_size(struct sim_disk *disk, struct sim_inode *inode, int64_t s
     if (size > inode->size)
         make_room(inode, size);
     else if (inode->size > size)
-        memset(inode->data + size, 0, (size_t)(inode->size - size));
+        sim_disk_set_data(inode, NULL, size, inode->size);
     if (size < inode->least_size)
         inode->least_size = size;
     if (size < inode->size)
@@ -417,15 +472,20 @@ void sim_disk_cut_size(struct sim_disk *disk, struct sim_inode *inode, int64_t s
 
 static void keep_sector(struct sim_inode *inode, int64_t sector)
 {
-    memcpy(inode->stored + sector * SECTOR, inode->data + sector * SECTOR, SECTOR);
+    sim_disk_copy_sector(&inode->pages[sector / 8].stored, inode->pages[sector / 8].data, sector);
     inode->dirty[sector / 8] &= (uint8_t) ~(1 << sector % 8);
 }
 
 void sim_disk_keep(struct sim_inode *inode)
 {
-    for (int64_t eight = 0; eight < inode->capacity / SECTOR / 8; eight++)
-        while (inode->dirty[eight] != 0)
-            keep_sector(inode, eight * 8 + __builtin_ctz(inode->dirty[eight]));
+    for (int64_t page = 0; page < inode->capacity / SIM_PAGE_BYTES; page++) {
+        if (inode->dirty[page] == UINT8_MAX) {
+            sim_page_assign(&inode->pages[page].stored, inode->pages[page].data);
+            inode->dirty[page] = 0;
+        }
+        while (inode->dirty[page] != 0)
+            keep_sector(inode, page * 8 + __builtin_ctz(inode->dirty[page]));
+    }
     inode->stored_size = inode->least_size = inode->size;
 }
 
@@ -465,7 +525,7 @@ void sim_disk_reread(struct sim_inode *inode, int64_t pos)
 {
     for (int64_t sector = pos / SECTOR; sector * SECTOR < inode->size; sector++)
         if (!is_dirty(inode, sector))
-            memcpy(inode->data + sector * SECTOR, inode->stored + sector * SECTOR, SECTOR);
+            sim_disk_copy_sector(&inode->pages[sector / 8].data, inode->pages[sector / 8].stored, sector);
 }
 
 static void keep_below(struct sim_disk *disk, struct sim_inode *inode, bool whole)
@@ -477,7 +537,7 @@ static void keep_below(struct sim_disk *disk, struct sim_inode *inode, bool whol
     for (int i = 0; inode->is_directory && i < inode->now.count; i++)
         keep_below(disk, inode->now.items[i].inode, whole);
     if (inode->is_directory && whole)
-        sim_disk_keep_directory(inode);
+        sim_disk_keep_directory(disk, inode);
 }
 
 void sim_disk_keep_all(struct sim_disk *disk, bool whole)
@@ -497,6 +557,11 @@ static int64_t size_after_cut(const struct sim_inode *inode, struct prng *prng)
     return prng_between(prng, low < inode->size ? low : inode->size, inode->size);
 }
 
+static void sim_disk_zero_rest_of_page(struct sim_inode *inode, int64_t pos)
+{
+    sim_disk_set_data(inode, NULL, pos, (pos + SIM_PAGE_BYTES - 1) / SIM_PAGE_BYTES * SIM_PAGE_BYTES);
+}
+
 static struct sim_inode *file_after_cut(struct sim_disk *disk, const struct sim_inode *from, struct prng *prng,
                                         uint32_t share)
 {
@@ -505,13 +570,15 @@ static struct sim_inode *file_after_cut(struct sim_disk *disk, const struct sim_
     to->modified_ms = from->modified_ms;
     make_room(to, size_max((size_t)size, 1));
     int64_t had = from->stored_size < size ? from->stored_size : size;
-    if (had > 0)
-        memcpy(to->stored, from->stored, (size_t)had);
+    for (int64_t page = 0; page * SIM_PAGE_BYTES < had; page++)
+        sim_page_assign(&to->pages[page].data, from->pages[page].stored);
+    sim_disk_zero_rest_of_page(to, had);
     for (int64_t sector = 0; sector * SECTOR < size && sector * SECTOR < from->capacity; sector++)
         if (is_dirty(from, sector) && prng_chance(prng, share))
-            memcpy(to->stored + sector * SECTOR, from->data + sector * SECTOR, SECTOR);
-    memset(to->stored + size, 0, (size_t)(to->capacity - size));
-    memcpy(to->data, to->stored, (size_t)to->capacity);
+            sim_disk_copy_sector(&to->pages[sector / 8].data, from->pages[sector / 8].data, sector);
+    sim_disk_zero_rest_of_page(to, size);
+    for (int64_t page = 0; page * SIM_PAGE_BYTES < size; page++)
+        sim_page_assign(&to->pages[page].stored, to->pages[page].data);
     to->size = to->stored_size = to->least_size = size;
     to->reserved = from->reserved;
     disk->used += size + to->reserved;
@@ -536,7 +603,7 @@ static struct sim_inode *inode_after_cut(struct sim_disk *disk, struct sim_inode
         set_entry(&to->now, entries.items[i].name, copy);
         set_entry(&to->kept, entries.items[i].name, copy);
     }
-    free(entries.items);
+    sim_disk_free_entries(&entries);
     return to;
 }
 
@@ -552,13 +619,19 @@ struct sim_disk *sim_disk_after_cut(const struct sim_disk *disk, struct prng *pr
     return after;
 }
 
+static void sim_disk_flip_bits(struct sim_page **page, size_t pos, uint8_t mask)
+{
+    uint8_t flipped = sim_page_bytes(*page)[pos] ^ mask;
+    sim_page_write(page, pos, &flipped, 1);
+}
+
 bool sim_disk_rot(struct sim_disk *disk, const char *path, int64_t pos, uint8_t mask)
 {
     struct sim_inode *inode;
     if (sim_disk_find(disk, path, &inode) != ERR_OK || inode->is_directory || pos < 0 || pos >= inode->size)
         return false;
-    inode->data[pos] ^= mask;
-    inode->stored[pos] ^= mask;
+    sim_disk_flip_bits(&inode->pages[pos / SIM_PAGE_BYTES].data, (size_t)pos % SIM_PAGE_BYTES, mask);
+    sim_disk_flip_bits(&inode->pages[pos / SIM_PAGE_BYTES].stored, (size_t)pos % SIM_PAGE_BYTES, mask);
     return true;
 }
 

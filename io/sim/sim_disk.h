@@ -4,6 +4,7 @@
 
 #include "io/sim/sim_drive.h"
 #include "io/sim/sim_inner.h"
+#include "io/sim/sim_page.h"
 
 enum { SIM_NAME_SIZE = 256 };
 
@@ -16,6 +17,7 @@ struct sim_entry {
 
 struct sim_entries {
     struct sim_entry *items;
+    uint8_t *hashes; /* one byte for the name of each item */
     int count, capacity;
 };
 
@@ -25,16 +27,22 @@ struct sim_change {
     char from[SIM_NAME_SIZE], to[SIM_NAME_SIZE];
 };
 
+struct sim_file_page {
+    struct sim_page *data, *stored;
+};
+
 struct sim_inode {
     bool is_directory, marked;
+    bool is_unlinked; /* one of its names was removed or replaced */
     io_file lock; /* the handle that holds it */
     int64_t modified_ms;
     uint64_t drive; /* of a file that is open: sim_drive_of */
-    /* file: data and stored have `capacity` bytes each; beyond the size they are zero */
+    /* file: its pages cover `capacity` bytes; beyond the size they are zero */
     int64_t size, stored_size, capacity;
     int64_t reserved; /* space behind the size that is allocated */
     int64_t least_size; /* that it has had since the last sync */
-    uint8_t *data, *stored, *dirty;
+    struct sim_file_page *pages;
+    uint8_t *dirty; /* a byte for each page, with a bit for each sector */
     /* directory */
     struct sim_entries now, kept;
     struct sim_change *changes;
@@ -53,7 +61,9 @@ struct sim_disk {
     struct sim_inode **inodes;
     size_t inode_count, inode_capacity, sweep_at;
     struct sim_inode **handles;
-    int handle_count;
+    int handle_count, open_count;
+    io_file first_free; /* no lower handle is free */
+    bool needs_sweep;   /* an inode may have become unreachable since the last sweep */
     int64_t capacity, used, written_bytes;
     struct sim_disk_faults faults;
     struct sim_disk_watch *watch;
@@ -73,7 +83,7 @@ enum err sim_disk_find(const struct sim_disk *disk, const char *path, struct sim
 enum err sim_disk_make_directory(struct sim_disk *disk, const char *path);
 enum err sim_disk_remove(struct sim_disk *disk, const char *path, bool is_directory);
 enum err sim_disk_rename(struct sim_disk *disk, const char *from, const char *to);
-void sim_disk_keep_directory(struct sim_inode *directory);
+void sim_disk_keep_directory(struct sim_disk *disk, struct sim_inode *directory);
 /* Whether so many bytes more fit, when what was removed has given its space back. */
 bool sim_disk_fits(struct sim_disk *disk, int64_t bytes);
 size_t sim_disk_put(struct sim_disk *disk, struct sim_inode *inode, const void *data, size_t length, int64_t pos);

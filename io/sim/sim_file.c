@@ -292,7 +292,7 @@ static enum err file_sync_directory(struct fs *fs, const char *path)
     if (err == ERR_OK)
         err = sim_disk_find(disk_of(fs), path, &inode);
     if (err == ERR_OK)
-        sim_disk_keep_directory(inode);
+        sim_disk_keep_directory(disk_of(fs), inode);
     return err;
 }
 

@@ -74,6 +74,8 @@ struct sim_shard {
     struct list readable;   /* struct sim_socket */
     struct list accepting;  /* struct sim_listener */
     struct io_chain *inbox; /* by sending shard */
+    int sender_count;
+    int *senders; /* those with messages in the inbox, in ascending order */
     bool ended;
 };
 

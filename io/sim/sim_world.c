@@ -41,7 +41,12 @@ void sim_note(struct sim *sim, uint64_t what, uint64_t a, uint64_t b)
 
 void sim_note_bytes(struct sim *sim, uint64_t what, const void *data, size_t length)
 {
-    sim_note(sim, what, length, hash_bytes(data, length, what));
+    enum { STEP = 512 };
+    static const uint8_t zeros[STEP];
+    size_t end = length; /* most of what is written to journals is trailing zeros, which the length accounts for */
+    while (end >= STEP && memcmp((const uint8_t *)data + end - STEP, zeros, STEP) == 0)
+        end -= STEP;
+    sim_note(sim, what, length, hash_bytes(data, end, what));
 }
 
 /* ---- turns ---------------------------------------------------------------------------------------------------------
@@ -65,10 +70,12 @@ static void drop_event(struct sim_event *event)
 static void collect_messages(struct sim_shard *shard, struct io_chain *chain)
 {
     struct sim *sim = shard->node->sim;
-    int count = shard->node->shard_count;
-    int first = (int)prng_below(&sim->machine, (uint64_t)count);
-    for (int i = 0; i < count; i++)
-        io_chain_join(chain, &shard->inbox[(first + i) % count]);
+    int first = (int)prng_below(&sim->machine, (uint64_t)shard->node->shard_count);
+    struct io_chain wrapped = {NULL, NULL};
+    for (int i = 0; i < shard->sender_count; i++)
+        io_chain_join(shard->senders[i] >= first ? chain : &wrapped, &shard->inbox[shard->senders[i]]);
+    io_chain_join(chain, &wrapped);
+    shard->sender_count = 0;
 }
 
 static void tell_completed(struct sim_shard *shard)
@@ -106,11 +113,8 @@ static int64_t turn_end(struct sim_shard *shard)
 
 static bool has_more(const struct sim_shard *shard)
 {
-    for (int i = 0; i < shard->node->shard_count; i++)
-        if (shard->inbox[i].first != NULL)
-            return true;
-    return !list_empty(&shard->completed) || !list_empty(&shard->finished) || !list_empty(&shard->readable) ||
-           !list_empty(&shard->accepting);
+    return shard->sender_count > 0 || !list_empty(&shard->completed) || !list_empty(&shard->finished) ||
+           !list_empty(&shard->readable) || !list_empty(&shard->accepting);
 }
 
 static void run_turn(struct sim_event *event)
@@ -181,6 +185,12 @@ static uint64_t random_u64(struct io *io)
 static void post(struct io *io, int target_shard, struct io_msg *msg)
 {
     struct sim_shard *target = &sim_shard_of(io)->node->shards[target_shard];
+    if (target->inbox[io->shard].first == NULL) {
+        int at = target->sender_count++;
+        for (; at > 0 && target->senders[at - 1] > io->shard; at--)
+            target->senders[at] = target->senders[at - 1];
+        target->senders[at] = io->shard;
+    }
     io_chain_push(&target->inbox[io->shard], msg);
     sim_shard_wake(target, sim_delay(sim_of(io), 0, MESSAGE_MAX_NS));
 }
@@ -503,6 +513,7 @@ void sim_node_start(struct sim_node *node, int data_shards)
         mem_join_node(shard->mem, &node->memory, i, count);
         shard->turn.run = run_turn;
         shard->inbox = sim_new((size_t)count * sizeof(*shard->inbox));
+        shard->senders = sim_new((size_t)count * sizeof(*shard->senders));
         prng_seed(&shard->random, prng_next(&sim->machine));
         list_init(&shard->completed);
         list_init(&shard->finished);
@@ -528,6 +539,7 @@ static size_t take_shards(struct sim_node *node)
         io_fini(&shard->io);
         left += sim_mem_close(shard->mem);
         free(shard->inbox);
+        free(shard->senders);
     }
     free(node->shards);
     node->shards = NULL;

@@ -100,8 +100,10 @@ size_t model_value(uint64_t id, int most, uint8_t *value)
     prng_seed(&prng, id);
     size_t length = (size_t)prng_below(&prng, (uint64_t)most + 1);
     uint64_t pattern = prng_next(&prng) & 0x0f0f0f0f0f0f0f0f; /* compressible */
-    for (size_t i = 0; i < length; i++)
-        value[i] = (uint8_t)(pattern >> i % 8 * 8);
+    for (size_t i = 0; i < length && i < sizeof pattern; i++)
+        value[i] = (uint8_t)(pattern >> i * 8);
+    for (size_t filled = sizeof pattern; filled < length; filled *= 2)
+        memcpy(value + filled, value, size_min(filled, length - filled));
     return length;
 }
 
