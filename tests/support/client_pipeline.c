@@ -25,7 +25,7 @@ static void pipelined_free(struct pipelined *one)
 
 enum err client_send(struct client *client, int32_t node, int16_t api_key, const void *request)
 {
-    struct peer *peer = client_peer(client, &(int32_t){node});
+    struct peer *peer = client_peer(client, node);
     if (peer == NULL)
         return ERR_CLOSED;
     struct pipelined *one = MEM_NEW(client->mem, struct pipelined);

@@ -28,23 +28,24 @@ static void client_look_around(struct client *client)
 struct client_watch {
     struct io_timer timer;
     struct client *client;
-    int32_t node;
+    const char *host;
+    uint16_t port;
     int16_t api_key;
 };
 
 static void client_watch_fired(struct io_timer *timer)
 {
     struct client_watch *watch = CONTAINER_OF(timer, struct client_watch, timer);
-    const struct network_address *address = network_address_of(&watch->client->_blocking, watch->node);
-    watch->client->on_slow(address->host, address->port, watch->api_key);
+    watch->client->on_slow(watch->host, watch->port, watch->api_key);
     watch->client->on_slow = NULL;
 }
 
 /* Reports a long wait to client->on_slow. A group rebalance is expected to take long. */
-static void client_watch_start(struct client_watch *watch, struct client *client, int32_t node, int16_t api_key)
+static void client_watch_start(struct client_watch *watch, struct client *client, const char *host, uint16_t port,
+                               int16_t api_key)
 {
-    *watch =
-        (struct client_watch){.timer.fire = client_watch_fired, .client = client, .node = node, .api_key = api_key};
+    *watch = (struct client_watch){
+        .timer.fire = client_watch_fired, .client = client, .host = host, .port = port, .api_key = api_key};
     if (client->on_slow == NULL || client->timeout_ms <= CLIENT_SLOW_MS || api_key == API_JOIN_GROUP ||
         api_key == API_SYNC_GROUP)
         return;
@@ -97,76 +98,41 @@ bool client_is_interrupted(struct client *client)
 
 /* ---- connections ------------------------------------------------------------------------------------------------ */
 
-/* Looks at `count` nodes from *node on. Returns the connection that is up and sets *node, or returns NULL. */
-static struct peer *client_peer_that_is_up(struct client *client, int32_t *node, int count, bool *is_pending)
+static void client_disconnect(struct client *client, int32_t node)
 {
-    *is_pending = false;
-    for (int i = 0; i < count; i++) {
-        struct peer *peer = network_peer(&client->_blocking, *node + i);
-        if (peer->state == PEER_UP) {
-            *node += i;
-            return peer;
-        }
-        *is_pending |= peer->state != PEER_OFF;
-    }
-    return NULL;
-}
-
-/* Returns early when a connection is up, all have failed or a signal arrives. wait_ms -1: no limit. */
-static struct peer *client_await_peer(struct client *client, int32_t *node, int count, int wait_ms)
-{
-    struct client_pause pause = {.timer.fire = client_pause_over};
-    struct peer *peer;
-    bool is_pending;
-    int interrupts = client->interrupts;
-    if (wait_ms >= 0)
-        pause.is_over =
-            io_timer_start(client->io, &pause.timer, io_now_ns(client->io) + (int64_t)wait_ms * 1000000) != ERR_OK;
-    while ((peer = client_peer_that_is_up(client, node, count, &is_pending)) == NULL && is_pending && !pause.is_over &&
-           client->interrupts == interrupts)
-        client->turn(client);
-    io_timer_stop(client->io, &pause.timer);
-    return peer;
-}
-
-static void client_disconnect(struct client *client, struct peer *peer)
-{
-    peer_close(peer);
-    while (peer->state != PEER_OFF)
+    while (!network_try_disconnect(&client->_blocking, node))
         client->turn(client);
 }
 
-/* Tries the bootstrap addresses in order, without waiting for one that is silent, and keeps the first that responds. */
-struct peer *client_peer(struct client *client, int32_t *node)
+struct peer *client_peer(struct client *client, int32_t node)
 {
     struct network *network = &client->_blocking;
-    int count = *node == CLIENT_ANY_BROKER ? client->_bootstrap_count : 1, tried = 0, interrupts = client->interrupts;
-    int32_t first = *node == CLIENT_ANY_BROKER ? NETWORK_FIRST_BOOTSTRAP : *node;
-    if (network_address_of(network, first) == NULL) {
-        snprintf(client->why, sizeof client->why, "Broker %d is not among the live brokers of the cluster.", *node);
+    const struct network_address *first =
+        network_address_of(network, node == CLIENT_ANY_BROKER ? NETWORK_FIRST_BOOTSTRAP : node);
+    if (first == NULL) {
+        snprintf(client->why, sizeof client->why, "Broker %d is not among the live brokers of the cluster.", node);
         return NULL;
     }
-    bool is_pending;
-    *node = first;
     network->timeout_ms = client->timeout_ms;
-    struct peer *up = client_peer_that_is_up(client, node, count, &is_pending);
-    if (up != NULL)
-        return up;
+    struct peer *peer = network_peer(network, node);
+    if (peer->state == PEER_UP)
+        return peer;
+    int interrupts = client->interrupts;
     struct client_watch watch;
-    client_watch_start(&watch, client, first, -1);
-    while (tried < count && up == NULL && client->interrupts == interrupts) {
-        struct peer *peer = network_peer(network, first + tried++);
-        client_disconnect(client, peer);
-        client_look_around(client);
-        network_connect(peer);
-        up = client_await_peer(client, node, count, tried == count ? -1 : NEXT_BOOTSTRAP_MS);
-    }
+    client_watch_start(&watch, client, first->host, first->port, -1);
+    client_disconnect(client, node);
+    client_look_around(client);
+    network_connect(network, node);
+    while (network_is_connecting(network, node) && client->interrupts == interrupts)
+        client->turn(client);
     io_timer_stop(client->io, &watch.timer);
-    for (int i = 0; i < count; i++)
-        if (network_peer(network, first + i) != up)
-            client_disconnect(client, network_peer(network, first + i));
-    client->is_rejected = up == NULL && network_explain(network, first, tried, client->why, sizeof client->why);
-    return up;
+    client->is_rejected = false;
+    peer = network_peer(network, node);
+    if (peer->state == PEER_UP)
+        return peer;
+    client_disconnect(client, node);
+    client->is_rejected = network_explain(network, node, client->why, sizeof client->why);
+    return NULL;
 }
 
 void client_go_on(struct client *client)
@@ -191,7 +157,12 @@ static enum err add_bootstrap(struct client *client, const char *text)
 {
     network_init(&client->_blocking, client->io, &client->security, client->timeout_ms);
     client->_blocking.has_fixed_addresses = true;
-    client->_bootstrap_count = client->_address_count = 0;
+    struct network_bootstrap *rules = &client->_blocking.bootstrap;
+    *rules =
+        (struct network_bootstrap){.patience_ms = INT32_MAX, .overlap_ms = NEXT_BOOTSTRAP_MS, .repeats_login = true};
+    client->_address_count = 0;
+    if (network_peer(&client->_blocking, NETWORK_ANY_BROKER) == NULL)
+        return client_out_of_memory(client);
     while (*text != '\0') {
         size_t length = strcspn(text, ",");
         const char *colon = NULL;
@@ -205,15 +176,15 @@ static enum err add_bootstrap(struct client *client, const char *text)
                      text);
             return ERR_INVALID;
         }
-        if (client_add_address(client, NETWORK_FIRST_BOOTSTRAP + client->_bootstrap_count,
+        if (client_add_address(client, NETWORK_FIRST_BOOTSTRAP + rules->fixed_count,
                                slice_of(text + bracketed, host - 2 * (size_t)bracketed), (int32_t)port) != ERR_OK)
             return client_out_of_memory(client);
-        client->_bootstrap_count++;
+        rules->fixed_count++;
         text += length + (text[length] == ',');
     }
-    if (client->_bootstrap_count == 0)
+    if (rules->fixed_count == 0)
         snprintf(client->why, sizeof client->why, "The list of bootstrap addresses is empty.");
-    return client->_bootstrap_count > 0 ? ERR_OK : ERR_INVALID;
+    return rules->fixed_count > 0 ? ERR_OK : ERR_INVALID;
 }
 
 static void turn_own(struct client *client)
@@ -305,7 +276,7 @@ enum err client_share_bootstrap(struct client *client, struct network *network)
 {
     enum err err = ERR_OK;
     for (int pass = 0; pass < 2; pass++)
-        for (int i = 0; err == ERR_OK && i < client->_bootstrap_count; i++) {
+        for (int i = 0; err == ERR_OK && i < client->_blocking.bootstrap.fixed_count; i++) {
             const struct network_address *at = network_address_of(&client->_blocking, NETWORK_FIRST_BOOTSTRAP + i);
             if ((network_peer(&client->_blocking, at->node)->state == PEER_UP) == (pass == 0))
                 err = network_add_address(network, NETWORK_ANY_BROKER, slice_from_string(at->host), at->port);
@@ -353,7 +324,7 @@ enum err client_know(struct client *client, int32_t node, struct slice host, int
 
 bool client_bootstrap_address(struct client *client, struct slice *host, int32_t *port)
 {
-    const struct peer *peer = client_peer(client, &(int32_t){CLIENT_ANY_BROKER});
+    const struct peer *peer = client_peer(client, CLIENT_ANY_BROKER);
     if (peer == NULL)
         return false;
     *host = slice_from_string(peer->endpoint.host);
@@ -363,7 +334,7 @@ bool client_bootstrap_address(struct client *client, struct slice *host, int32_t
 
 int client_version(struct client *client, int32_t node, int16_t api_key)
 {
-    const struct peer *peer = client_peer(client, &node);
+    const struct peer *peer = client_peer(client, node);
     return peer == NULL ? CLIENT_NOT_THERE : peer_version(peer, api_key);
 }
 
@@ -380,12 +351,12 @@ enum err client_call(struct client *client, int32_t node, int16_t api_key, const
     if (client->interrupts > 0)
         return ERR_CANCELED;
     client_look_around(client);
-    struct peer *peer = client_peer(client, &node);
+    struct peer *peer = client_peer(client, node);
     if (peer == NULL)
         return ERR_CLOSED;
     if (request == NULL || network_send(&client->_blocking.shared, &call, node, api_key, request) != ERR_OK)
         return client_out_of_memory(client);
-    client_watch_start(&watch, client, node, api_key);
+    client_watch_start(&watch, client, peer->endpoint.host, peer->endpoint.port, api_key);
     client->_awaited = peer;
     while (network_is_in_flight(&call))
         client->turn(client);

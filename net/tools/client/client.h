@@ -14,7 +14,7 @@
 #include "io/real/machine.h"
 #include "net/tools/client/network.h"
 
-enum { CLIENT_ANY_BROKER = -1, CLIENT_NOT_THERE = -2, CLIENT_LINKS_MAX = 64 };
+enum { CLIENT_ANY_BROKER = NETWORK_ANY_BROKER, CLIENT_NOT_THERE = -2, CLIENT_LINKS_MAX = 64 };
 enum { CLIENT_SLOW_MS = 2500 };
 
 struct client {
@@ -38,7 +38,7 @@ struct client {
     struct peer *_awaited;        /* whose answer is waited for: a signal closes it */
     struct network _blocking;     /* of client_call; it follows changes of timeout_ms */
     struct network _network;      /* of client_network */
-    int _bootstrap_count, _address_count;
+    int _address_count;
 };
 
 /* bootstrap: "host:port[,host:port]", used as long as the client lives. Connects to nothing yet. */
@@ -66,8 +66,8 @@ enum err client_know(struct client *client, int32_t node, struct slice host, int
  * that is NULL could not be allocated. */
 enum err client_call(struct client *client, int32_t node, int16_t api_key, const void *request, void *response,
                      struct arena *arena) MUST_CHECK;
-/* The connection that a call would use, opened if needed. *node becomes its node in network.h. NULL: client->why. */
-struct peer *client_peer(struct client *client, int32_t *node);
+/* The connection that a call would use, opened if needed. NULL: client->why. */
+struct peer *client_peer(struct client *client, int32_t node);
 /* The version that a call would use; -1: the broker does not have the API; CLIENT_NOT_THERE: there is no telling, see
  * client->why. Connects when needed. */
 int client_version(struct client *client, int32_t node, int16_t api_key);

@@ -1,23 +1,32 @@
 #include "net/tools/client/network.h"
 
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 
 #include <stdio.h>
 
 enum { NETWORK_ARENA_BYTES = 2 * PEER_RESPONSE_MAX, NETWORK_FIRST_PATIENCE_MS = 500 };
 
-/* One connection. After its channel is closed it has no owner, and frees itself when the peer is down. */
+/* The calls to one node, and its connection. The link of NETWORK_ANY_BROKER uses the connections of other links
+ * instead, one for each address. After its channel is closed a link frees itself when the peer is down. */
 struct network_link {
     struct list link;
     struct network *network;
-    bool is_orphan;
+    struct network_channel *channel; /* NULL: closed */
     int32_t node;
-    struct list waiting; /* calls that are not sent yet */
+    struct list waiting;     /* calls that are not sent yet */
+    struct network_link *up; /* the connection that takes them, if any */
+    int open_count;          /* connections that it has opened and that are not down yet */
+    bool was_up;
+    /* The connection: */
     struct peer peer;
-    bool was_up, has_responded;
+    struct network_link *opener;
+    bool has_responded;
     enum err err; /* why it last went down */
-    /* While it connects to any broker: */
+    /* While it connects: */
+    bool is_awaited; /* by the caller of network_connect */
     int address, tried_count;
+    struct io_timer overlap;
     int32_t patience_ms; /* for one address */
     bool was_impatient;  /* an address of this round had less than the full timeout */
     char why[NETWORK_WHY_SIZE];
@@ -37,7 +46,7 @@ struct network_pending {
     const char *why;
 };
 
-static void network_link_connect(struct network_link *link);
+static struct network_link *network_link_of(struct network_channel *channel, int32_t node);
 
 /* ---- addresses ---- */
 
@@ -220,40 +229,81 @@ static void network_link_send(struct network_link *link, struct network_pending 
         network_request_failed(link, pending, err);
 }
 
+/* Closes all connections that the link has opened, except `kept`, and tries no further address. */
+static void network_link_stop_connecting(struct network_link *link, const struct network_link *kept)
+{
+    link->is_awaited = false;
+    io_timer_stop(link->network->io, &link->overlap);
+    for (struct list *it = link->channel->_links.next; it != &link->channel->_links; it = it->next) {
+        struct network_link *connection = CONTAINER_OF(it, struct network_link, link);
+        if (connection->opener == link && connection != kept)
+            peer_close(&connection->peer);
+    }
+}
+
 static void network_link_fail_waiting(struct network_link *link, enum err err, const char *why)
 {
+    network_link_stop_connecting(link, NULL);
     while (!list_empty(&link->waiting))
         network_pending_fail(CONTAINER_OF(link->waiting.next, struct network_pending, link), err, why);
 }
 
 static void network_link_up(struct peer *peer)
 {
-    struct network_link *link = CONTAINER_OF(peer, struct network_link, peer);
+    struct network_link *connection = CONTAINER_OF(peer, struct network_link, peer), *link = connection->opener;
     link->was_up = true;
+    link->up = connection;
+    network_link_stop_connecting(link, connection);
     if (link->node == NETWORK_ANY_BROKER)
-        link->network->_preferred = link->address;
+        link->network->_preferred = connection->address;
     while (!list_empty(&link->waiting))
-        network_link_send(link, CONTAINER_OF(link->waiting.next, struct network_pending, link));
+        network_link_send(connection, CONTAINER_OF(link->waiting.next, struct network_pending, link));
 }
 
-static void network_link_open(struct network_link *link, const struct network_address *address, int32_t timeout_ms)
+static int network_link_address_count(const struct network_link *link)
 {
-    link->was_up = false;
-    link->peer.connect_timeout_ms = timeout_ms;
-    link->peer.client_id = link->network->client_id;
-    bool has_host = stream_endpoint_set(&link->peer.endpoint, slice_from_string(address->host), address->port);
-    link->err = has_host ? peer_open(&link->peer) : ERR_UNKNOWN_HOST;
-    if (link->err != ERR_OK)
-        network_link_fail_waiting(link, link->err, err_text(link->err));
+    const struct network *network = link->network;
+    if (link->node != NETWORK_ANY_BROKER)
+        return 1;
+    return network->bootstrap.fixed_count > 0 ? network->bootstrap.fixed_count : network->_address_count;
 }
 
-/* A silent address holds up the others only briefly. If all fail, those that timed out early get twice the time. */
+static enum err network_link_open(struct network_link *link, struct network_link *connection,
+                                  const struct network_address *address)
+{
+    const struct network *network = link->network;
+    bool is_patient = network_link_address_count(link) == 1 || link->patience_ms >= network->timeout_ms;
+    connection->opener = link;
+    connection->address = (int)(address - network->_addresses);
+    connection->has_responded |= link->has_responded;
+    connection->peer.connect_timeout_ms = is_patient ? network->timeout_ms : link->patience_ms;
+    connection->peer.client_id = network->client_id;
+    bool has_host = stream_endpoint_set(&connection->peer.endpoint, slice_from_string(address->host), address->port);
+    connection->err = has_host ? peer_open(&connection->peer) : ERR_UNKNOWN_HOST;
+    link->open_count += connection->err == ERR_OK;
+    return connection->err;
+}
+
 static void network_link_try_address(struct network_link *link)
 {
     const struct network *network = link->network;
-    bool is_patient = network->_address_count == 1 || link->patience_ms >= network->timeout_ms;
-    link->address = (network->_preferred + link->tried_count++) % network->_address_count;
-    network_link_open(link, &network->_addresses[link->address], is_patient ? network->timeout_ms : link->patience_ms);
+    const struct network_bootstrap *rules = &network->bootstrap;
+    bool is_any = link->node == NETWORK_ANY_BROKER;
+    int count = network_link_address_count(link);
+    int index = ((rules->fixed_count > 0 ? 0 : network->_preferred) + link->tried_count++) % count;
+    struct network_link *connection = is_any ? network_link_of(link->channel, NETWORK_FIRST_BOOTSTRAP + index) : link;
+    const struct network_address *at = is_any ? &network->_addresses[index] : network_address_of(network, link->node);
+    enum err err = connection == NULL ? ERR_NO_MEMORY : network_link_open(link, connection, at);
+    io_timer_stop(network->io, &link->overlap);
+    if (err == ERR_OK && rules->overlap_ms > 0 && link->tried_count < count)
+        err = io_timer_start(network->io, &link->overlap, io_now_ns(network->io) + rules->overlap_ms * NS_PER_MS);
+    if (err != ERR_OK)
+        network_link_fail_waiting(link, err, err_text(err));
+}
+
+static void network_link_overlap_done(struct io_timer *timer)
+{
+    network_link_try_address(CONTAINER_OF(timer, struct network_link, overlap));
 }
 
 static void network_link_begin_round(struct network_link *link, int32_t patience_ms)
@@ -268,14 +318,14 @@ static void network_link_connect(struct network_link *link)
 {
     const struct network_address *address =
         network_address_of(link->network, link->node == NETWORK_ANY_BROKER ? NETWORK_FIRST_BOOTSTRAP : link->node);
+    ASSERT(link->open_count == 0);
+    link->was_up = false;
     link->why[0] = '\0';
     if (address == NULL) {
         snprintf(link->why, sizeof link->why, "Broker %d is not among the live brokers of the cluster.", link->node);
         network_link_fail_waiting(link, ERR_NOT_FOUND, link->why);
-    } else if (link->node == NETWORK_ANY_BROKER) {
-        network_link_begin_round(link, NETWORK_FIRST_PATIENCE_MS);
     } else {
-        network_link_open(link, address, link->network->timeout_ms);
+        network_link_begin_round(link, link->network->bootstrap.patience_ms);
     }
 }
 
@@ -287,18 +337,17 @@ static size_t network_link_explain(const struct network_link *link, const char *
         link->err == ERR_TIMEOUT ? "no response in time" : peer_failure_text(peer, link->err), suffix);
 }
 
-static void network_link_connect_failed(struct network_link *link, enum err err)
+static void network_link_connect_failed(struct network_link *link, const struct network_link *connection, enum err err)
 {
     const struct network *network = link->network;
-    const struct peer *peer = &link->peer;
     char why[NETWORK_WHY_SIZE + IO_HOST_SIZE];
     size_t length = strlen(link->why);
-    network_link_explain(link, network_protocol_hint(link, err), why, sizeof why);
+    network_link_explain(connection, network_protocol_hint(connection, err), why, sizeof why);
     if (strstr(link->why, why) == NULL && length + 1 + strlen(why) < sizeof link->why)
         memcpy(length == 0 ? link->why : stpcpy(link->why + length, " "), why, strlen(why) + 1);
-    link->was_impatient |= err == ERR_TIMEOUT && peer->connect_timeout_ms < network->timeout_ms;
-    bool may_go_on = link->node == NETWORK_ANY_BROKER && err != ERR_AUTHENTICATION;
-    if (may_go_on && link->tried_count < network->_address_count)
+    link->was_impatient |= err == ERR_TIMEOUT && connection->peer.connect_timeout_ms < network->timeout_ms;
+    bool may_go_on = err != ERR_AUTHENTICATION || network->bootstrap.repeats_login;
+    if (may_go_on && link->tried_count < network_link_address_count(link))
         network_link_try_address(link);
     else if (may_go_on && link->was_impatient && link->patience_ms <= network->timeout_ms / 4)
         network_link_begin_round(link, 2 * link->patience_ms);
@@ -318,21 +367,26 @@ static void network_link_free(struct network_link *link)
 
 static void network_link_down(struct peer *peer, enum err why)
 {
-    struct network_link *link = CONTAINER_OF(peer, struct network_link, peer);
-    struct network *network = link->network;
-    link->err = why;
-    if (link->is_orphan) {
-        network_link_free(link);
+    struct network_link *connection = CONTAINER_OF(peer, struct network_link, peer);
+    connection->err = why;
+    if (connection->channel == NULL) {
+        network_link_free(connection);
         return;
     }
-    if (link->was_up && link->node == NETWORK_ANY_BROKER && why == ERR_TIMEOUT)
-        network->_preferred = (link->address + 1) % network->_address_count;
-    if (list_empty(&link->waiting))
+    struct network_link *link = connection->opener;
+    link->has_responded |= connection->has_responded;
+    if (link->up == connection && link->node == NETWORK_ANY_BROKER && why == ERR_TIMEOUT)
+        link->network->_preferred = (connection->address + 1) % link->network->_address_count;
+    if (link->up == connection)
+        link->up = NULL;
+    if (--link->open_count > 0)
         return;
-    if (link->was_up)
+    if (list_empty(&link->waiting) && !link->is_awaited)
+        network_link_stop_connecting(link, NULL);
+    else if (link->was_up)
         network_link_connect(link);
     else
-        network_link_connect_failed(link, why);
+        network_link_connect_failed(link, connection, why);
 }
 
 static struct network_link *network_link_of(struct network_channel *channel, int32_t node)
@@ -345,7 +399,9 @@ static struct network_link *network_link_of(struct network_channel *channel, int
     if (link == NULL)
         return NULL;
     link->network = network;
+    link->channel = channel;
     link->node = node;
+    link->overlap.fire = network_link_overlap_done;
     list_init(&link->waiting);
     peer_init(&link->peer, network->io);
     link->peer.security = network->_security;
@@ -358,8 +414,6 @@ static struct network_link *network_link_of(struct network_channel *channel, int
 
 static bool network_link_has_moved(const struct network_link *link)
 {
-    if (link->node == NETWORK_ANY_BROKER)
-        return false;
     const struct network_address *address = network_address_of(link->network, link->node);
     return address->port != link->peer.endpoint.port || strcmp(address->host, link->peer.endpoint.host) != 0;
 }
@@ -367,22 +421,49 @@ static bool network_link_has_moved(const struct network_link *link)
 struct peer *network_peer(struct network *network, int32_t node)
 {
     struct network_link *link = network_link_of(&network->shared, node);
-    return link == NULL ? NULL : &link->peer;
+    return link == NULL ? NULL : link->up != NULL ? &link->up->peer : &link->peer;
 }
 
-void network_connect(struct peer *peer)
+bool network_was_up(struct peer *peer)
 {
-    network_link_connect(CONTAINER_OF(peer, struct network_link, peer));
+    return CONTAINER_OF(peer, struct network_link, peer)->was_up;
 }
 
-bool network_explain(struct network *network, int32_t first, int count, char *why, size_t size)
+static struct network_link *network_shared_link(struct network *network, int32_t node)
 {
+    struct network_link *link = network_link_of(&network->shared, node);
+    ASSERT(link != NULL);
+    return link;
+}
+
+void network_connect(struct network *network, int32_t node)
+{
+    struct network_link *link = network_shared_link(network, node);
+    link->is_awaited = true;
+    network_link_connect(link);
+}
+
+bool network_is_connecting(struct network *network, int32_t node)
+{
+    return network_shared_link(network, node)->is_awaited;
+}
+
+bool network_try_disconnect(struct network *network, int32_t node)
+{
+    struct network_link *link = network_shared_link(network, node);
+    network_link_stop_connecting(link, NULL);
+    return link->open_count == 0;
+}
+
+bool network_explain(struct network *network, int32_t node, char *why, size_t size)
+{
+    int32_t first = node == NETWORK_ANY_BROKER ? NETWORK_FIRST_BOOTSTRAP : node;
+    int count = network_shared_link(network, node)->tried_count;
     const char *hint = "";
     bool is_rejected = false;
     size_t length = 0;
     for (int i = 0; i < count && length < size; i++) {
-        const struct network_link *link = network_link_of(&network->shared, first + i);
-        ASSERT(link != NULL);
+        const struct network_link *link = network_shared_link(network, first + i);
         is_rejected |= link->err == ERR_TLS || link->err == ERR_AUTHENTICATION;
         hint = hint[0] != '\0' ? hint : network_protocol_hint(link, link->err);
         length += network_link_explain(link, i + 1 < count ? " " : hint, why + length, size - length);
@@ -419,9 +500,9 @@ static enum err network_pending_start(struct network_channel *channel, struct ne
     list_push_back(&link->waiting, &pending->link);
     if (link->peer.state == PEER_UP && network_link_has_moved(link))
         peer_close(&link->peer);
-    if (link->peer.state == PEER_UP)
-        network_link_send(link, pending);
-    else if (link->peer.state == PEER_OFF)
+    if (link->up != NULL && link->up->peer.state == PEER_UP)
+        network_link_send(link->up, pending);
+    else if (link->open_count == 0)
         network_link_connect(link);
     return ERR_OK;
 }
@@ -530,8 +611,8 @@ void network_channel_close(struct network_channel *channel)
 {
     for (struct list *it; (it = list_pop_front(&channel->_links)) != NULL;) {
         struct network_link *link = CONTAINER_OF(it, struct network_link, link);
-        link->is_orphan = true;
         network_link_fail_waiting(link, ERR_CANCELED, "The request was canceled.");
+        link->channel = NULL;
         if (link->peer.state == PEER_OFF)
             network_link_free(link);
         else
@@ -545,6 +626,7 @@ void network_init(struct network *network, struct io *io, const struct peer_secu
                                 .mem = io_mem(io),
                                 .timeout_ms = timeout_ms,
                                 .client_id = SLICE_LITERAL("ringmain"),
+                                .bootstrap.patience_ms = NETWORK_FIRST_PATIENCE_MS,
                                 ._security = security,
                                 ._hook.run = network_iteration_end};
     list_init(&network->_finished);

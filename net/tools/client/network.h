@@ -54,12 +54,21 @@ struct network_address {
     char host[IO_HOST_SIZE];
 };
 
+/* How NETWORK_ANY_BROKER finds a broker: it tries one address after the other, and keeps the first that responds. */
+struct network_bootstrap {
+    int fixed_count;     /* only so many addresses, from the first; 0: all, from the one that responded last */
+    int32_t patience_ms; /* for each of several addresses; doubled for another round if one of them timed out */
+    int32_t overlap_ms;  /* after this time the next address is tried as well; 0: one at a time */
+    bool repeats_login;  /* a refused login is tried at the next address */
+};
+
 struct network {
     struct io *io;
     struct mem *mem;
     int32_t timeout_ms;       /* of connecting, and of a call without a byte of its response */
     struct slice client_id;   /* "ringmain" after network_init */
     bool has_fixed_addresses; /* responses do not add or change addresses */
+    struct network_bootstrap bootstrap;
     struct network_channel shared;
     char cluster_id[64];                   /* empty until the first Metadata response */
     const struct peer_security *_security; /* the caller's */
@@ -84,10 +93,14 @@ bool network_try_close(struct network *network);
 
 /* The shared channel's connection to a node, in any state. Only the first call for a node can fail (NULL). */
 struct peer *network_peer(struct network *network, int32_t node);
-/* Opens such a connection without a request. It must be off, and the node's address known. */
-void network_connect(struct peer *peer);
-/* Writes why network_connect failed for `count` nodes from `first` on. True: TLS or a login was the reason. */
-bool network_explain(struct network *network, int32_t first, int count, char *why, size_t size);
+bool network_was_up(struct peer *peer); /* a broker's connection, since it was last opened */
+/* These four are for a caller that runs the loop itself, after network_peer for the node and the bootstrap addresses.
+ * network_connect opens the connection without a request, once network_try_disconnect has returned true. */
+void network_connect(struct network *network, int32_t node);
+bool network_is_connecting(struct network *network, int32_t node);
+bool network_try_disconnect(struct network *network, int32_t node);
+/* Writes why network_connect failed. True: TLS or a login was the reason. */
+bool network_explain(struct network *network, int32_t node, char *why, size_t size);
 
 void network_channel_init(struct network_channel *channel, struct network *network);
 /* Closes its connections. Calls that are left get done() with ERR_CANCELED, unless they are released first. The channel

@@ -1,59 +1,47 @@
 #include "net/tools/client/probe.h"
 
+#include <stdio.h>
+
+enum { PROBE_NODE = 0 }; /* the only one of a probe's network */
+
 static void client_probe_finish(struct client_probe *probe, enum err err)
 {
     if (probe->is_done)
         return;
+    probe->_was_connected = client_probe_was_connected(probe);
     probe->is_done = true;
     probe->err = err;
+    snprintf(probe->_failure, sizeof probe->_failure, "%s", peer_failure_text(probe->_peer, err));
+    network_channel_close(&probe->_network.shared);
 }
 
-static void client_probe_call_done(struct peer_call *call)
+static void client_probe_call_done(struct network_call *call)
 {
     struct client_probe *probe = CONTAINER_OF(call, struct client_probe, _call);
-    if (!probe->is_done)
-        client_probe_finish(probe, call->err == ERR_OK ? peer_decode(call, probe->response) : call->err);
-    peer_close(&probe->_peer);
-}
-
-static void client_probe_connected(struct peer *peer)
-{
-    struct client_probe *probe = CONTAINER_OF(peer, struct client_probe, _peer);
-    int version = peer_version(peer, probe->_api_key);
-    probe->was_connected = true;
-    enum err err = version < 0 ? ERR_UNSUPPORTED
-                               : peer_send(peer, &probe->_call, probe->_api_key, (int16_t)version, probe->_request);
-    if (err != ERR_OK)
-        client_probe_finish(probe, err);
-}
-
-static void client_probe_disconnected(struct peer *peer, enum err why)
-{
-    client_probe_finish(CONTAINER_OF(peer, struct client_probe, _peer), why);
+    if (call->response != NULL)
+        memcpy(probe->response, call->response, probe->_response_bytes);
+    client_probe_finish(probe, call->err);
+    network_release(call);
 }
 
 struct client_probe *client_probes_start(struct client_probes *probes, struct slice host, int32_t port, int16_t api_key,
                                          const void *request)
 {
     struct client_probe *probe = ARENA_NEW(probes->arena, struct client_probe);
-    void *response = arena_alloc(probes->arena, wire_api_find(api_key)->response->root->size);
-    if (probe == NULL || response == NULL)
+    if (probe == NULL)
         return NULL;
-    *probe = (struct client_probe){.response = response,
-                                   ._request = request,
-                                   ._api_key = api_key,
-                                   ._call = {.done = client_probe_call_done, .arena = probes->arena},
-                                   ._next = probes->_first};
+    probe->_response_bytes = wire_api_find(api_key)->response->root->size;
+    probe->response = arena_alloc(probes->arena, probe->_response_bytes);
+    network_init(&probe->_network, probes->client->io, &probes->client->security, INT32_MAX);
+    probe->_peer = probe->response == NULL ? NULL : network_peer(&probe->_network, PROBE_NODE);
+    if (probe->_peer == NULL)
+        return NULL;
+    probe->_call = (struct network_call){.done = client_probe_call_done, .response_arena = probes->arena};
+    probe->_next = probes->_first;
     probes->_first = probe;
-    peer_init(&probe->_peer, probes->client->io);
-    probe->_peer.client_id = SLICE_LITERAL("ringmain");
-    probe->_peer.security = &probes->client->security;
-    probe->_peer.connect_timeout_ms = INT32_MAX;
-    probe->_peer.up = client_probe_connected;
-    probe->_peer.down = client_probe_disconnected;
-    bool is_valid = port >= 1 && port <= UINT16_MAX && host.length > 0 &&
-                    stream_endpoint_set(&probe->_peer.endpoint, host, (uint16_t)port);
-    enum err err = is_valid ? peer_open(&probe->_peer) : ERR_INVALID;
+    enum err err = network_add_address(&probe->_network, PROBE_NODE, host, port);
+    if (err == ERR_OK)
+        err = network_send(&probe->_network.shared, &probe->_call, PROBE_NODE, api_key, request);
     if (err != ERR_OK)
         client_probe_finish(probe, err);
     return probe;
@@ -61,21 +49,21 @@ struct client_probe *client_probes_start(struct client_probes *probes, struct sl
 
 void client_probes_stop(struct client_probes *probes)
 {
-    for (struct client_probe *probe = probes->_first; probe != NULL; probe = probe->_next) {
+    for (struct client_probe *probe = probes->_first; probe != NULL; probe = probe->_next)
         client_probe_finish(probe, ERR_TIMEOUT);
-        peer_close(&probe->_peer);
-    }
-    for (struct client_probe *probe = probes->_first; probe != NULL; probe = probe->_next) {
-        while (probe->_peer.state != PEER_OFF)
+    for (; probes->_first != NULL; probes->_first = probes->_first->_next)
+        while (!network_try_close(&probes->_first->_network))
             probes->client->turn(probes->client);
-        peer_fini(&probe->_peer);
-    }
-    probes->_first = NULL;
+}
+
+bool client_probe_was_connected(const struct client_probe *probe)
+{
+    return probe->is_done ? probe->_was_connected : network_was_up(probe->_peer);
 }
 
 const char *client_probe_failure(const struct client_probe *probe)
 {
     if (!probe->is_done || probe->err == ERR_TIMEOUT)
         return "no response in time";
-    return peer_failure_text(&probe->_peer, probe->err);
+    return probe->_failure;
 }

@@ -15,13 +15,14 @@
 
 struct client_probe {
     bool is_done;
-    bool was_connected; /* the node completed the ApiVersions handshake */
-    enum err err;       /* once done; ERR_TIMEOUT if it was stopped, ERR_UNSUPPORTED if the node lacks the API */
-    void *response;     /* the API's response struct, valid once done with ERR_OK */
-    const void *_request;
-    int16_t _api_key;
-    struct peer _peer;
-    struct peer_call _call;
+    enum err err;   /* once done; ERR_TIMEOUT if it was stopped, ERR_UNSUPPORTED if the node lacks the API */
+    void *response; /* the API's response struct, valid once done with ERR_OK */
+    size_t _response_bytes;
+    struct network _network;
+    struct network_call _call;
+    struct peer *_peer; /* until it is done; then the next two are valid */
+    bool _was_connected;
+    char _failure[PEER_FAILURE_SIZE];
     struct client_probe *_next;
 };
 
@@ -36,6 +37,8 @@ struct client_probe *client_probes_start(struct client_probes *probes, struct sl
                                          const void *request);
 /* Closes every connection. Probes that were not done end with ERR_TIMEOUT. */
 void client_probes_stop(struct client_probes *probes);
+/* Whether the node has completed the ApiVersions handshake. */
+bool client_probe_was_connected(const struct client_probe *probe);
 /* Why a probe has no response, as a phrase such as "connection refused". */
 const char *client_probe_failure(const struct client_probe *probe);
 

@@ -341,8 +341,9 @@ static void survey_take_route(struct survey *survey, struct survey_route *route)
     bool is_bootstrap = route == survey->routes;
     route->is_refused = probe->is_done && (probe->err == ERR_TLS || probe->err == ERR_AUTHENTICATION);
     if (route->controller != NULL && !route->has_responded)
-        route->controller->failure = probe->was_connected || route->is_refused ? NULL : client_probe_failure(probe);
-    route->has_responded |= probe->was_connected;
+        route->controller->failure =
+            client_probe_was_connected(probe) || route->is_refused ? NULL : client_probe_failure(probe);
+    route->has_responded |= client_probe_was_connected(probe);
     if (!probe->is_done)
         return;
     route->probe = NULL;
