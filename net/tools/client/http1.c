@@ -1,4 +1,4 @@
-#include "net/tools/rest/http1.h"
+#include "net/tools/client/http1.h"
 
 #include "io/base/hex.h"
 
