@@ -1,11 +1,11 @@
 #include "net/tools/client/http.h"
 
 #include "io/stream/dialer.h"
+#include "net/tools/client/http1.h"
 #include "net/tools/client/http_authorization.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <strings.h>
 
 enum { FIRST_BYTES = 1 << 20, HOST_BYTES = 256, POLL_NS = 100000000 };
 
@@ -125,44 +125,12 @@ static enum err receive_all(struct get *get, uint8_t **data, size_t *capacity, s
     }
 }
 
-/* The value of a header; -1: it is not there, or no number. */
-static int64_t number_in(struct slice head, const char *name)
-{
-    const char *line = (const char *)head.data, *end = line + head.length;
-    size_t length = strlen(name);
-    while (line < end) {
-        const char *next = memchr(line, '\n', (size_t)(end - line));
-        next = next == NULL ? end : next + 1;
-        if ((size_t)(next - line) > length + 1 && strncasecmp(line, name, length) == 0 && line[length] == ':') {
-            int64_t value = -1;
-            for (const char *at = line + length + 1; at < next; at++)
-                if (*at >= '0' && *at <= '9' && value < INT64_MAX / 20)
-                    value = (value < 0 ? 0 : value) * 10 + (*at - '0');
-            return value;
-        }
-        line = next;
-    }
-    return -1;
-}
-
 enum err http_parse(struct slice answer, struct slice *body)
 {
-    static const char version[] = "HTTP/1.1 ";
-    const uint8_t *end = answer.length == 0 ? NULL : memmem(answer.data, answer.length, "\r\n\r\n", 4);
-    if (end == NULL || (size_t)(end - answer.data) < sizeof version + 2 ||
-        memcmp(answer.data, version, sizeof version - 1) != 0)
+    int64_t status;
+    if (!http1_parse_response(answer, &status, body))
         return ERR_CORRUPT;
-    struct slice head = slice_of(answer.data, (size_t)(end - answer.data));
-    *body = slice_of(end + 4, answer.length - head.length - 4);
-    int64_t length = number_in(head, "Content-Length");
-    if (length >= 0 && (uint64_t)length != body->length)
-        return ERR_CORRUPT;
-    const uint8_t *status = answer.data + sizeof version - 1;
-    if (memcmp(status, "200", 3) == 0)
-        return ERR_OK;
-    if (memcmp(status, "401", 3) == 0)
-        return ERR_AUTHENTICATION;
-    return memcmp(status, "403", 3) == 0 ? ERR_ACCESS : ERR_NOT_FOUND;
+    return status == 200 ? ERR_OK : status == 401 ? ERR_AUTHENTICATION : status == 403 ? ERR_ACCESS : ERR_NOT_FOUND;
 }
 
 static const char *http_failure_text(const struct get *get, enum err err)

@@ -3,6 +3,7 @@
  * Asks for a connection of its own and reads until the other end closes it (no chunks: Connection: close and a length).
  * A client with TLS (net/tools/client/security.h) uses HTTPS, unless the place begins with http://. Its SASL
  * credentials are sent once the server asks for them, and never without TLS if security.protocol has it.
+ * It does not use libcurl, which the package only recommends.
  * Core: the client's thread. Memory: the body in the arena given, HTTP_BODY_MAX at most. Errors: client->why.
  */
 #ifndef RINGMAIN_NET_TOOLS_CLIENT_HTTP_H

@@ -172,6 +172,21 @@ struct http1_problem http1_parse_head(struct slice text, struct http1_head *head
     return problem;
 }
 
+bool http1_parse_response(struct slice text, int64_t *status, struct slice *body)
+{
+    struct slice line = http1_next_line(&text);
+    int64_t length = -1;
+    if (!slice_equal_string(http1_split(&line, ' '), "HTTP/1.1") ||
+        !http1_parse_number(http1_split(&line, ' '), status))
+        return false;
+    while ((line = http1_next_line(&text)).length > 0)
+        if (http1_equal_ignoring_case(http1_split(&line, ':'), "content-length") &&
+            !http1_parse_number(http1_trim(line), &length))
+            return false;
+    *body = text;
+    return !slice_is_null(line) && (length < 0 || (uint64_t)length == text.length);
+}
+
 /* ---- chunks ---- */
 
 static bool http1_parse_chunk_size(struct slice line, uint64_t *size)

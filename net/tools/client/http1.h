@@ -1,4 +1,4 @@
-/* net/tools/client/http1.h -- the syntax of HTTP/1.1 requests: the head, chunked bodies, and the parts of a target.
+/* net/tools/client/http1.h -- the syntax of HTTP/1.1: the head, chunked bodies, and the parts of a target.
  *
  * The parser is strict wherever a proxy in front of it could see other request boundaries: lines end with CRLF, are not
  * folded, and a request has one Content-Length or the chunked coding, never both.
@@ -27,6 +27,8 @@ struct http1_head {
 
 /* text: from the request line to the empty line, inclusive. */
 struct http1_problem http1_parse_head(struct slice text, struct http1_head *head);
+/* text: all that a server sent before it closed the connection. False: it is not one whole response. */
+bool http1_parse_response(struct slice text, int64_t *status, struct slice *body) MUST_CHECK;
 
 /* Zero-initialize it. */
 struct http1_chunks {
