@@ -200,25 +200,25 @@ static const uint8_t *json_scan_value(struct json_scanner *scanner, const uint8_
     return behind;
 }
 
-static enum err json_scan_first(struct slice text, struct json_index *index, struct json_span *root,
-                                struct json_fault *fault)
+static bool json_scan_first(struct slice text, struct json_index *index, struct json_span *root,
+                            struct json_fault *fault)
 {
     *root = (struct json_span){0};
     if (text.length == 0) {
         *fault = (struct json_fault){"the text is empty", 0};
-        return ERR_AGAIN;
+        return false;
     }
     struct json_scanner scanner = {.end = text.data + text.length, .index = index};
     if (json_scan_item(&scanner, json_skip_space(text.data, scanner.end), 0, root) != NULL)
-        return ERR_OK;
+        return true;
     *fault = (struct json_fault){scanner.reason, (size_t)(scanner.failed_at - text.data)};
-    return scanner.failed_at == scanner.end ? ERR_AGAIN : ERR_CORRUPT;
+    return false;
 }
 
 static bool json_scan_whole(struct slice text, struct json_index *index, struct json_span *root,
                             struct json_fault *fault)
 {
-    if (json_scan_first(text, index, root, fault) != ERR_OK)
+    if (!json_scan_first(text, index, root, fault))
         return false;
     const uint8_t *end = text.data + text.length, *at = json_skip_space(root->text.data + root->text.length, end);
     if (at == end)
@@ -240,11 +240,6 @@ bool json_scan_indexed(struct slice text, struct json_index *index, struct json_
         return true;
     index->count = 0;
     return false;
-}
-
-enum err json_scan_prefix(struct slice text, struct json_span *root, struct json_fault *fault)
-{
-    return json_scan_first(text, NULL, root, fault);
 }
 
 /* ---- items of validated text ------------------------------------------------------------------------------------- */

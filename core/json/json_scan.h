@@ -1,6 +1,6 @@
 /* core/json/json_scan.h -- a strict JSON scanner that builds no tree: a value is a span of the caller's text.
  *
- * The text is validated once, by json_scan, json_scan_prefix or json_scan_indexed: grammar, escapes, UTF-8, and at most
+ * The text is validated once, by json_scan or json_scan_indexed: grammar, escapes, UTF-8, and at most
  * JSON_DEPTH_MAX levels of nesting. All other functions take spans of validated text and cannot fail on its syntax.
  * An escaped surrogate without its partner is accepted, as the grammar allows, and is unescaped to U+FFFD.
  *
@@ -52,9 +52,6 @@ struct json_index {
 /* The text is exactly one value, with optional white space around it. */
 bool json_scan(struct slice text, struct json_span *root, struct json_fault *fault) MUST_CHECK;
 bool json_scan_indexed(struct slice text, struct json_index *index, struct json_fault *fault) MUST_CHECK;
-/* The first value of a stream of values; the next one starts behind root->text. ERR_AGAIN: the text ends before or
- * inside the value (a number at the end counts as complete). ERR_CORRUPT: it is not JSON. Both fill in *fault. */
-enum err json_scan_prefix(struct slice text, struct json_span *root, struct json_fault *fault) MUST_CHECK;
 
 /* Iterates over an object or an array. Any other span has no items. */
 struct json_items {

@@ -61,16 +61,19 @@ static void text_outside_the_grammar_is_refused(void **state)
     assert_int_equal(fault.at, 2);
 }
 
-static void every_prefix_of_a_document_asks_for_more(void **state)
+static void every_prefix_of_a_document_fails_at_its_end(void **state)
 {
     struct slice text = SLICE_LITERAL(" {\"a\":[-1.5e+3,true,null,\"\\u00e9\xf0\x9f\x99\x82\\n\"], \"b\" : {}}[");
     struct json_span root;
     struct json_fault fault;
-    for (size_t length = 0; length < text.length - 1; length++)
-        assert_int_equal(json_scan_prefix(slice_of(text.data, length), &root, &fault), ERR_AGAIN);
-    assert_int_equal(json_scan_prefix(text, &root, &fault), ERR_OK);
+    for (size_t length = 0; length < text.length - 1; length++) {
+        assert_false(json_scan(slice_of(text.data, length), &root, &fault));
+        assert_int_equal(fault.at, length);
+    }
+    assert_true(json_scan(slice_of(text.data, text.length - 1), &root, &fault));
     assert_int_equal(root.text.length, text.length - 2);
-    assert_int_equal(json_scan_prefix(SLICE_LITERAL("{]"), &root, &fault), ERR_CORRUPT);
+    assert_false(json_scan(SLICE_LITERAL("{]"), &root, &fault));
+    assert_int_equal(fault.at, 1);
 }
 
 static void nesting_is_limited(void **state)
@@ -207,7 +210,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(text_outside_the_grammar_is_refused),
-        cmocka_unit_test(every_prefix_of_a_document_asks_for_more),
+        cmocka_unit_test(every_prefix_of_a_document_fails_at_its_end),
         cmocka_unit_test(nesting_is_limited),
         cmocka_unit_test(members_are_found_inside_and_beyond_the_index),
         cmocka_unit_test(escapes_are_decoded),
