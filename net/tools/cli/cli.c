@@ -4,6 +4,7 @@
 #include "io/real/console.h"
 #include "net/tools/cli/command_config.h"
 #include "net/handlers/api.h"
+#include "net/tools/client/configs.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -75,7 +76,7 @@ static const struct cli_option *find_option(struct cli *cli, struct cli_option o
 
 static int wrong(const struct cli *cli, const char *what, const char *argument)
 {
-    fprintf(stderr, "ringmain: '%s' %s\n", argument, what);
+    cli_error("'%s' %s", argument, what);
     return cli_misused(cli);
 }
 
@@ -95,8 +96,6 @@ static int take_value(struct cli *cli, const struct cli_option *option, const ch
 static int check_timeout(const struct cli *cli)
 {
     int64_t timeout_ms;
-    if (cli->timeout == NULL)
-        return -1;
     return cli_number_in("--timeout", cli->timeout, 1, INT32_MAX, &timeout_ms) ? -1 : CLI_USAGE;
 }
 
@@ -141,10 +140,8 @@ bool cli_number(const char *option, const char *text, int64_t *value)
     char *end;
     errno = 0;
     long long number = strtoll(text, &end, 10);
-    if (*text == '\0' || *end != '\0' || errno != 0) {
-        fprintf(stderr, "ringmain: %s needs a whole number, not '%s'.\n", option, text);
-        return false;
-    }
+    if (*text == '\0' || *end != '\0' || errno != 0)
+        return cli_error("%s needs a whole number, not '%s'.", option, text);
     *value = number;
     return true;
 }
@@ -152,27 +149,25 @@ bool cli_number(const char *option, const char *text, int64_t *value)
 bool cli_number_in(const char *option, const char *text, int64_t least, int64_t most, int64_t *value)
 {
     int64_t number;
+    if (text == NULL)
+        return true;
     if (!cli_number(option, text, &number))
         return false;
-    if (number < least || number > most) {
-        fprintf(stderr, "ringmain: %s needs a number from %lld to %lld, not %s.\n", option, (long long)least,
-                (long long)most, text);
-        return false;
-    }
+    if (number < least || number > most)
+        return cli_error("%s needs a number from %lld to %lld, not %s.", option, (long long)least, (long long)most,
+                         text);
     *value = number;
     return true;
 }
 
 bool cli_out_of_memory(void)
 {
-    fprintf(stderr, "ringmain: Out of memory.\n");
-    return false;
+    return cli_error("Out of memory.");
 }
 
 bool cli_unfit(const char *api)
 {
-    fprintf(stderr, "ringmain: The broker's %s response does not match the request.\n", api);
-    return false;
+    return cli_error("The broker's %s response does not match the request.", api);
 }
 
 int cli_misused(const struct cli *cli)
@@ -229,7 +224,7 @@ bool cli_connect(struct cli *cli)
                    : cli->catch_signals ? client_open_catching(&cli->client, cli->bootstrap, (int)timeout)
                                         : client_open(&cli->client, cli->bootstrap, (int)timeout);
     if (err != ERR_OK)
-        fprintf(stderr, "ringmain: %s\n", cli->client.why);
+        cli_error("%s", cli->client.why);
     if (err != ERR_OK || (cli->command_config != NULL && !command_config_apply(cli, cli->command_config))) {
         client_close(&cli->client);
         return false;
@@ -246,13 +241,69 @@ void cli_disconnect(struct cli *cli)
     client_close(&cli->client);
 }
 
+int cli_finish(struct cli *cli, bool ok)
+{
+    cli_disconnect(cli);
+    return ok ? CLI_OK : CLI_FAILED;
+}
+
+bool cli_names(struct cli *cli, struct slice **names)
+{
+    *names = ARENA_ARRAY(&cli->arena, struct slice, (size_t)cli->word_count);
+    for (int i = 1; *names != NULL && i < cli->word_count; i++)
+        (*names)[i - 1] = slice_from_string(cli->words[i]);
+    return *names != NULL || cli_out_of_memory();
+}
+
+bool cli_for_each_name(struct cli *cli, bool (*run)(struct cli *cli, const char *name, json_t *results))
+{
+    json_t *results = json_array();
+    bool ok = true;
+    for (int i = 1; i < cli->word_count; i++)
+        ok &= run(cli, cli->words[i], results);
+    cli_print_json_if(cli->json, results);
+    return ok;
+}
+
 bool cli_call(struct cli *cli, int32_t node, int16_t api_key, const void *request, void *response)
 {
     if (client_call(&cli->client, node, api_key, request, response, &cli->arena) == ERR_OK)
         return true;
     if (cli->client.interrupts == 0) /* else it was meant to end */
-        fprintf(stderr, "ringmain: %s\n", cli->client.why);
+        cli_error("%s", cli->client.why);
     return false;
+}
+
+bool cli_metadata(struct cli *cli, const struct slice *names, int count, struct metadata_response *response)
+{
+    return client_metadata(&cli->client, names, count, false, response, &cli->arena) == ERR_OK ||
+           cli_error("%s", cli->client.why);
+}
+
+bool cli_describe_configs(struct cli *cli, int32_t node, int8_t type, struct slice name, const char *failure,
+                          const cli_configs **result)
+{
+    struct configs_query configs;
+    struct describe_configs_response response;
+    configs_query_init(&configs, (enum config_resource)type, name, NULL);
+    if (!cli_call(cli, node, API_DESCRIBE_CONFIGS, &configs.request, &response))
+        return false;
+    if (response.results.count != 1)
+        return cli_unfit("DescribeConfigs");
+    *result = response.results.items;
+    return (*result)->error_code == KAFKA_ERROR_NONE ||
+           cli_refused(failure, name, (*result)->error_code, (*result)->error_message);
+}
+
+bool cli_find_coordinator(struct cli *cli, enum client_coordinator kind, struct slice key, int32_t *node)
+{
+    int16_t error;
+    enum err err = client_find_coordinator(&cli->client, kind, key, &cli->arena, node, &error);
+    if (err == ERR_INVALID)
+        return cli_refused("Cannot find the coordinator of", key, error, SLICE_NULL);
+    if (err != ERR_OK && cli->client.interrupts == 0)
+        cli_error("%s", err == ERR_NO_MEMORY ? "Out of memory." : cli->client.why);
+    return err == ERR_OK;
 }
 
 bool cli_await_coordinator(struct cli *cli, int16_t error, int64_t *until_ns)
@@ -287,12 +338,6 @@ bool cli_refused(const char *what, struct slice name, int16_t error, struct slic
     return false;
 }
 
-int cli_order(struct slice a, struct slice b)
-{
-    int order = memcmp(a.data, b.data, size_min(a.length, b.length));
-    return order != 0 ? order : (a.length > b.length) - (a.length < b.length);
-}
-
 /* Memory that was refused anywhere may have left something out: such a document is not printed; cli_flush says so. */
 void cli_print_json(json_t *document)
 {
@@ -303,6 +348,19 @@ void cli_print_json(json_t *document)
     cli_lost_document |= !is_whole;
     console_free(text);
     json_decref(document);
+}
+
+void cli_print_json_if(bool is_wanted, json_t *document)
+{
+    if (is_wanted)
+        cli_print_json(document);
+    else
+        json_decref(document);
+}
+
+json_t *cli_json_known(int64_t value)
+{
+    return value < 0 ? json_null() : json_integer(value);
 }
 
 json_t *cli_json_text(struct slice text)
@@ -328,7 +386,7 @@ FILE *cli_open_file(const char *path)
     const char *why;
     FILE *file = console_open(path, &why);
     if (file == NULL)
-        fprintf(stderr, "ringmain: Cannot open %s: %s.\n", path, why);
+        cli_error("Cannot open %s: %s.", path, why);
     return file;
 }
 
@@ -343,9 +401,9 @@ bool cli_flush(void)
     if (flushed == 0 && !ferror(stdout) && !cli_lost_document)
         return true;
     if (cli_lost_document)
-        fprintf(stderr, "ringmain: Out of memory.\n");
+        cli_error("Out of memory.");
     else if (error != EPIPE)
-        fprintf(stderr, "ringmain: Cannot write to standard output: %s.\n", strerror(error));
+        cli_error("Cannot write to standard output: %s.", strerror(error));
     return false;
 }
 

@@ -7,7 +7,8 @@
 #define RINGMAIN_NET_TOOLS_CLI_CLI_H
 
 #include "io/real/console.h"
-#include "net/tools/client/client.h"
+#include "net/tools/client/coordinator.h"
+#include "net/tools/client/sort_names.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -62,8 +63,19 @@ int cli_misused(const struct cli *cli);
 /* Opens the client and the arena. False: said why. */
 bool cli_connect(struct cli *cli);
 void cli_disconnect(struct cli *cli);
+int cli_finish(struct cli *cli, bool ok); /* disconnects, and returns the exit code */
+/* The word_count - 1 arguments after the subcommand, in the arena. False: the error has been printed. */
+bool cli_names(struct cli *cli, struct slice **names);
+/* Calls `run` for each of those, also after a failure, and prints the array of results with --json. */
+bool cli_for_each_name(struct cli *cli, bool (*run)(struct cli *cli, const char *name, json_t *results));
 /* Calls a broker; false: said why. */
 bool cli_call(struct cli *cli, int32_t node, int16_t api_key, const void *request, void *response);
+/* The same for client_metadata, for client_find_coordinator, and for all settings of a resource. */
+bool cli_metadata(struct cli *cli, const struct slice *names, int count, struct metadata_response *response);
+bool cli_find_coordinator(struct cli *cli, enum client_coordinator kind, struct slice key, int32_t *node);
+typedef struct describe_configs_response_describe_configs_result cli_configs;
+bool cli_describe_configs(struct cli *cli, int32_t node, int8_t type, struct slice name, const char *failure,
+                          const cli_configs **result);
 /* True, after a pause: a coordinator is loading, and the call should be repeated. *until_ns is 0 at first. */
 bool cli_await_coordinator(struct cli *cli, int16_t error, int64_t *until_ns);
 /* Prints a protocol error by its name, and what to do. `name` may be null. Always false. */
@@ -72,14 +84,15 @@ bool cli_refused(const char *what, struct slice name, int16_t error, struct slic
 bool cli_error(const char *format, ...) PRINTF_LIKE(1, 2);
 /* For commands that report on the cluster's health: --timeout if it was given, otherwise CLIENT_SLOW_MS. */
 int cli_status_timeout_ms(const struct cli *cli);
-int cli_order(struct slice a, struct slice b); /* of names, neither null: <0, 0, >0 */
-/* A whole number (from least to most), or complains and gives false. */
+/* A whole number (from least to most), or complains and gives false. cli_number_in keeps *value if text is NULL. */
 bool cli_number(const char *option, const char *text, int64_t *value);
 bool cli_number_in(const char *option, const char *text, int64_t least, int64_t most, int64_t *value);
 /* They say it and give false: */
 bool cli_out_of_memory(void);
 bool cli_unfit(const char *api);       /* an answer that lacks what was asked for */
 void cli_print_json(json_t *document); /* takes the reference */
+void cli_print_json_if(bool is_wanted, json_t *document); /* takes it in either case */
+json_t *cli_json_known(int64_t value);                    /* null if it is negative */
 /* A string; null; or, when it is not UTF-8, an array of its bytes. */
 json_t *cli_json_text(struct slice text);
 json_t *cli_json_word(const char *word); /* an argument */

@@ -2,11 +2,12 @@
 #include "core/wire/error.h"
 #include "net/tools/cli/cli.h"
 #include "net/tools/cli/key_hints.h"
+#include "net/tools/client/configs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32, OPERATION_SET = 0, OPERATION_DELETE = 1 };
+enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
 
 /* A broker's settings are its own affair: the others refuse to speak for it. */
 static bool find_node(struct cli *cli, int8_t type, const char *name, int32_t *node)
@@ -15,12 +16,10 @@ static bool find_node(struct cli *cli, int8_t type, const char *name, int32_t *n
     char *end;
     long id = strtol(name, &end, 10);
     *node = CLIENT_ANY_BROKER;
-    if (type != RESOURCE_BROKER || *name == '\0' || *end != '\0')
+    if (type != CONFIG_RESOURCE_BROKER || *name == '\0' || *end != '\0')
         return true;
-    if (client_metadata(&cli->client, NULL, 0, false, &metadata, &cli->arena) != ERR_OK) {
-        fprintf(stderr, "ringmain: %s\n", cli->client.why);
+    if (!cli_metadata(cli, NULL, 0, &metadata))
         return false;
-    }
     for (int32_t i = 0; i < metadata.brokers.count; i++)
         if (metadata.brokers.items[i].node_id == id)
             *node = (int32_t)id;
@@ -39,7 +38,7 @@ typedef struct describe_configs_response_describe_configs_resource_result shown_
 static int by_name(const void *a, const void *b)
 {
     const shown_config *left = a, *right = b;
-    return cli_order(left->name, right->name);
+    return slice_compare(left->name, right->name);
 }
 
 static bool is_shown(const shown_config *config, bool all)
@@ -50,31 +49,15 @@ static bool is_shown(const shown_config *config, bool all)
 
 static int describe(struct cli *cli, int8_t type, const char *name, bool all)
 {
-    struct describe_configs_request_describe_configs_resource resource;
-    struct describe_configs_request request;
-    struct describe_configs_response response;
+    const cli_configs *result;
     int32_t node;
-    wire_set_defaults(&describe_configs_request_describe_configs_resource_struct, &resource);
-    WIRE_DEFAULTS(describe_configs_request_schema, &request);
-    resource.resource_type = type;
-    resource.resource_name = slice_from_string(name);
-    resource.configuration_keys.count = -1;
-    request.resources.items = &resource;
-    request.resources.count = 1;
-    if (!find_node(cli, type, name, &node) || !cli_call(cli, node, API_DESCRIBE_CONFIGS, &request, &response) ||
-        (response.results.count != 1 && !cli_unfit("DescribeConfigs")))
+    if (!find_node(cli, type, name, &node) || !cli_describe_configs(cli, node, type, slice_from_string(name),
+                                                                    "Cannot describe the configuration of", &result))
         return CLI_FAILED;
-    const struct describe_configs_response_describe_configs_result *result = &response.results.items[0];
-    if (result->error_code != KAFKA_ERROR_NONE) {
-        cli_refused("Cannot describe the configuration of", resource.resource_name, result->error_code,
-                    result->error_message);
-        return CLI_FAILED;
-    }
     json_t *list = json_array();
     size_t name_width = 0, value_width = 0;
     enum { VALUE_WIDTH_MAX = 40 };
-    if (result->configs.count > 1)
-        qsort(result->configs.items, (size_t)result->configs.count, sizeof *result->configs.items, by_name);
+    SORT_ITEMS(result->configs.items, result->configs.count, by_name);
     for (int32_t i = 0; i < result->configs.count; i++)
         if (is_shown(&result->configs.items[i], all)) {
             name_width = size_max(name_width, result->configs.items[i].name.length);
@@ -90,10 +73,7 @@ static int describe(struct cli *cli, int8_t type, const char *name, bool all)
         json_array_append_new(list, json_pack("{s:o,s:o,s:s}", "name", cli_json_text(c->name), "value",
                                               cli_json_text(c->value), "source", source_name(c->config_source)));
     }
-    if (cli->json)
-        cli_print_json(list);
-    else
-        json_decref(list);
+    cli_print_json_if(cli->json, list);
     return CLI_OK;
 }
 
@@ -109,15 +89,15 @@ static int alter(struct cli *cli, int8_t type, const char *name, const char **se
     alterable *changes = ARENA_ARRAY(&cli->arena, alterable, (size_t)(set_count + delete_count) + 1);
     if (changes == NULL)
         return cli_out_of_memory() ? CLI_OK : CLI_FAILED;
-    if (type == RESOURCE_TOPIC)
+    if (type == CONFIG_RESOURCE_TOPIC)
         key_hints_for_topic(sets, set_count);
-    else if (type == RESOURCE_BROKER)
+    else if (type == CONFIG_RESOURCE_BROKER)
         key_hints_for_broker(sets, set_count);
     int count = 0;
     for (int i = 0; i < set_count; i++) {
         const char *equals = strchr(sets[i], '=');
         if (equals == NULL) {
-            fprintf(stderr, "ringmain: '%s' is not of the form key=value.\n", sets[i]);
+            cli_error("'%s' is not of the form key=value.", sets[i]);
             return CLI_USAGE;
         }
         changes[count++] = (alterable){.name = slice_of(sets[i], (size_t)(equals - sets[i])),
@@ -180,7 +160,7 @@ int config_command(int argc, char **argv)
         return cli_misused(&cli);
     if (!cli_connect(&cli))
         return CLI_FAILED;
-    int8_t type = is_topic ? RESOURCE_TOPIC : is_group ? RESOURCE_GROUP : RESOURCE_BROKER;
+    int8_t type = is_topic ? CONFIG_RESOURCE_TOPIC : is_group ? CONFIG_RESOURCE_GROUP : CONFIG_RESOURCE_BROKER;
     code = is_describe ? describe(&cli, type, cli.words[2], all)
                        : alter(&cli, type, cli.words[2], sets, set_count, deletes, delete_count);
     cli_disconnect(&cli);

@@ -59,7 +59,7 @@ static bool start_node(struct demo *demo, int node)
     errno = ENAMETOOLONG;
     demo->processes[node] = length >= (int)sizeof log ? -1 : child_start(words, log);
     if (demo->processes[node] < 0)
-        fprintf(stderr, "ringmain: Cannot start node %d: %s.\n", node + 1, strerror(errno));
+        cli_error("Cannot start node %d: %s.", node + 1, strerror(errno));
     return demo->processes[node] >= 0;
 }
 
@@ -87,17 +87,14 @@ static bool wait_until_ready(struct demo *demo)
 {
     for (int waited_ms = 0; waited_ms < START_MS && demo->cli.client.interrupts == 0; waited_ms += POLL_MS) {
         for (int i = 0; i < NODES; i++)
-            if (has_ended(demo, i)) {
-                fprintf(stderr, "ringmain: Node %d exited during startup. See %s/%d.log.\n", i + 1, demo->directory,
-                        i + 1);
-                return false;
-            }
+            if (has_ended(demo, i))
+                return cli_error("Node %d exited during startup. See %s/%d.log.", i + 1, demo->directory, i + 1);
         if (is_ready(demo))
             return true;
         client_pause(&demo->cli.client, POLL_MS);
     }
     if (demo->cli.client.interrupts == 0)
-        fprintf(stderr, "ringmain: The nodes did not form a cluster in time. See %s/*.log.\n", demo->directory);
+        cli_error("The nodes did not form a cluster in time. See %s/*.log.", demo->directory);
     return false;
 }
 
@@ -216,7 +213,7 @@ static int run(struct demo *demo)
     enum err err = fs_make_directories(io_fs(demo->cli.client.io), demo->directory);
     bool ok = err == ERR_OK;
     if (!ok)
-        fprintf(stderr, "ringmain: Cannot create the directory %s: %s.\n", demo->directory, err_text(err));
+        cli_error("Cannot create the directory %s: %s.", demo->directory, err_text(err));
     ok = ok && demo_prepare_security(demo);
     for (int i = 0; i < NODES; i++)
         demo->processes[i] = -1;
@@ -252,7 +249,7 @@ int demo_command(int argc, char **argv)
     int code = cli_parse(&demo.cli, argc, argv);
     if (code >= 0)
         return code;
-    if (demo.cli.word_count > 1 || (port != NULL && !cli_number_in("--port", port, 1, 65534, &number)))
+    if (demo.cli.word_count > 1 || !cli_number_in("--port", port, 1, 65534, &number))
         return cli_misused(&demo.cli);
     if (demo.cli.word_count == 1)
         demo.directory = demo.cli.words[0];

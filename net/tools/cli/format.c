@@ -21,8 +21,7 @@ struct storage {
 
 static bool complain(const char *text)
 {
-    fprintf(stderr, "ringmain: %s\n", text);
-    return false;
+    return cli_error("%s", text);
 }
 
 /* id@host:port:directory */
@@ -63,12 +62,9 @@ static bool read_voters(struct storage *storage)
         return cli_out_of_memory();
     for (const char *at = storage->initial; at != NULL;) {
         size_t length = strcspn(at, ",");
-        if (!read_voter(slice_of(at, length), &storage->cli.arena, &voters[count++])) {
-            fprintf(stderr,
-                    "ringmain: The entry '%.*s' of --initial-controllers is not of the form id@host:port:directory.\n",
-                    (int)length, at);
-            return false;
-        }
+        if (!read_voter(slice_of(at, length), &storage->cli.arena, &voters[count++]))
+            return cli_error("The entry '%.*s' of --initial-controllers is not of the form id@host:port:directory.",
+                             (int)length, at);
         for (int i = 0; i < count - 1; i++)
             if (voters[i].id == voters[count - 1].id || uuid_equal(voters[i].directory, voters[count - 1].directory))
                 return complain("--initial-controllers lists a node id or a directory id twice.");
@@ -142,11 +138,8 @@ static bool choose_levels(struct storage *storage)
     struct meta_records levels = {0};
     char why[512];
     int16_t version = storage->release == NULL ? 0 : format_release(storage->release);
-    if (storage->release != NULL && version == 0) {
-        fprintf(stderr, "ringmain: --release-version '%s' is not a Kafka release that this build supports.\n",
-                storage->release);
-        return false;
-    }
+    if (storage->release != NULL && version == 0)
+        return cli_error("--release-version '%s' is not a Kafka release that this build supports.", storage->release);
     int count = 0;
     bool is_dynamic = storage->format.voter_count > 0 || storage->no_initial;
     const char *wanted[CLI_REPEAT_MAX];
@@ -184,9 +177,8 @@ static bool format(struct storage *storage)
         left += !format->is_formatted[i];
         if (!format->is_formatted[i] || storage->ignore_formatted)
             continue;
-        fprintf(stderr, "ringmain: %s is already formatted. Use --ignore-formatted to skip it and format the others.\n",
-                format->paths[i]);
-        return false;
+        return cli_error("%s is already formatted. Use --ignore-formatted to skip it and format the others.",
+                         format->paths[i]);
     }
     if (storage->scram_user_count > 0)
         private_files_hide_from_others();

@@ -19,8 +19,7 @@ static bool read_meta(struct cli *cli, const char *directory, struct checkpoint_
         mem_free(cli->client.mem, data, length + 1);
     }
     if (err != ERR_OK)
-        fprintf(stderr, "ringmain: %s is not a log directory. Cannot read its meta.properties: %s.\n", directory,
-                err_text(err));
+        cli_error("%s is not a log directory. Cannot read its meta.properties: %s.", directory, err_text(err));
     return err == ERR_OK;
 }
 
@@ -37,18 +36,16 @@ static bool recover(struct cli *cli, const char *directory)
         return true;
     }
     const struct log_dirs_options options = {.paths = &directory, .count = 1, .node_id = meta.node_id};
-    if (log_dirs_open(io, io_fs(io), &options, &dirs, why) != ERR_OK) {
-        fprintf(stderr, "ringmain: %s\n", why);
-        return false;
-    }
+    if (log_dirs_open(io, io_fs(io), &options, &dirs, why) != ERR_OK)
+        return cli_error("%s", why);
     enum err err = shard_data_replay_journals(io, io_fs(io), dirs, false);
     bool ok = err == ERR_OK && !log_dirs_is_offline(dirs, 0);
     log_dirs_close(dirs, io_fs(io), false);
     if (ok)
         printf("%s: recovered, the journal was replayed.\n", directory);
     else
-        fprintf(stderr, "ringmain: Cannot replay the journal of %s into the log segments: %s.\n", directory,
-                err_text(err == ERR_OK ? ERR_IO : err));
+        cli_error("Cannot replay the journal of %s into the log segments: %s.", directory,
+                  err_text(err == ERR_OK ? ERR_IO : err));
     return ok;
 }
 
@@ -71,6 +68,5 @@ int recover_command(int argc, char **argv)
     bool ok = true;
     for (int i = 0; i < cli.word_count; i++)
         ok &= recover(&cli, cli.words[i]);
-    cli_disconnect(&cli);
-    return ok ? CLI_OK : CLI_FAILED;
+    return cli_finish(&cli, ok);
 }

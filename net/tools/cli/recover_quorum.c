@@ -28,8 +28,7 @@ struct recovery {
 
 static bool recovery_fail(const struct recovery *recovery, const char *what, enum err err)
 {
-    fprintf(stderr, "ringmain: %s: %s: %s\n", recovery->directory, what, err_text(err));
-    return false;
+    return cli_error("%s: %s: %s", recovery->directory, what, err_text(err));
 }
 
 static bool recovery_read_identity(struct recovery *recovery)
@@ -159,10 +158,8 @@ static bool recovery_open_log(struct recovery *recovery)
         return recovery_fail(recovery, "the metadata log cannot be opened", err);
     struct quorum *quorum;
     char why[512];
-    if (quorum_open(cli->client.io, io_fs(cli->client.io), &options, &quorum, why) != ERR_OK) {
-        fprintf(stderr, "ringmain: %s\n", why);
-        return false;
-    }
+    if (quorum_open(cli->client.io, io_fs(cli->client.io), &options, &quorum, why) != ERR_OK)
+        return cli_error("%s", why);
     struct quorum_summary summary = quorum_summarize(quorum, io_fs(cli->client.io));
     recovery_print(recovery, &summary);
     bool ok = !recovery->force_voter || recovery_force_voter(recovery, quorum, &summary);
@@ -212,7 +209,5 @@ int recover_quorum_command(int argc, char **argv)
     if (!cli_connect(&recovery.cli)) /* connects to nothing */
         return CLI_FAILED;
     recovery.directory = recovery.cli.words[0];
-    code = recovery_run(&recovery) ? CLI_OK : CLI_FAILED;
-    cli_disconnect(&recovery.cli);
-    return code;
+    return cli_finish(&recovery.cli, recovery_run(&recovery));
 }

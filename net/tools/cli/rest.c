@@ -18,21 +18,17 @@ struct rest_arguments {
     struct config_settings properties; /* of --command-config, which may be a pipe and is read once */
 };
 
-static bool rest_limit(const char *option, const char *text, int64_t least, int64_t most, int64_t *value)
-{
-    return text == NULL || cli_number_in(option, text, least, most, value);
-}
-
 static bool rest_choose_limits(const struct rest_arguments *arguments, struct rest_options *options)
 {
     int64_t connections = 4096, instances = 2000, users = 256, body = 16 << 20, memory_mib = 512;
     options->instance_timeout_ms = 300000;
-    if (!rest_limit("--max-connections", arguments->max_connections, 1, 1000000, &connections) ||
-        !rest_limit("--max-instances", arguments->max_instances, 0, 1000000, &instances) ||
-        !rest_limit("--max-users", arguments->max_users, 1, 1000000, &users) ||
-        !rest_limit("--max-body", arguments->max_body, 1024, 256 << 20, &body) ||
-        !rest_limit("--memory-mib", arguments->memory, 16, 1 << 20, &memory_mib) ||
-        !rest_limit("--instance-timeout-ms", arguments->instance_timeout, 1, INT32_MAX, &options->instance_timeout_ms))
+    if (!cli_number_in("--max-connections", arguments->max_connections, 1, 1000000, &connections) ||
+        !cli_number_in("--max-instances", arguments->max_instances, 0, 1000000, &instances) ||
+        !cli_number_in("--max-users", arguments->max_users, 1, 1000000, &users) ||
+        !cli_number_in("--max-body", arguments->max_body, 1024, 256 << 20, &body) ||
+        !cli_number_in("--memory-mib", arguments->memory, 16, 1 << 20, &memory_mib) ||
+        !cli_number_in("--instance-timeout-ms", arguments->instance_timeout, 1, INT32_MAX,
+                       &options->instance_timeout_ms))
         return false;
     options->max_connections = (int)connections;
     options->max_instances = (int)instances;

@@ -149,8 +149,7 @@ static int sql_run(struct cli *cli, struct sql_arguments *given, struct sql_cons
     }
     registry_close(given->options.registry);
     json_writer_fini(&pem);
-    cli_disconnect(cli);
-    return is_done ? CLI_OK : CLI_FAILED;
+    return cli_finish(cli, is_done);
 }
 
 static const char sql_examples[] =

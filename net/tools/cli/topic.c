@@ -4,6 +4,8 @@
 #include "net/tools/cli/cluster/cluster.h"
 #include "net/tools/cli/cluster/cluster_health.h"
 #include "net/tools/cli/key_hints.h"
+#include "net/tools/client/configs.h"
+#include "net/tools/client/leaders.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,10 +21,8 @@ struct topic_options {
 static bool split_pair(const char *text, struct slice *name, struct slice *value)
 {
     const char *equals = strchr(text, '=');
-    if (equals == NULL || equals == text) {
-        fprintf(stderr, "ringmain: '%s' is not of the form key=value.\n", text);
-        return false;
-    }
+    if (equals == NULL || equals == text)
+        return cli_error("'%s' is not of the form key=value.", text);
     *name = slice_of(text, (size_t)(equals - text));
     *value = slice_from_string(equals + 1);
     return true;
@@ -43,10 +43,8 @@ static bool read_assignments(struct cli *cli, const char *text, assignment **ite
     for (const char *at = text; at != NULL;) {
         char *end;
         long id = strtol(at, &end, 10);
-        if (*at < '0' || *at > '9' || id > INT32_MAX || (*end != '\0' && *end != ',' && *end != ':')) {
-            fprintf(stderr, "ringmain: --replica-assignment '%s' is not of the form 1:2,2:3.\n", text);
-            return false;
-        }
+        if (*at < '0' || *at > '9' || id > INT32_MAX || (*end != '\0' && *end != ',' && *end != ':'))
+            return cli_error("--replica-assignment '%s' is not of the form 1:2,2:3.", text);
         assignment *partition = &(*items)[*count];
         partition->partition_index = *count;
         partition->broker_ids.items = partition->broker_ids.count == 0 ? ids : partition->broker_ids.items;
@@ -61,10 +59,8 @@ static bool read_assignments(struct cli *cli, const char *text, assignment **ite
 static int create(struct cli *cli, const struct topic_options *options)
 {
     int64_t partitions = -1, replication = -1;
-    if ((options->partitions != NULL &&
-         !cli_number_in("--partitions", options->partitions, -1, INT32_MAX, &partitions)) ||
-        (options->replication != NULL &&
-         !cli_number_in("--replication-factor", options->replication, -1, INT16_MAX, &replication)))
+    if (!cli_number_in("--partitions", options->partitions, -1, INT32_MAX, &partitions) ||
+        !cli_number_in("--replication-factor", options->replication, -1, INT16_MAX, &replication))
         return CLI_USAGE;
     int count = cli->word_count - 1;
     assignment *assignments = NULL;
@@ -116,31 +112,15 @@ static int create(struct cli *cli, const struct topic_options *options)
         json_array_append_new(
             list, json_pack("{s:o,s:i}", "name", cli_json_text(topic->name), "partitions", topic->num_partitions));
     }
-    if (cli->json)
-        cli_print_json(list);
-    else
-        json_decref(list);
+    cli_print_json_if(cli->json, list);
     return ok ? CLI_OK : CLI_FAILED;
 }
 
 static bool fetch_metadata(struct cli *cli, struct metadata_response *response)
 {
     int count = cli->word_count - 1;
-    struct slice *names = ARENA_ARRAY(&cli->arena, struct slice, (size_t)count + 1);
-    if (names == NULL)
-        return cli_out_of_memory();
-    for (int i = 0; i < count; i++)
-        names[i] = slice_from_string(cli->words[i + 1]);
-    if (client_metadata(&cli->client, names, count == 0 ? -1 : count, false, response, &cli->arena) == ERR_OK)
-        return true;
-    fprintf(stderr, "ringmain: %s\n", cli->client.why);
-    return false;
-}
-
-static int by_name(const void *a, const void *b)
-{
-    const struct metadata_response_metadata_response_topic *left = a, *right = b;
-    return cli_order(left->name, right->name);
+    struct slice *names;
+    return cli_names(cli, &names) && cli_metadata(cli, names, count == 0 ? -1 : count, response);
 }
 
 /* Brokers list topics as they come. */
@@ -149,8 +129,7 @@ static int sort_topics(struct metadata_response *response)
     size_t width = 0;
     for (int32_t i = 0; i < response->topics.count; i++)
         width = size_max(width, response->topics.items[i].name.length);
-    if (response->topics.count > 1)
-        qsort(response->topics.items, (size_t)response->topics.count, sizeof *response->topics.items, by_name);
+    leaders_sort_topics(response);
     return (int)width;
 }
 
@@ -168,20 +147,9 @@ static int list(struct cli *cli)
             printf("%-*.*s  %d partition%s\n", width, SLICE_ARG(topic->name), topic->partitions.count,
                    topic->partitions.count == 1 ? "" : "s");
     }
-    if (cli->json)
-        cli_print_json(names);
-    else
-        json_decref(names);
+    cli_print_json_if(cli->json, names);
     cluster_warn_without_quorum(cli);
     return CLI_OK;
-}
-
-static json_t *json_nodes(const int32_t *items, int32_t count)
-{
-    json_t *array = json_array();
-    for (int32_t i = 0; i < count; i++)
-        json_array_append_new(array, json_integer(items[i]));
-    return array;
 }
 
 static void print_nodes(const int32_t *items, int32_t count)
@@ -193,28 +161,11 @@ static void print_nodes(const int32_t *items, int32_t count)
 /* What was set for the topic itself: one line, or nothing. NULL: said why it is not known. */
 static json_t *describe_settings(struct cli *cli, struct slice name)
 {
-    enum { RESOURCE_TOPIC = 2, SOURCE_TOPIC = 1 };
-    struct describe_configs_request_describe_configs_resource resource;
-    struct describe_configs_request request;
-    struct describe_configs_response response;
-    wire_set_defaults(&describe_configs_request_describe_configs_resource_struct, &resource);
-    WIRE_DEFAULTS(describe_configs_request_schema, &request);
-    resource.resource_type = RESOURCE_TOPIC;
-    resource.resource_name = name;
-    resource.configuration_keys.count = -1;
-    request.resources.items = &resource;
-    request.resources.count = 1;
-    if (!cli_call(cli, CLIENT_ANY_BROKER, API_DESCRIBE_CONFIGS, &request, &response))
+    enum { SOURCE_TOPIC = 1 };
+    const cli_configs *result;
+    if (!cli_describe_configs(cli, CLIENT_ANY_BROKER, CONFIG_RESOURCE_TOPIC, name,
+                              "Cannot describe the configuration of topic", &result))
         return NULL;
-    if (response.results.count != 1) {
-        cli_unfit("DescribeConfigs");
-        return NULL;
-    }
-    const struct describe_configs_response_describe_configs_result *result = &response.results.items[0];
-    if (result->error_code != KAFKA_ERROR_NONE) {
-        cli_refused("Cannot describe the configuration of topic", name, result->error_code, result->error_message);
-        return NULL;
-    }
     json_t *settings = json_object();
     if (settings == NULL)
         cli_out_of_memory();
@@ -256,10 +207,11 @@ static json_t *describe_one(struct cli *cli, const struct metadata_response_meta
             print_nodes(p->isr_nodes.items, p->isr_nodes.count);
             printf("\n");
         }
+        json_t *replicas = cluster_json_ids((struct cluster_ids){p->replica_nodes.items, p->replica_nodes.count});
+        json_t *isr = cluster_json_ids((struct cluster_ids){p->isr_nodes.items, p->isr_nodes.count});
         json_array_append_new(partitions, json_pack("{s:i,s:i,s:i,s:o,s:o}", "partition", p->partition_index, "leader",
-                                                    p->leader_id, "leader_epoch", p->leader_epoch, "replicas",
-                                                    json_nodes(p->replica_nodes.items, p->replica_nodes.count), "isr",
-                                                    json_nodes(p->isr_nodes.items, p->isr_nodes.count)));
+                                                    p->leader_id, "leader_epoch", p->leader_epoch, "replicas", replicas,
+                                                    "isr", isr));
     }
     return json_pack("{s:o,s:s,s:b,s:o,s:o}", "name", cli_json_text(topic->name), "id", id, "internal",
                      topic->is_internal, "settings", settings == NULL ? json_null() : settings, "partitions",
@@ -281,10 +233,7 @@ static int describe(struct cli *cli)
         else
             json_array_append_new(topics, describe_one(cli, topic, &ok));
     }
-    if (cli->json)
-        cli_print_json(topics);
-    else
-        json_decref(topics);
+    cli_print_json_if(cli->json, topics);
     cluster_warn_without_quorum(cli);
     return ok ? CLI_OK : CLI_FAILED;
 }
@@ -371,10 +320,7 @@ static int delete (struct cli *cli)
             printf("deleted %.*s\n", SLICE_ARG(result->name));
         json_array_append_new(deleted, cli_json_text(result->name));
     }
-    if (cli->json)
-        cli_print_json(deleted);
-    else
-        json_decref(deleted);
+    cli_print_json_if(cli->json, deleted);
     return ok ? CLI_OK : CLI_FAILED;
 }
 

@@ -1,7 +1,6 @@
 /* ringmain txn list|describe|find-hanging|abort-hanging */
 #include "core/wire/error.h"
 #include "net/tools/cli/cli.h"
-#include "net/tools/cli/coordinator.h"
 
 #include <stdlib.h>
 
@@ -28,11 +27,9 @@ static bool list_broker(struct cli *cli, int32_t node, const struct list_transac
     } while (cli_await_coordinator(cli, response.error_code, &until_ns));
     if (response.error_code != KAFKA_ERROR_NONE)
         return cli_refused("Cannot list the transactions of a broker", SLICE_NULL, response.error_code, SLICE_NULL);
-    if (response.unknown_state_filters.count > 0) {
-        fprintf(stderr, "ringmain: There is no state %.*s for transactions.\n",
-                SLICE_ARG(response.unknown_state_filters.items[0]));
-        return false;
-    }
+    if (response.unknown_state_filters.count > 0)
+        return cli_error("There is no state %.*s for transactions.",
+                         SLICE_ARG(response.unknown_state_filters.items[0]));
     for (int32_t i = 0; i < response.transaction_states.count; i++) {
         const listed *txn = &response.transaction_states.items[i];
         if (print)
@@ -48,10 +45,8 @@ static bool list_broker(struct cli *cli, int32_t node, const struct list_transac
 static bool list_all(struct cli *cli, const struct list_transactions_request *request, bool print, json_t *all)
 {
     struct metadata_response metadata;
-    if (client_metadata(&cli->client, NULL, 0, false, &metadata, &cli->arena) != ERR_OK) {
-        fprintf(stderr, "ringmain: %s\n", cli->client.why);
+    if (!cli_metadata(cli, NULL, 0, &metadata))
         return false;
-    }
     bool ok = true;
     for (int32_t i = 0; ok && i < metadata.brokers.count; i++)
         ok = list_broker(cli, metadata.brokers.items[i].node_id, request, print, all);
@@ -69,8 +64,7 @@ static bool list(struct cli *cli, const struct txn_options *options)
     for (int i = 0; i < options->producer_count; i++)
         if (!cli_number_in("--producer-id", options->producers[i], 0, INT64_MAX, &ids[i]))
             return false;
-    if (options->longer != NULL &&
-        !cli_number_in("--running-longer-than", options->longer, 0, INT64_MAX, &request.duration_filter))
+    if (!cli_number_in("--running-longer-than", options->longer, 0, INT64_MAX, &request.duration_filter))
         return false;
     request.state_filters.items = states;
     request.state_filters.count = options->state_count;
@@ -79,10 +73,7 @@ static bool list(struct cli *cli, const struct txn_options *options)
     request.transactional_id_pattern = slice_from_string(options->pattern);
     json_t *all = json_array();
     bool ok = list_all(cli, &request, !cli->json, all);
-    if (ok && cli->json)
-        cli_print_json(all);
-    else
-        json_decref(all);
+    cli_print_json_if(ok && cli->json, all);
     return ok;
 }
 
@@ -147,19 +138,6 @@ static bool describe_one(struct cli *cli, const char *id, json_t *documents)
                                     txn->transaction_timeout_ms, "running_ms",
                                     is_open ? json_integer(running_ms) : json_null(), "partitions", topics));
     return true;
-}
-
-static bool describe(struct cli *cli)
-{
-    json_t *documents = json_array();
-    bool ok = true;
-    for (int i = 1; i < cli->word_count; i++)
-        ok &= describe_one(cli, cli->words[i], documents);
-    if (cli->json)
-        cli_print_json(documents);
-    else
-        json_decref(documents);
-    return ok;
 }
 
 /* ---- hanging ones ------------------------------------------------------------------------------------------------ */
@@ -230,12 +208,10 @@ static bool each_open(struct cli *cli, const struct txn_options *options, on_ope
     struct slice name = slice_from_string(cli->words[1]);
     struct metadata_response metadata;
     int64_t only = -1;
-    if (options->partition != NULL && !cli_number_in("--partition", options->partition, 0, INT32_MAX, &only))
+    if (!cli_number_in("--partition", options->partition, 0, INT32_MAX, &only))
         return false;
-    if (client_metadata(&cli->client, &name, 1, false, &metadata, &cli->arena) != ERR_OK) {
-        fprintf(stderr, "ringmain: %s\n", cli->client.why);
+    if (!cli_metadata(cli, &name, 1, &metadata))
         return false;
-    }
     if (metadata.topics.count != 1 || metadata.topics.items[0].error_code != KAFKA_ERROR_NONE)
         return cli_refused("Cannot describe topic", name,
                            metadata.topics.count == 1 ? metadata.topics.items[0].error_code
@@ -254,7 +230,7 @@ static bool each_open(struct cli *cli, const struct txn_options *options, on_ope
     }
     json_decref(live);
     if (ok && !is_there)
-        fprintf(stderr, "ringmain: Topic %s has no partition %lld.\n", cli->words[1], (long long)only);
+        cli_error("Topic %s has no partition %lld.", cli->words[1], (long long)only);
     return ok && is_there;
 }
 
@@ -308,7 +284,7 @@ static bool write_abort(struct cli *cli, const struct open_txn *open)
 static bool abort_open(struct cli *cli, const struct txn_options *options, const struct open_txn *open, json_t *out)
 {
     int64_t offset = -1;
-    if (options->offset != NULL && !cli_number_in("--start-offset", options->offset, 0, INT64_MAX, &offset))
+    if (!cli_number_in("--start-offset", options->offset, 0, INT64_MAX, &offset))
         return false;
     if (!open->hangs || (offset >= 0 && offset != open->state.current_txn_start_offset))
         return true;
@@ -327,16 +303,13 @@ static bool hanging(struct cli *cli, const struct txn_options *options, on_open 
     json_t *out = json_array();
     bool ok = each_open(cli, options, visit, out);
     if (ok && options->offset != NULL && json_array_size(out) == 0) { /* it was named, and is not there */
-        fprintf(stderr, "ringmain: No hanging transaction starts at offset %s of %s-%s.\n", options->offset,
-                cli->words[1], options->partition);
+        cli_error("No hanging transaction starts at offset %s of %s-%s.", options->offset, cli->words[1],
+                  options->partition);
         ok = false;
     }
     if (ok && !cli->json && json_array_size(out) == 0)
         printf("No hanging transaction was found.\n");
-    if (ok && cli->json)
-        cli_print_json(out);
-    else
-        json_decref(out);
+    cli_print_json_if(ok && cli->json, out);
     return ok;
 }
 
@@ -388,9 +361,8 @@ int txn_command(int argc, char **argv)
     if (!cli_connect(&cli))
         return CLI_FAILED;
     bool ok = strcmp(cli.words[0], "list") == 0           ? list(&cli, &options)
-              : strcmp(cli.words[0], "describe") == 0     ? describe(&cli)
+              : strcmp(cli.words[0], "describe") == 0     ? cli_for_each_name(&cli, describe_one)
               : strcmp(cli.words[0], "find-hanging") == 0 ? hanging(&cli, &options, show_open)
                                                           : hanging(&cli, &options, abort_open);
-    cli_disconnect(&cli);
-    return ok ? CLI_OK : CLI_FAILED;
+    return cli_finish(&cli, ok);
 }

@@ -24,15 +24,17 @@ enum err leaders_request(struct network *network, struct network_call *call, str
     return network_send_metadata(network, call, topics, (int)sort_names_distinct(topics, count), false);
 }
 
+void leaders_sort_topics(struct metadata_response *response)
+{
+    SORT_ITEMS(response->topics.items, response->topics.count, leaders_compare_topics);
+}
+
 void leaders_sort(struct metadata_response *response)
 {
-    if (response->topics.count > 1)
-        qsort(response->topics.items, (size_t)response->topics.count, sizeof(leaders_topic), leaders_compare_topics);
+    leaders_sort_topics(response);
     for (int32_t i = 0; i < response->topics.count; i++) {
         leaders_topic *topic = &response->topics.items[i];
-        if (topic->partitions.count > 1)
-            qsort(topic->partitions.items, (size_t)topic->partitions.count, sizeof(leaders_partition),
-                  leaders_compare_partitions);
+        SORT_ITEMS(topic->partitions.items, topic->partitions.count, leaders_compare_partitions);
     }
 }
 

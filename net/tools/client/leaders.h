@@ -18,6 +18,7 @@ enum err leaders_request(struct network *network, struct network_call *call, str
                          size_t count) MUST_CHECK;
 /* Sorts the topics by name and the partitions by index. Call it once before leaders_find. */
 void leaders_sort(struct metadata_response *response);
+void leaders_sort_topics(struct metadata_response *response); /* the partitions keep their order */
 /* Returns the topic's error, UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE or NONE. leader->node is -1 on errors. */
 int16_t leaders_find(const struct metadata_response *response, struct slice topic, int32_t partition,
                      struct leader *leader);

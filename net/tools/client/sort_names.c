@@ -1,7 +1,5 @@
 #include "net/tools/client/sort_names.h"
 
-#include <stdlib.h>
-
 static int sort_names_compare(const void *a, const void *b)
 {
     return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
@@ -9,8 +7,7 @@ static int sort_names_compare(const void *a, const void *b)
 
 void sort_names(struct slice *names, size_t count)
 {
-    if (count > 1)
-        qsort(names, count, sizeof *names, sort_names_compare);
+    SORT_ITEMS(names, count, sort_names_compare);
 }
 
 size_t sort_names_distinct(struct slice *names, size_t count)

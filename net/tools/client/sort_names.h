@@ -4,6 +4,12 @@
 
 #include "io/base/bytes.h"
 
+#include <stdlib.h>
+
+/* qsort(3) for an array that may be NULL, with a count of 0 or -1 as in a response. */
+#define SORT_ITEMS(items, count, compare)                                                                              \
+    ((count) > 1 ? qsort(items, (size_t)(count), sizeof *(items), compare) : (void)0)
+
 void sort_names(struct slice *names, size_t count);
 /* Also removes the repeated names. Returns how many are left. */
 size_t sort_names_distinct(struct slice *names, size_t count);

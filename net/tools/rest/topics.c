@@ -1,13 +1,13 @@
 /* The routes that describe the gateway, the cluster, topics and partitions. */
 #include "core/wire/error.h"
+#include "net/tools/client/configs.h"
+#include "net/tools/client/leaders.h"
 #include "net/tools/rest/request.h"
-
-#include <stdlib.h>
 
 typedef struct metadata_response_metadata_response_topic rest_topic;
 typedef struct metadata_response_metadata_response_partition rest_partition;
 
-enum { REST_RESOURCE_TOPIC = 2, REST_NEW_PARTITIONS_MAX = 10000 };
+enum { REST_NEW_PARTITIONS_MAX = 10000 };
 
 /* clang-format off */
 __asm__(".pushsection .rodata\n"
@@ -87,12 +87,6 @@ const rest_topic *rest_described_topic(const struct rest_request *request)
     return ((const struct metadata_response *)request->call.response)->topics.items;
 }
 
-static int rest_compare_partitions(const void *a, const void *b)
-{
-    int32_t left = ((const rest_partition *)a)->partition_index, right = ((const rest_partition *)b)->partition_index;
-    return (left > right) - (left < right);
-}
-
 static void rest_topic_described(struct network_call *call)
 {
     struct rest_request *request = rest_request_of_call(call);
@@ -109,9 +103,7 @@ static void rest_topic_described(struct network_call *call)
         rest_fail(request, REST_NO_PARTITION, "Topic %.*s has no partition %d.", SLICE_ARG(request->topic),
                   request->partition);
     } else {
-        if (topic->partitions.count > 1)
-            qsort(topic->partitions.items, (size_t)topic->partitions.count, sizeof(rest_partition),
-                  rest_compare_partitions);
+        leaders_sort(call->response);
         request->next(request);
     }
 }
@@ -143,17 +135,11 @@ void rest_get_brokers(struct rest_request *request)
     rest_request_metadata(request, 0, rest_reply_brokers);
 }
 
-static int rest_compare_topics(const void *a, const void *b)
-{
-    return slice_compare(((const rest_topic *)a)->name, ((const rest_topic *)b)->name);
-}
-
 static void rest_reply_topics(struct rest_request *request)
 {
     struct metadata_response *response = request->call.response;
     struct json_writer *json = rest_json(request);
-    if (response->topics.count > 1)
-        qsort(response->topics.items, (size_t)response->topics.count, sizeof(rest_topic), rest_compare_topics);
+    leaders_sort_topics(response);
     json_write_open(json, '[');
     for (int32_t i = 0; i < response->topics.count; i++)
         if (!response->topics.items[i].is_internal)
@@ -260,8 +246,7 @@ void rest_get_partitions(struct rest_request *request)
 
 struct rest_configs {
     struct rest_request *request;
-    struct describe_configs_request_describe_configs_resource resource;
-    struct describe_configs_request message;
+    struct configs_query query;
     struct network_call call;
 };
 
@@ -297,15 +282,12 @@ static void rest_configs_done(struct network_call *call)
 static void rest_request_configs(struct rest_request *request)
 {
     struct rest_configs *configs = ARENA_NEW(request->arena, struct rest_configs);
-    if (configs != NULL)
-        *configs = (struct rest_configs){.request = request,
-                                         .resource = {.resource_type = REST_RESOURCE_TOPIC,
-                                                      .resource_name = request->topic,
-                                                      .configuration_keys.count = -1},
-                                         .message.resources = {&configs->resource, 1},
-                                         .call.done = rest_configs_done};
+    if (configs != NULL) {
+        *configs = (struct rest_configs){.request = request, .call.done = rest_configs_done};
+        configs_query_init(&configs->query, CONFIG_RESOURCE_TOPIC, request->topic, NULL);
+    }
     if (configs == NULL || network_send(&request->user->network.shared, &configs->call, NETWORK_ANY_BROKER,
-                                        API_DESCRIBE_CONFIGS, &configs->message) != ERR_OK)
+                                        API_DESCRIBE_CONFIGS, &configs->query.request) != ERR_OK)
         rest_fail_memory(request);
 }
 

@@ -1,4 +1,5 @@
 #include "io/base/duration.h"
+#include "net/tools/client/sort_names.h"
 #include "net/tools/sql/catalog.h"
 
 #include "core/wire/error.h"
@@ -229,8 +230,7 @@ bool sql_list_lag(struct sql_listing *listing)
     }
     if (!sql_listing_is_whole(listing))
         return false;
-    if (listing->row_count > 1)
-        qsort(listing->rows, (size_t)listing->row_count, sizeof *listing->rows, sql_compare_lag_rows);
+    SORT_ITEMS(listing->rows, listing->row_count, sql_compare_lag_rows);
     if ((sql_listing_uses(listing, SQL_LAG_END) || sql_listing_uses(listing, SQL_LAG_LAG)) &&
         !sql_listing_fill_offsets(listing, SQL_LAG_TOPIC, OFFSETS_LATEST, SQL_LAG_END))
         return false;

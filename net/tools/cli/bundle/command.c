@@ -260,7 +260,5 @@ int bundle_command(int argc, char **argv)
         bundle.config_file = BUNDLE_DEFAULT_CONFIG;
     cli.client.timeout_ms = cli_status_timeout_ms(&cli);
     cli.client.on_slow = NULL;
-    bool ok = bundle_write(&bundle, &options);
-    cli_disconnect(&cli);
-    return ok ? CLI_OK : CLI_FAILED;
+    return cli_finish(&cli, bundle_write(&bundle, &options));
 }

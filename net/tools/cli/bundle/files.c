@@ -6,8 +6,6 @@
 #include "io/real/capture.h"
 #include "net/tools/cli/bundle/bundle.h"
 
-#include <stdlib.h>
-
 enum {
     BUNDLE_VERIFY_COUNT = 20, /* segments */
     BUNDLE_VERIFY_TIMEOUT_MS = 60000,
@@ -62,8 +60,7 @@ static struct bundle_listing bundle_list(struct bundle *bundle, const char *dire
     for (size_t i = 0; i < listing.count; i++)
         if (fs_info(bundle->fs, listing.items[i].path, &listing.items[i].info) != ERR_OK)
             listing.items[i].info = (struct fs_info){.size = -1};
-    if (listing.count > 1)
-        qsort(listing.items, listing.count, sizeof *listing.items, bundle_compare_files);
+    SORT_ITEMS(listing.items, listing.count, bundle_compare_files);
     return listing;
 }
 

@@ -16,11 +16,6 @@ static bool is_offline(const struct cluster_partition *partition)
     return partition->leader < 0;
 }
 
-static json_t *json_bytes(int64_t bytes)
-{
-    return bytes < 0 ? json_null() : json_integer(bytes);
-}
-
 static json_t *json_partitions(const struct cluster_view *view, bool (*is_one)(const struct cluster_partition *))
 {
     json_t *list = json_array();
@@ -71,8 +66,8 @@ static void print_json(const struct cluster_view *view, const struct cluster_hea
                               json_pack("{s:i,s:o,s:i,s:o,s:s,s:i,s:i,s:o,s:o,s:o,s:b,s:b}", "id", b->id, "host",
                                         cli_json_text(b->host), "port", b->port, "rack", cli_json_text(b->rack),
                                         "state", state_names[b->state], "replicas", b->replicas, "leads", b->leads,
-                                        "bytes", json_bytes(b->bytes), "disk_bytes", json_bytes(b->disk_bytes),
-                                        "free_bytes", json_bytes(b->free_bytes), "reachable",
+                                        "bytes", cli_json_known(b->bytes), "disk_bytes", cli_json_known(b->disk_bytes),
+                                        "free_bytes", cli_json_known(b->free_bytes), "reachable",
                                         b->state == CLUSTER_UP && b->failure == NULL, "cordoned", b->is_cordoned));
     }
     cli_print_json(json_pack("{s:o,s:i,s:o,s:o,s:o,s:o,s:o,s:o}", "cluster_id", cli_json_text(view->id), "controller",

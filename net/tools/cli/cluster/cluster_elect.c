@@ -17,8 +17,8 @@ static bool elect_select(struct cli *cli, const char *name, int64_t partition,
 {
     struct slice topic = slice_from_string(name);
     struct metadata_response metadata;
-    if (client_metadata(&cli->client, &topic, 1, false, &metadata, &cli->arena) != ERR_OK)
-        return cli_error("%s", cli->client.why);
+    if (!cli_metadata(cli, &topic, 1, &metadata))
+        return false;
     if (metadata.topics.count != 1)
         return cli_unfit("Metadata");
     if (metadata.topics.items[0].error_code != KAFKA_ERROR_NONE)
@@ -117,11 +117,9 @@ int cluster_elect_command(int argc, char **argv)
     if (cli.word_count < 1 || cli.word_count > 2 || strcmp(cli.words[0], "elect") != 0 ||
         (is_preferred && is_unclean) || (partition_text != NULL && topic == NULL))
         return cli_misused(&cli);
-    if (partition_text != NULL && !cli_number_in("--partition", partition_text, 0, INT32_MAX, &partition))
+    if (!cli_number_in("--partition", partition_text, 0, INT32_MAX, &partition))
         return CLI_USAGE;
     if (!cli_connect(&cli))
         return CLI_FAILED;
-    bool is_done = elect_run(&cli, is_unclean, topic, partition);
-    cli_disconnect(&cli);
-    return is_done ? CLI_OK : CLI_FAILED;
+    return cli_finish(&cli, elect_run(&cli, is_unclean, topic, partition));
 }

@@ -297,8 +297,8 @@ static bool plan_report_stuck(const struct plan *plan)
 static int plan_run(struct cli *cli, enum plan_goal goal, const struct cluster_options *options)
 {
     int64_t megabytes = 0, at_once = 10;
-    if ((options->throttle != NULL && !cli_number_in("--throttle", options->throttle, 1, 1000000, &megabytes)) ||
-        (options->at_once != NULL && !cli_number_in("--at-once", options->at_once, 1, 10000, &at_once)))
+    if (!cli_number_in("--throttle", options->throttle, 1, 1000000, &megabytes) ||
+        !cli_number_in("--at-once", options->at_once, 1, 10000, &at_once))
         return CLI_USAGE;
     struct plan plan = {
         .cli = cli, .goal = goal, .topic = slice_from_string(options->topic), .factor = options->factor};

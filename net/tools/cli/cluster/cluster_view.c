@@ -56,7 +56,7 @@ int32_t cluster_internal_factor(const struct cluster_view *view, struct slice to
 static int by_place(const void *a, const void *b)
 {
     const struct cluster_partition *left = a, *right = b;
-    int order = cli_order(left->topic, right->topic);
+    int order = slice_compare(left->topic, right->topic);
     return order != 0 ? order : (left->index > right->index) - (left->index < right->index);
 }
 
@@ -109,8 +109,7 @@ static bool cluster_request_brokers(struct cluster_view *view)
                                                    .disk_bytes = -1,
                                                    .free_bytes = -1};
     }
-    if (view->broker_count > 1)
-        qsort(view->brokers, (size_t)view->broker_count, sizeof *view->brokers, by_id);
+    SORT_ITEMS(view->brokers, view->broker_count, by_id);
     return true;
 }
 
@@ -150,10 +149,8 @@ static bool cluster_request_partitions(struct cluster_view *view)
 {
     struct metadata_response response;
     struct cli *cli = view->cli;
-    if (client_metadata(&cli->client, NULL, -1, false, &response, &cli->arena) != ERR_OK) {
-        fprintf(stderr, "ringmain: %s\n", cli->client.why);
+    if (!cli_metadata(cli, NULL, -1, &response))
         return false;
-    }
     size_t count = 0;
     for (int32_t i = 0; i < response.topics.count; i++)
         count += (size_t)response.topics.items[i].partitions.count;
@@ -171,8 +168,7 @@ static bool cluster_request_partitions(struct cluster_view *view)
                                            .replicas = {from->replica_nodes.items, from->replica_nodes.count},
                                            .isr = {from->isr_nodes.items, from->isr_nodes.count}};
         }
-    if (view->partition_count > 1)
-        qsort(view->partitions, (size_t)view->partition_count, sizeof *view->partitions, by_place);
+    SORT_ITEMS(view->partitions, view->partition_count, by_place);
     return true;
 }
 

@@ -5,8 +5,6 @@
 #include "net/start/format_dirs.h"
 #include "net/tools/cli/table.h"
 
-#include <stdlib.h>
-
 typedef struct api_versions_response_supported_feature_key features_range;
 typedef struct update_features_request_feature_update_key features_update;
 
@@ -42,9 +40,7 @@ static bool features_read(struct cli *cli, struct api_versions_response *version
         return false;
     if (versions->error_code != KAFKA_ERROR_NONE)
         return cli_refused("Cannot describe the features", SLICE_NULL, versions->error_code, SLICE_NULL);
-    if (versions->supported_features.count > 1)
-        qsort(versions->supported_features.items, (size_t)versions->supported_features.count, sizeof(features_range),
-              features_compare);
+    SORT_ITEMS(versions->supported_features.items, versions->supported_features.count, features_compare);
     return true;
 }
 

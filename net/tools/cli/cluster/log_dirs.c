@@ -75,8 +75,7 @@ static bool dirs_read(struct dirs *dirs, int32_t broker)
         return false;
     if (response->error_code != KAFKA_ERROR_NONE)
         return cli_refused("Cannot describe the log directories", SLICE_NULL, response->error_code, SLICE_NULL);
-    if (response->results.count > 1)
-        qsort(response->results.items, (size_t)response->results.count, sizeof(dirs_result), dirs_compare_paths);
+    SORT_ITEMS(response->results.items, response->results.count, dirs_compare_paths);
     dirs->replicas = NULL;
     dirs->replica_count = 0;
     for (int32_t i = 0; i < response->results.count; i++)
@@ -95,16 +94,14 @@ static bool dirs_find_brokers(struct dirs *dirs, struct metadata_response *metad
 {
     struct cli *cli = &dirs->cli;
     struct slice topic = slice_from_string(dirs->topic);
-    if (client_metadata(&cli->client, &topic, dirs->topic != NULL, false, metadata, &cli->arena) != ERR_OK)
-        return cli_error("%s", cli->client.why);
+    if (!cli_metadata(cli, &topic, dirs->topic != NULL, metadata))
+        return false;
     if (metadata->topics.count > 0 && metadata->topics.items[0].error_code != KAFKA_ERROR_NONE)
         return cli_refused("Cannot find topic", topic, metadata->topics.items[0].error_code, SLICE_NULL);
     bool is_known = dirs->broker < 0;
     for (int32_t i = 0; i < metadata->brokers.count; i++)
         is_known |= metadata->brokers.items[i].node_id == dirs->broker;
-    if (metadata->brokers.count > 1)
-        qsort(metadata->brokers.items, (size_t)metadata->brokers.count, sizeof *metadata->brokers.items,
-              dirs_compare_brokers);
+    SORT_ITEMS(metadata->brokers.items, metadata->brokers.count, dirs_compare_brokers);
     return is_known || cli_error("Broker %d does not exist or is fenced.", (int)dirs->broker);
 }
 
@@ -113,11 +110,6 @@ static bool dirs_find_brokers(struct dirs *dirs, struct metadata_response *metad
 static const char *dirs_state(const dirs_result *dir)
 {
     return dir->error_code != KAFKA_ERROR_NONE ? "offline" : dir->is_cordoned ? "cordoned" : "online";
-}
-
-static json_t *dirs_json_bytes(int64_t bytes)
-{
-    return bytes < 0 ? json_null() : json_integer(bytes);
 }
 
 static json_t *dirs_json(const struct dirs *dirs, int32_t broker, const dirs_result *dir)
@@ -130,8 +122,8 @@ static json_t *dirs_json(const struct dirs *dirs, int32_t broker, const dirs_res
                                     one->of->partition_index, "bytes", (json_int_t)one->of->partition_size,
                                     "offset_lag", (json_int_t)one->of->offset_lag, "future", one->of->is_future_key));
     return json_pack("{s:i,s:o,s:s,s:o,s:o,s:o}", "broker", broker, "path", cli_json_text(dir->log_dir), "state",
-                     dirs_state(dir), "total_bytes", dirs_json_bytes(dir->total_bytes), "free_bytes",
-                     dirs_json_bytes(dir->usable_bytes), "replicas", replicas);
+                     dirs_state(dir), "total_bytes", cli_json_known(dir->total_bytes), "free_bytes",
+                     cli_json_known(dir->usable_bytes), "replicas", replicas);
 }
 
 static const struct cli_table dirs_table = {.gap = 2, .widths = {6, -8, 8, 10, 8, 8}};
@@ -341,12 +333,10 @@ int log_dirs_command(int argc, char **argv)
     bool is_describe = cli->word_count > 0 && strcmp(cli->words[0], "describe") == 0 && dirs.to == NULL;
     if ((!is_move && !is_describe) || cli->word_count > 2 || (partition != NULL && dirs.topic == NULL))
         return cli_misused(cli);
-    if ((broker != NULL && !cli_number_in("--broker", broker, 0, INT32_MAX, &dirs.broker)) ||
-        (partition != NULL && !cli_number_in("--partition", partition, 0, INT32_MAX, &dirs.partition)))
+    if (!cli_number_in("--broker", broker, 0, INT32_MAX, &dirs.broker) ||
+        !cli_number_in("--partition", partition, 0, INT32_MAX, &dirs.partition))
         return CLI_USAGE;
     if (!cli_connect(cli))
         return CLI_FAILED;
-    bool ok = is_move ? dirs_move(&dirs) : dirs_describe(&dirs);
-    cli_disconnect(cli);
-    return ok ? CLI_OK : CLI_FAILED;
+    return cli_finish(cli, is_move ? dirs_move(&dirs) : dirs_describe(&dirs));
 }

@@ -165,8 +165,7 @@ int cluster_preflight(struct cli *cli, const struct cluster_options *options)
 {
     struct preflight preflight = {.cli = cli};
     if (client_metadata(&cli->client, NULL, -1, false, &preflight.metadata, &cli->arena) != ERR_OK) {
-        fprintf(stderr, "ringmain: %s\nFor a listener with TLS or SASL, give --command-config FILE.\n",
-                cli->client.why);
+        cli_error("%s\nFor a listener with TLS or SASL, give --command-config FILE.", cli->client.why);
         return CLI_FAILED;
     }
     preflight.problems = json_array();

@@ -27,8 +27,7 @@ static bool ends_with(const char *path, const char *ending)
 
 static bool broken(const struct dump *dump, size_t pos, const char *what)
 {
-    fprintf(stderr, "ringmain: %s is corrupt at byte %zu: %s.\n", dump->path, pos, what);
-    return false;
+    return cli_error("%s is corrupt at byte %zu: %s.", dump->path, pos, what);
 }
 
 static bool has_log(const struct dump *dump)
@@ -203,7 +202,7 @@ static bool read_log(const struct dump *dump, void **data, size_t *length)
         return true;
     enum err err = fs_read_file(io_fs(client->io), client->mem, path, FILE_LIMIT, data, length);
     if (err != ERR_OK && err != ERR_NOT_FOUND)
-        fprintf(stderr, "ringmain: Cannot read %s: %s.\n", path, err_text(err));
+        cli_error("Cannot read %s: %s.", path, err_text(err));
     return err == ERR_OK || err == ERR_NOT_FOUND;
 }
 
@@ -227,10 +226,8 @@ static bool dump_file(struct dump *dump)
     size_t length;
     struct client *client = &dump->cli->client;
     enum err err = fs_read_file(io_fs(client->io), client->mem, dump->path, FILE_LIMIT, &data, &length);
-    if (err != ERR_OK) {
-        fprintf(stderr, "ringmain: Cannot read %s: %s.\n", dump->path, err_text(err));
-        return false;
-    }
+    if (err != ERR_OK)
+        return cli_error("Cannot read %s: %s.", dump->path, err_text(err));
     dump->bytes = slice_of(data, length);
     dump->beside = (struct dump_beside){0};
     if (!dump->verify)
@@ -275,6 +272,5 @@ int dump_command(int argc, char **argv)
         dump.path = cli.words[i];
         ok &= dump_file(&dump);
     }
-    cli_disconnect(&cli);
-    return ok ? CLI_OK : CLI_FAILED;
+    return cli_finish(&cli, ok);
 }

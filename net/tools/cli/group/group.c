@@ -22,7 +22,7 @@ enum { AT_END = -1, AT_BEGINNING = -2, NAME_SHOWN_BYTES = 300 };
 static int by_id(const void *a, const void *b)
 {
     const struct list_groups_response_listed_group *left = a, *right = b;
-    return cli_order(left->group_id, right->group_id);
+    return slice_compare(left->group_id, right->group_id);
 }
 
 /* GROUP_TYPE_COUNT: there is no such type. */
@@ -46,15 +46,9 @@ static bool list_broker(struct cli *cli, int32_t node, const struct list_groups_
                         const char *wanted_type, json_t *groups)
 {
     struct list_groups_response response;
-    int64_t until_ns = 0;
-    do {
-        if (!cli_call(cli, node, API_LIST_GROUPS, request, &response))
-            return false;
-    } while (cli_await_coordinator(cli, response.error_code, &until_ns));
-    if (response.error_code != KAFKA_ERROR_NONE)
-        return cli_refused("Cannot list the groups of a broker", SLICE_NULL, response.error_code, SLICE_NULL);
-    if (response.groups.count > 1)
-        qsort(response.groups.items, (size_t)response.groups.count, sizeof *response.groups.items, by_id);
+    if (!group_list_at(cli, node, request, &response))
+        return false;
+    SORT_ITEMS(response.groups.items, response.groups.count, by_id);
     for (int32_t i = 0; i < response.groups.count; i++) {
         const struct list_groups_response_listed_group *group = &response.groups.items[i];
         const char *type = type_name_of(group->group_type);
@@ -101,28 +95,18 @@ static bool list(struct cli *cli, const struct group_options *options)
         states[i] = slice_from_string(options->states[i]);
     request.states_filter.items = states;
     request.states_filter.count = options->state_count;
-    if (client_metadata(&cli->client, NULL, 0, false, &metadata, &cli->arena) != ERR_OK) {
-        fprintf(stderr, "ringmain: %s\n", cli->client.why);
+    if (!cli_metadata(cli, NULL, 0, &metadata))
         return false;
-    }
     json_t *groups = json_array();
     bool ok = true;
     for (int32_t i = 0; ok && i < metadata.brokers.count; i++)
         ok = list_broker(cli, metadata.brokers.items[i].node_id, &request, options->type, groups);
-    if (cli->json && ok)
-        cli_print_json(groups);
-    else
-        json_decref(groups);
+    cli_print_json_if(cli->json && ok, groups);
     return ok;
 }
 
 /* ---- describe -----------------------------------------------------------------------------------------------------
  */
-
-static json_t *known(int64_t value)
-{
-    return value < 0 ? json_null() : json_integer(value);
-}
 
 static void print_number(int64_t value, int width)
 {
@@ -150,8 +134,8 @@ static json_t *describe_positions(const struct group_view *view)
                    p->member == NULL ? "-" : (const char *)p->member->member_id.data);
         }
         json_array_append_new(list, json_pack("{s:o,s:i,s:o,s:o,s:o,s:o}", "topic", cli_json_text(p->topic),
-                                              "partition", p->partition, "committed", known(p->committed), "end",
-                                              known(p->end), "lag", known(lag), "member",
+                                              "partition", p->partition, "committed", cli_json_known(p->committed),
+                                              "end", cli_json_known(p->end), "lag", cli_json_known(lag), "member",
                                               p->member == NULL ? json_null() : cli_json_text(p->member->member_id)));
     }
     return list;
@@ -238,27 +222,14 @@ static bool describe_one(struct cli *cli, const char *id, json_t *documents)
         printf(", %d members\n", described->members.count);
     }
     json_t *members = describe_members(&view, &overview);
-    json_array_append_new(documents,
-                          json_pack("{s:o,s:s,s:o,s:o,s:o,s:o,s:i,s:o,s:o}", "group", cli_json_word(id), "type",
-                                    group_type_name(view.type), "epoch", known(is_classic ? -1 : overview.epoch),
-                                    "state", cli_json_text(described->group_state), "protocol_type",
-                                    cli_json_text(described->protocol_type), "protocol",
-                                    cli_json_text(described->protocol_data), "coordinator", view.coordinator, "members",
-                                    members, "offsets", describe_positions(&view)));
+    json_array_append_new(documents, json_pack("{s:o,s:s,s:o,s:o,s:o,s:o,s:i,s:o,s:o}", "group", cli_json_word(id),
+                                               "type", group_type_name(view.type), "epoch",
+                                               cli_json_known(is_classic ? -1 : overview.epoch), "state",
+                                               cli_json_text(described->group_state), "protocol_type",
+                                               cli_json_text(described->protocol_type), "protocol",
+                                               cli_json_text(described->protocol_data), "coordinator", view.coordinator,
+                                               "members", members, "offsets", describe_positions(&view)));
     return !cli->arena.failed || cli_out_of_memory();
-}
-
-static bool describe(struct cli *cli)
-{
-    json_t *documents = json_array();
-    bool ok = true;
-    for (int i = 1; i < cli->word_count; i++)
-        ok &= describe_one(cli, cli->words[i], documents);
-    if (cli->json)
-        cli_print_json(documents);
-    else
-        json_decref(documents);
-    return ok;
 }
 
 /* ---- reset-offsets ------------------------------------------------------------------------------------------------
@@ -368,7 +339,8 @@ static json_t *tell_reset(const struct group_view *view)
             printf("\n");
         }
         json_array_append_new(list, json_pack("{s:o,s:i,s:o,s:o}", "topic", cli_json_text(p->topic), "partition",
-                                              p->partition, "was", known(p->committed), "is", known(p->chosen)));
+                                              p->partition, "was", cli_json_known(p->committed), "is",
+                                              cli_json_known(p->chosen)));
     }
     return list;
 }
@@ -377,14 +349,14 @@ static json_t *tell_reset(const struct group_view *view)
 static bool choose_partitions(struct group_view *view, const struct group_options *options)
 {
     int64_t partition = -1;
-    if (options->partition != NULL && !cli_number_in("--partition", options->partition, 0, INT32_MAX, &partition))
+    if (!cli_number_in("--partition", options->partition, 0, INT32_MAX, &partition))
         return false;
     struct group_overview overview;
     if (!group_describe_as(view, GROUP_TYPE_SHARE, &overview))
         return false;
     struct group_view committed = *view;
     committed.items = NULL;
-    committed.count = committed.capacity = 0;
+    committed.count = 0;
     if (!group_read_offsets(&committed))
         return false;
     if (options->topic_count == 0)
@@ -405,10 +377,8 @@ static bool reset_offsets(struct cli *cli, const struct group_options *options)
     struct group_view view;
     if (!group_open(&view, cli, cli->words[1]) || !choose_partitions(&view, options) || !choose(&view, options))
         return false;
-    if (view.count == 0) {
-        fprintf(stderr, "ringmain: Group %s has no offsets committed. Select topics with --topic.\n", cli->words[1]);
-        return false;
-    }
+    if (view.count == 0)
+        return cli_error("Group %s has no offsets committed. Select topics with --topic.", cli->words[1]);
     for (int32_t i = 0; i < view.count; i++)
         if (view.items[i].chosen < 0)
             return cli_refused("Cannot list the offsets of topic", view.items[i].topic,
@@ -416,17 +386,14 @@ static bool reset_offsets(struct cli *cli, const struct group_options *options)
     if (!options->dry_run && !(view.type == GROUP_TYPE_SHARE ? group_alter_share_offsets(&view) : commit(&view)))
         return false;
     json_t *told = tell_reset(&view);
-    if (cli->json)
-        cli_print_json(told);
-    else
-        json_decref(told);
+    cli_print_json_if(cli->json, told);
     return true;
 }
 
 /* ---- delete -------------------------------------------------------------------------------------------------------
  */
 
-static bool delete_one(struct cli *cli, const char *id)
+static bool delete_one(struct cli *cli, const char *id, json_t *deleted)
 {
     struct group_view view;
     struct delete_groups_request request;
@@ -445,24 +412,8 @@ static bool delete_one(struct cli *cli, const char *id)
         return cli_refused("Cannot delete group", view.id, error, response.results.items[0].error_message);
     if (!cli->json)
         printf("deleted %s\n", id);
+    json_array_append_new(deleted, cli_json_word(id));
     return true;
-}
-
-static bool delete_groups(struct cli *cli)
-{
-    bool ok = true;
-    json_t *deleted = json_array();
-    for (int i = 1; i < cli->word_count; i++) {
-        bool one = delete_one(cli, cli->words[i]);
-        if (one)
-            json_array_append_new(deleted, cli_json_word(cli->words[i]));
-        ok &= one;
-    }
-    if (cli->json)
-        cli_print_json(deleted);
-    else
-        json_decref(deleted);
-    return ok;
 }
 
 typedef struct offset_delete_request_offset_delete_request_topic delete_topic;
@@ -544,10 +495,10 @@ static bool run(struct cli *cli, const struct group_options *options)
     if (strcmp(cli->words[0], "list") == 0)
         return list(cli, options);
     if (strcmp(cli->words[0], "describe") == 0)
-        return describe(cli);
+        return cli_for_each_name(cli, describe_one);
     if (strcmp(cli->words[0], "reset-offsets") == 0)
         return reset_offsets(cli, options);
-    return strcmp(cli->words[0], "delete") == 0 ? delete_groups(cli) : delete_offsets(cli, options);
+    return strcmp(cli->words[0], "delete") == 0 ? cli_for_each_name(cli, delete_one) : delete_offsets(cli, options);
 }
 
 int group_command(int argc, char **argv)
@@ -592,7 +543,5 @@ int group_command(int argc, char **argv)
         return group_lag(&cli, &options.lag);
     if (!cli_connect(&cli))
         return CLI_FAILED;
-    bool ok = run(&cli, &options);
-    cli_disconnect(&cli);
-    return ok ? CLI_OK : CLI_FAILED;
+    return cli_finish(&cli, run(&cli, &options));
 }

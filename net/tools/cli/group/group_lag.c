@@ -3,7 +3,6 @@
 #include "core/wire/error.h"
 #include "core/wire/text.h"
 #include "net/tools/cli/admin_commands.h"
-#include "net/tools/cli/coordinator.h"
 #include "net/tools/cli/group/group_view.h"
 #include "net/tools/cli/table.h"
 #include "net/tools/client/sort_names.h"
@@ -35,22 +34,11 @@ static bool lag_list_groups_at(struct cli *cli, int32_t node, struct slice **nam
     struct list_groups_request request;
     struct list_groups_response response;
     WIRE_DEFAULTS(list_groups_request_schema, &request);
-    int64_t until_ns = 0;
-    do {
-        if (!cli_call(cli, node, API_LIST_GROUPS, &request, &response))
-            return false;
-    } while (cli_await_coordinator(cli, response.error_code, &until_ns));
-    if (response.error_code != KAFKA_ERROR_NONE)
-        return cli_refused("Cannot list the groups of a broker", SLICE_NULL, response.error_code, SLICE_NULL);
-    struct slice *all = ARENA_ARRAY(&cli->arena, struct slice, (size_t)*count + (size_t)response.groups.count + 1);
-    if (all == NULL)
-        return cli_out_of_memory();
-    for (int32_t i = 0; i < *count; i++)
-        all[i] = (*names)[i];
+    if (!group_list_at(cli, node, &request, &response))
+        return false;
     for (int32_t i = 0; i < response.groups.count; i++)
-        all[(*count)++] = response.groups.items[i].group_id;
-    *names = all;
-    return true;
+        ARRAY_APPEND(&cli->arena, *names, *count, &response.groups.items[i].group_id);
+    return !cli->arena.failed || cli_out_of_memory();
 }
 
 /* The groups that the command line names, or else all. */
@@ -58,15 +46,13 @@ static bool lag_select_groups(struct cli *cli, const struct metadata_response *m
                               int32_t *count)
 {
     *count = cli->word_count - 1;
-    *names = ARENA_ARRAY(&cli->arena, struct slice, (size_t)cli->word_count);
-    if (*names == NULL)
-        return cli_out_of_memory();
-    for (int32_t i = 0; i < *count; i++)
-        (*names)[i] = slice_from_string(cli->words[i + 1]);
+    *names = NULL;
+    if (*count > 0 && !cli_names(cli, names))
+        return false;
     for (int32_t i = 0; cli->word_count == 1 && i < metadata->brokers.count; i++)
         if (!lag_list_groups_at(cli, metadata->brokers.items[i].node_id, names, count))
             return false;
-    sort_names(*names, (size_t)*count);
+    *count = (int32_t)sort_names_distinct(*names, (size_t)*count);
     return true;
 }
 
@@ -117,14 +103,13 @@ static bool lag_read(struct cli *cli, struct lag_sample *sample)
     struct metadata_response metadata;
     struct slice *names;
     int32_t count;
-    if (client_metadata(&cli->client, NULL, -1, false, &metadata, &cli->arena) != ERR_OK)
-        return cli_error("%s", cli->client.why);
+    if (!cli_metadata(cli, NULL, -1, &metadata))
+        return false;
     if (!lag_select_groups(cli, &metadata, &names, &count))
         return false;
     bool ok = true;
     for (int32_t i = 0; i < count; i++)
-        if (i == 0 || !slice_equal(names[i - 1], names[i]))
-            ok &= lag_read_group(cli, &metadata, names[i], sample);
+        ok &= lag_read_group(cli, &metadata, names[i], sample);
     return ok;
 }
 
@@ -245,8 +230,8 @@ int group_lag(struct cli *cli, const struct group_lag_options *options)
 {
     int64_t interval_ms = 5000, count = options->watches || options->interval != NULL ? 0 : 1;
     struct lag_sample samples[2] = {0};
-    if ((options->interval != NULL && !cli_number_in("--interval", options->interval, 1, 3600000, &interval_ms)) ||
-        (options->count != NULL && !cli_number_in("--count", options->count, 1, INT64_MAX, &count)))
+    if (!cli_number_in("--interval", options->interval, 1, 3600000, &interval_ms) ||
+        !cli_number_in("--count", options->count, 1, INT64_MAX, &count))
         return CLI_USAGE;
     if (!cli_connect(cli))
         return CLI_FAILED;
@@ -255,6 +240,5 @@ int group_lag(struct cli *cli, const struct group_lag_options *options)
     bool ok = lag_watch(cli, samples, (int)interval_ms, count);
     for (size_t i = 0; i < COUNT_OF(samples); i++)
         arena_fini(&samples[i].arena);
-    cli_disconnect(cli);
-    return ok ? CLI_OK : CLI_FAILED;
+    return cli_finish(cli, ok);
 }

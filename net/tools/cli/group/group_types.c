@@ -1,6 +1,5 @@
 /* The requests of the `group` command that only consumer, share and streams groups have. */
 #include "core/wire/error.h"
-#include "net/tools/cli/coordinator.h"
 #include "net/tools/cli/group/group_view.h"
 
 enum { GROUP_TYPES_PAUSE_MS = 200 };

@@ -1,9 +1,6 @@
 #include "net/tools/cli/group/group_view.h"
 
 #include "core/wire/error.h"
-#include "net/tools/cli/coordinator.h"
-
-#include <stdlib.h>
 
 enum { PAUSE_MS = 200, FIRST_WITH_MANY_GROUPS = 8 };
 
@@ -12,10 +9,19 @@ bool group_open(struct group_view *view, struct cli *cli, const char *id)
     *view = (struct group_view){.cli = cli, .id = slice_from_string(id)};
     if (!cli_find_coordinator(cli, CLIENT_COORDINATOR_GROUP, view->id, &view->coordinator))
         return false;
-    if (client_metadata(&cli->client, NULL, -1, false, &view->metadata, &cli->arena) == ERR_OK)
-        return true;
-    fprintf(stderr, "ringmain: %s\n", cli->client.why);
-    return false;
+    return cli_metadata(cli, NULL, -1, &view->metadata);
+}
+
+bool group_list_at(struct cli *cli, int32_t node, const struct list_groups_request *request,
+                   struct list_groups_response *response)
+{
+    int64_t until_ns = 0;
+    do {
+        if (!cli_call(cli, node, API_LIST_GROUPS, request, response))
+            return false;
+    } while (cli_await_coordinator(cli, response->error_code, &until_ns));
+    return response->error_code == KAFKA_ERROR_NONE ||
+           cli_refused("Cannot list the groups of a broker", SLICE_NULL, response->error_code, SLICE_NULL);
 }
 
 static bool describe_classic(struct group_view *view, group_described *described)
@@ -86,17 +92,10 @@ struct group_position *group_add_position(struct group_view *view, struct slice 
     struct group_position *has = find_position(view, topic == NULL ? name : topic->name, partition);
     if (has != NULL)
         return has;
-    if (view->count == view->capacity) {
-        int32_t capacity = view->capacity == 0 ? 64 : view->capacity * 2;
-        struct group_position *items = ARENA_ARRAY(&view->cli->arena, struct group_position, (size_t)capacity);
-        if (items == NULL)
-            return NULL;
-        for (int32_t i = 0; i < view->count; i++)
-            items[i] = view->items[i];
-        view->items = items;
-        view->capacity = capacity;
-    }
-    struct group_position *position = &view->items[view->count++];
+    ARRAY_APPEND(&view->cli->arena, view->items, view->count, &(struct group_position){0});
+    if (view->cli->arena.failed)
+        return NULL;
+    struct group_position *position = &view->items[view->count - 1];
     *position = (struct group_position){.topic = topic == NULL ? name : topic->name,
                                         .topic_id = topic == NULL ? id : topic->topic_id,
                                         .partition = partition,
@@ -136,7 +135,7 @@ bool group_add_topic(struct group_view *view, const char *name, int32_t partitio
             return cli_out_of_memory();
     }
     if (!found)
-        fprintf(stderr, "ringmain: Topic %s has no partition %d.\n", name, partition);
+        cli_error("Topic %s has no partition %d.", name, partition);
     return found;
 }
 
@@ -149,8 +148,7 @@ static int by_place(const void *a, const void *b)
 
 void group_sort(struct group_view *view)
 {
-    if (view->count > 0)
-        qsort(view->items, (size_t)view->count, sizeof *view->items, by_place);
+    SORT_ITEMS(view->items, view->count, by_place);
 }
 
 /* ---- committed offsets --------------------------------------------------------------------------------------------
@@ -214,10 +212,8 @@ bool group_read_offsets(struct group_view *view)
     request.groups.items = &group;
     request.groups.count = 1;
     int version = client_version(&view->cli->client, view->coordinator, API_OFFSET_FETCH);
-    if (version < 0) {
-        fprintf(stderr, "ringmain: %s\n", view->cli->client.why);
-        return false;
-    }
+    if (version < 0)
+        return cli_error("%s", view->cli->client.why);
     for (int waited_ms = 0;; waited_ms += PAUSE_MS) {
         if (!cli_call(view->cli, view->coordinator, API_OFFSET_FETCH, &request, &response))
             return false;

@@ -31,9 +31,12 @@ struct group_view {
     enum group_type type;              /* classic until a description says otherwise */
     struct metadata_response metadata; /* of all topics */
     struct group_position *items;      /* sorted by topic and partition */
-    int32_t count, capacity;
+    int32_t count;
 };
 
+/* The groups of one broker, waiting while its coordinator is loading. */
+bool group_list_at(struct cli *cli, int32_t node, const struct list_groups_request *request,
+                   struct list_groups_response *response);
 /* Finds the coordinator, waiting while there is none, and asks for all topics. */
 bool group_open(struct group_view *view, struct cli *cli, const char *id);
 /* Of whatever type the group is. */

@@ -11,10 +11,8 @@ bool consumer_find_leaders(struct consumer *consumer)
     struct metadata_response response;
     struct cli *cli = consumer->cli;
     arena_reset(&cli->arena);
-    if (client_metadata(&cli->client, &consumer->topic, 1, false, &response, &cli->arena) != ERR_OK) {
-        fprintf(stderr, "ringmain: %s\n", cli->client.why);
+    if (!cli_metadata(cli, &consumer->topic, 1, &response))
         return false;
-    }
     const struct metadata_response_metadata_response_topic *topic = &response.topics.items[0];
     if (response.topics.count != 1 || topic->error_code != KAFKA_ERROR_NONE)
         return cli_refused("Cannot consume topic", consumer->topic,
@@ -35,8 +33,7 @@ static bool take_all_partitions(struct consumer *consumer)
         if (consumer->only < 0 || consumer->only == i)
             consumer->positions[consumer->position_count++].partition = i;
     if (consumer->position_count == 0)
-        fprintf(stderr, "ringmain: Topic %.*s has no partition %lld.\n", SLICE_ARG(consumer->topic),
-                (long long)consumer->only);
+        cli_error("Topic %.*s has no partition %lld.", SLICE_ARG(consumer->topic), (long long)consumer->only);
     return consumer->position_count > 0;
 }
 
@@ -173,8 +170,7 @@ static bool report_failure(struct consumer *consumer)
     if (failure->range == NULL || failure->err == ERR_NO_MEMORY)
         return cli_out_of_memory();
     if (failure->is_truncated) {
-        fprintf(stderr, "ringmain: %s Continuing at offset %lld.\n", failure->why,
-                (long long)failure->truncation_offset);
+        cli_error("%s Continuing at offset %lld.", failure->why, (long long)failure->truncation_offset);
         reader_seek(&consumer->reader, failure->range, failure->truncation_offset, failure->range->end_offset);
         return true;
     }
@@ -280,7 +276,7 @@ static bool choose(struct consumer *consumer, const char *const *texts)
     static const int64_t most[] = {INT32_MAX, INT64_MAX, INT64_MAX, INT64_MAX};
     int64_t *const values[] = {&consumer->only, &consumer->offset, &consumer->timestamp, &consumer->count};
     for (size_t i = 0; i < COUNT_OF(names); i++) {
-        if (texts[i] != NULL && !cli_number_in(names[i], texts[i], 0, most[i], values[i]))
+        if (!cli_number_in(names[i], texts[i], 0, most[i], values[i]))
             return false;
     }
     consumer->reads_committed = strcmp(texts[4], "committed") == 0;
@@ -288,7 +284,7 @@ static bool choose(struct consumer *consumer, const char *const *texts)
         return cli_error("--isolation must be committed or uncommitted, not '%s'.", texts[4]);
     const char *wrong = format_check(consumer->format);
     if (wrong != NULL)
-        fprintf(stderr, "ringmain: --format is not valid: %s.\n", wrong);
+        cli_error("--format is not valid: %s.", wrong);
     return wrong == NULL;
 }
 
@@ -350,7 +346,7 @@ int consume_command(int argc, char **argv)
     if (code >= 0)
         return code;
     if (cli.word_count != 1 || beginning + end + (texts[1] != NULL) + (texts[2] != NULL) > 1) {
-        fprintf(stderr, "ringmain: Give one topic and at most one of --beginning, --end, --offset and --timestamp.\n");
+        cli_error("Give one topic and at most one of --beginning, --end, --offset and --timestamp.");
         return cli_misused(&cli);
     }
     if (!may_combine(texts, beginning || end, group, instance, share))
@@ -367,6 +363,5 @@ int consume_command(int argc, char **argv)
     bool ok = share != NULL ? consume_share(&consumer, share) : consume(&consumer, group, instance);
     if (cli_is_terminal())
         fprintf(stderr, "Consumed %lld records.\n", (long long)consumer.printed);
-    cli_disconnect(&cli);
-    return ok ? CLI_OK : CLI_FAILED;
+    return cli_finish(&cli, ok);
 }

@@ -23,8 +23,8 @@ static bool share_print_records(struct consumer *consumer, struct share_consumer
     int16_t error = share_consumer_commit(member);
     member->client->interrupts += interrupts;
     if (error != KAFKA_ERROR_NONE)
-        fprintf(stderr, "ringmain: The acknowledgement failed with %s, so some records may be delivered again.\n",
-                kafka_error_name(error) != NULL ? kafka_error_name(error) : "an unknown error");
+        cli_error("The acknowledgement failed with %s, so some records may be delivered again.",
+                  kafka_error_name(error) != NULL ? kafka_error_name(error) : "an unknown error");
     return err == ERR_OK || err == ERR_NOT_FOUND ||
            cli_error("Cannot read a batch of partition %d: %s.", (int)record.partition, err_text(err));
 }

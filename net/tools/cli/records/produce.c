@@ -63,7 +63,7 @@ static bool refused_lines(const struct produce *produce, const struct sender_ref
     fprintf(stderr, ": Topic %.*s rejected the input: %s: %s%s\n", SLICE_ARG(produce->topic),
             kafka_error_name(refusal->error), why, names_key ? "" : " (See the topic's max.message.bytes.)");
     if (refusal->is_incomplete)
-        fprintf(stderr, "ringmain: Some of the earlier lines were not written either.\n");
+        cli_error("Some of the earlier lines were not written either.");
     return false;
 }
 
@@ -79,7 +79,7 @@ static bool fine(struct produce *produce, enum err err)
                            refusal->message[0] == '\0' ? SLICE_NULL : slice_from_string(refusal->message));
     if (produce->cli->client.interrupts > 0)
         return false; /* it was meant to end */
-    fprintf(stderr, "ringmain: %s\n", err == ERR_NO_MEMORY ? "Out of memory." : produce->cli->client.why);
+    cli_error("%s", err == ERR_NO_MEMORY ? "Out of memory." : produce->cli->client.why);
     return false;
 }
 
@@ -128,9 +128,8 @@ static bool line_is_too_long(struct produce *produce)
 {
     if (produce->txn_id == NULL && !fine(produce, sender_flush(produce->sender)))
         return false;
-    fprintf(stderr, "ringmain: %s, line %lld: The line is longer than %d bytes.\n", name_of(produce, produce->input),
-            (long long)(produce->record_count + 1 - produce->lines[produce->input]), SENDER_RECORD_MAX_BYTES);
-    return false;
+    return cli_error("%s, line %lld: The line is longer than %d bytes.", name_of(produce, produce->input),
+                     (long long)(produce->record_count + 1 - produce->lines[produce->input]), SENDER_RECORD_MAX_BYTES);
 }
 
 static bool keep_piece(struct produce *produce, const char *piece, size_t length)
@@ -201,8 +200,7 @@ static bool add_input(struct produce *produce, int input, FILE *file)
         if (!console_read(file, chunk, sizeof chunk, &got, &why)) {
             if (produce->txn_id == NULL && !fine(produce, sender_flush(produce->sender)))
                 return false;
-            fprintf(stderr, "ringmain: Cannot read %s: %s.\n", name_of(produce, input), why);
-            return false;
+            return cli_error("Cannot read %s: %s.", name_of(produce, input), why);
         }
         if (!add_chunk(produce, chunk, got))
             return false;
@@ -217,10 +215,8 @@ static bool add_header(struct produce *produce, const char *text)
 {
     const char *equals = strchr(text, '=');
     size_t key = equals == NULL ? 0 : (size_t)(equals - text), value = equals == NULL ? 0 : strlen(equals + 1);
-    if (key == 0 || key + value + 20 > sizeof produce->headers - produce->headers_length) {
-        fprintf(stderr, "ringmain: The header '%s' is too long or not of the form KEY=VALUE.\n", text);
-        return false;
-    }
+    if (key == 0 || key + value + 20 > sizeof produce->headers - produce->headers_length)
+        return cli_error("The header '%s' is too long or not of the form KEY=VALUE.", text);
     produce->headers_length +=
         batch_put_header(produce->headers + produce->headers_length, slice_of(text, key), slice_of(equals + 1, value));
     produce->header_count++;
@@ -232,32 +228,26 @@ static const char *const codecs[] = {"none", "gzip", "snappy", "lz4", "zstd"};
 static bool choose(struct produce *produce, const char *acks, const char *codec, const char *partition)
 {
     produce->acks = acks == NULL || strcmp(acks, "all") == 0 ? -1 : strcmp(acks, "1") == 0 ? 1 : 0;
-    if (acks != NULL && strcmp(acks, "all") != 0 && strcmp(acks, "1") != 0 && strcmp(acks, "0") != 0) {
-        fprintf(stderr, "ringmain: --acks must be 0, 1 or all, not '%s'.\n", acks);
-        return false;
-    }
+    if (acks != NULL && strcmp(acks, "all") != 0 && strcmp(acks, "1") != 0 && strcmp(acks, "0") != 0)
+        return cli_error("--acks must be 0, 1 or all, not '%s'.", acks);
     produce->codec = COMPRESS_NONE;
     for (size_t i = 0; codec != NULL && i <= COUNT_OF(codecs); i++) {
-        if (i == COUNT_OF(codecs)) {
-            fprintf(stderr, "ringmain: --compression must be none, gzip, snappy, lz4 or zstd, not '%s'.\n", codec);
-            return false;
-        }
+        if (i == COUNT_OF(codecs))
+            return cli_error("--compression must be none, gzip, snappy, lz4 or zstd, not '%s'.", codec);
         if (strcmp(codec, codecs[i]) == 0) {
             produce->codec = (int)i;
             break;
         }
     }
     produce->forced = -1;
-    return partition == NULL || cli_number_in("--partition", partition, 0, INT32_MAX, &produce->forced);
+    return cli_number_in("--partition", partition, 0, INT32_MAX, &produce->forced);
 }
 
 static bool choose_separator(struct produce *produce, const char *text)
 {
     size_t length = text == NULL ? 0 : strlen(text);
-    if (text != NULL && (length == 0 || length >= SEPARATOR_MAX)) {
-        fprintf(stderr, "ringmain: --key-separator is %s.\n", length == 0 ? "empty" : "too long");
-        return false;
-    }
+    if (text != NULL && (length == 0 || length >= SEPARATOR_MAX))
+        return cli_error("--key-separator is %s.", length == 0 ? "empty" : "too long");
     if (text != NULL)
         memcpy(produce->separator, text, length + 1);
     produce->separator_length = format_unescape(produce->separator);
@@ -267,24 +257,22 @@ static bool choose_separator(struct produce *produce, const char *text)
 static bool choose_transaction(struct produce *produce, const char *timeout)
 {
     produce->txn_timeout_ms = TRANSACTION_TIMEOUT_MS;
-    if (timeout != NULL && !cli_number_in("--transaction-timeout-ms", timeout, 1, INT32_MAX, &produce->txn_timeout_ms))
+    if (!cli_number_in("--transaction-timeout-ms", timeout, 1, INT32_MAX, &produce->txn_timeout_ms))
         return false;
-    if (produce->txn_id != NULL && (produce->acks != -1 || produce->unordered)) {
-        fprintf(stderr, "ringmain: --transactional-id needs --acks all and excludes --no-idempotence.\n");
-        return false;
-    }
+    if (produce->txn_id != NULL && (produce->acks != -1 || produce->unordered))
+        return cli_error("--transactional-id needs --acks all and excludes --no-idempotence.");
     return true;
 }
 
 static bool transaction_fine(struct produce *produce, enum err err)
 {
     if (err == ERR_UNSUPPORTED)
-        fprintf(stderr, "ringmain: The brokers are too old for --transactional-id, which needs Apache Kafka 4.0.\n");
+        cli_error("The brokers are too old for --transactional-id, which needs Apache Kafka 4.0.");
     else if (err == ERR_INVALID)
         return cli_refused("The transaction failed for transactional id", produce->transaction.id,
                            produce->transaction.error, SLICE_NULL);
     else if (err != ERR_OK && produce->cli->client.interrupts == 0)
-        fprintf(stderr, "ringmain: %s\n", err == ERR_NO_MEMORY ? "Out of memory." : produce->cli->client.why);
+        cli_error("%s", err == ERR_NO_MEMORY ? "Out of memory." : produce->cli->client.why);
     return err == ERR_OK;
 }
 
@@ -322,9 +310,8 @@ static bool open_sender(struct produce *produce)
     int32_t count = sender_partitions(produce->sender);
     if (produce->forced < count)
         return true;
-    fprintf(stderr, "ringmain: Topic %.*s has %d partitions, so there is no partition %lld.\n",
-            SLICE_ARG(produce->topic), count, (long long)produce->forced);
-    return false;
+    return cli_error("Topic %.*s has %d partitions, so there is no partition %lld.", SLICE_ARG(produce->topic), count,
+                     (long long)produce->forced);
 }
 
 static bool run(struct produce *produce)
@@ -408,6 +395,5 @@ int produce_command(int argc, char **argv)
         report(&produce);
     sender_close(produce.sender);
     mem_free(cli.client.mem, produce.line, produce.line_capacity);
-    cli_disconnect(&cli);
-    return ok ? CLI_OK : CLI_FAILED;
+    return cli_finish(&cli, ok);
 }

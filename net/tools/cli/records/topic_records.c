@@ -20,8 +20,8 @@ static bool records_read_partitions(struct records_deletion *deletion, const cha
     struct group_view *view = &deletion->view;
     struct cli *cli = view->cli;
     struct slice name = slice_from_string(topic);
-    if (client_metadata(&cli->client, &name, 1, false, &view->metadata, &cli->arena) != ERR_OK)
-        return cli_error("%s", cli->client.why);
+    if (!cli_metadata(cli, &name, 1, &view->metadata))
+        return false;
     if (view->metadata.topics.count != 1)
         return cli_unfit("Metadata");
     int16_t error = view->metadata.topics.items[0].error_code;
@@ -152,16 +152,13 @@ int topic_delete_records(struct cli *cli, const struct delete_records_options *o
         cli_error("delete-records needs one topic and one of --before-offset, --before-timestamp and --all.");
         return CLI_USAGE;
     }
-    if ((options->partition != NULL && !cli_number_in("--partition", options->partition, 0, INT32_MAX, &partition)) ||
-        (options->offset != NULL &&
-         !cli_number_in("--before-offset", options->offset, 0, INT64_MAX, &deletion.offset)) ||
-        (options->timestamp != NULL &&
-         !cli_number_in("--before-timestamp", options->timestamp, 0, INT64_MAX, &deletion.timestamp)))
+    if (!cli_number_in("--partition", options->partition, 0, INT32_MAX, &partition) ||
+        !cli_number_in("--before-offset", options->offset, 0, INT64_MAX, &deletion.offset) ||
+        !cli_number_in("--before-timestamp", options->timestamp, 0, INT64_MAX, &deletion.timestamp))
         return CLI_USAGE;
     if (!cli_connect(cli))
         return CLI_FAILED;
     bool ok = records_read_partitions(&deletion, cli->words[1], (int32_t)partition) && records_choose(&deletion) &&
               (options->is_dry_run || records_delete(&deletion)) && records_report(&deletion, options->is_dry_run);
-    cli_disconnect(cli);
-    return ok ? CLI_OK : CLI_FAILED;
+    return cli_finish(cli, ok);
 }

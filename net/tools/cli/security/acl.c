@@ -202,8 +202,7 @@ static int acl_run(struct cli *cli, struct acl_selection *selection, bool is_dry
         ok = is_dry_run ? acl_list(cli, acls, "Would remove:") : acl_remove(cli, acls);
     else if (ok)
         ok = acl_list(cli, acls, NULL);
-    cli_disconnect(cli);
-    return ok ? CLI_OK : CLI_FAILED;
+    return cli_finish(cli, ok);
 }
 
 #define VALUES(field) .texts = selection.field.items, .count = &selection.field.count

@@ -86,8 +86,7 @@ static void quota_show_entry(const struct cli *cli, quota_entry *entry, json_t *
 {
     struct quota_entity entity = quota_entity_of(entry);
     json_t *values = cli->json ? json_object() : NULL;
-    if (entry->values.count > 1)
-        qsort(entry->values.items, (size_t)entry->values.count, sizeof(quota_value), quota_compare_values);
+    SORT_ITEMS(entry->values.items, entry->values.count, quota_compare_values);
     if (!cli->json) {
         quota_print_entity(&entity);
         printf("\n");
@@ -121,8 +120,7 @@ static bool quota_describe(struct quota_command *command)
         return false;
     if (response.error_code != KAFKA_ERROR_NONE)
         return cli_refused("Cannot describe the quotas", SLICE_NULL, response.error_code, response.error_message);
-    if (response.entries.count > 1)
-        qsort(response.entries.items, (size_t)response.entries.count, sizeof(quota_entry), quota_compare_entries);
+    SORT_ITEMS(response.entries.items, response.entries.count, quota_compare_entries);
     json_t *list = command->cli.json ? json_array() : NULL;
     for (int32_t i = 0; i < response.entries.count; i++)
         quota_show_entry(&command->cli, &response.entries.items[i], list);
@@ -253,7 +251,5 @@ int quota_command(int argc, char **argv)
         return code;
     if (!cli_connect(&command.cli))
         return CLI_FAILED;
-    bool ok = strcmp(what, "describe") == 0 ? quota_describe(&command) : quota_alter(&command);
-    cli_disconnect(&command.cli);
-    return ok ? CLI_OK : CLI_FAILED;
+    return cli_finish(&command.cli, strcmp(what, "describe") == 0 ? quota_describe(&command) : quota_alter(&command));
 }

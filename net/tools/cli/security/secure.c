@@ -105,7 +105,7 @@ static bool secure_restrict(const char *path)
 {
     if (strcmp(strrchr(path, '/'), "/ca.pem") == 0 || !private_files_is_exposed(path))
         return true;
-    fprintf(stderr, "ringmain: %s was readable by all users.\n", path);
+    cli_error("%s was readable by all users.", path);
     return private_files_restrict(path) || cli_error("Cannot change the mode of %s: %s.", path, strerror(errno));
 }
 
@@ -459,13 +459,11 @@ int secure_command(int argc, char **argv)
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if (cli.word_count != 1 || (days != NULL && !cli_number_in("--days", days, 1, AUTHORITY_DAYS - 1, &day_count)))
+    if (cli.word_count != 1 || !cli_number_in("--days", days, 1, AUTHORITY_DAYS - 1, &day_count))
         return cli_misused(&cli);
     plan.hosts = cli.words[0];
     plan.days = (int)day_count;
     if (!cli_connect(&cli)) /* connects to nothing */
         return CLI_FAILED;
-    code = secure_write(&cli, &plan) ? CLI_OK : CLI_FAILED;
-    cli_disconnect(&cli);
-    return code;
+    return cli_finish(&cli, secure_write(&cli, &plan));
 }

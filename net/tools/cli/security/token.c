@@ -5,7 +5,6 @@
 #include "io/base/base64.h"
 #include "net/tools/cli/security/access.h"
 
-#include <stdlib.h>
 #include <time.h>
 
 enum { TOKEN_LOOKUP_TRIES = 10, TOKEN_LOOKUP_PAUSE_MS = 200 };
@@ -93,8 +92,7 @@ static bool token_list(struct cli *cli, struct token_options *options)
     struct describe_delegation_token_response response;
     if (!token_describe(cli, options, &response))
         return false;
-    if (response.tokens.count > 0)
-        qsort(response.tokens.items, (size_t)response.tokens.count, sizeof(described_token), token_compare);
+    SORT_ITEMS(response.tokens.items, response.tokens.count, token_compare);
     json_t *rows = json_array();
     for (int32_t i = 0; i < response.tokens.count; i++) {
         const described_token *token = &response.tokens.items[i];
@@ -212,9 +210,8 @@ static bool token_read_options(struct token_options *options)
     return (options->owner == NULL ||
             access_parse_principal("--owner", options->owner, &options->owner_parsed.principal_type,
                                    &options->owner_parsed.principal_name)) &&
-           (options->max_lifetime == NULL ||
-            cli_number_in("--max-lifetime", options->max_lifetime, 1, INT64_MAX, &options->duration_ms)) &&
-           (options->period == NULL || cli_number_in("--period", options->period, 1, INT64_MAX, &options->duration_ms));
+           cli_number_in("--max-lifetime", options->max_lifetime, 1, INT64_MAX, &options->duration_ms) &&
+           cli_number_in("--period", options->period, 1, INT64_MAX, &options->duration_ms);
 }
 
 int token_command(int argc, char **argv)
@@ -249,7 +246,5 @@ int token_command(int argc, char **argv)
         return CLI_USAGE;
     if (!cli_connect(&cli))
         return CLI_FAILED;
-    bool ok = action(&cli, &options);
-    cli_disconnect(&cli);
-    return ok ? CLI_OK : CLI_FAILED;
+    return cli_finish(&cli, action(&cli, &options));
 }

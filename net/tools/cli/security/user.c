@@ -7,8 +7,6 @@
 #include "net/tools/cli/security/access.h"
 #include "net/start/scram_argument.h"
 
-#include <stdlib.h>
-
 enum { USER_PASSWORD_BYTES_MAX = 4096 };
 
 struct user_options {
@@ -24,7 +22,7 @@ typedef struct describe_user_scram_credentials_response_result described_user;
 
 static int user_compare(const void *a, const void *b)
 {
-    return cli_order(((const described_user *)a)->user, ((const described_user *)b)->user);
+    return slice_compare(((const described_user *)a)->user, ((const described_user *)b)->user);
 }
 
 static bool user_list(struct cli *cli)
@@ -39,8 +37,7 @@ static bool user_list(struct cli *cli)
         return false;
     if (response.error_code != KAFKA_ERROR_NONE)
         return cli_refused("Cannot list the users", SLICE_NULL, response.error_code, response.error_message);
-    if (response.results.count > 0)
-        qsort(response.results.items, (size_t)response.results.count, sizeof(described_user), user_compare);
+    SORT_ITEMS(response.results.items, response.results.count, user_compare);
     json_t *rows = json_array();
     bool ok = true;
     for (int32_t i = 0; i < response.results.count; i++) {
@@ -195,8 +192,8 @@ static bool user_read_options(struct user_options *options)
         options->first = options->last = scram_mechanism_parse(slice_from_string(options->mechanism));
     if (options->first == SCRAM_UNKNOWN)
         return cli_error("--mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512.");
-    return options->iterations == NULL || cli_number_in("--iterations", options->iterations, SCRAM_ITERATIONS_MIN,
-                                                        SCRAM_ITERATIONS_MAX, &options->iteration_count);
+    return cli_number_in("--iterations", options->iterations, SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX,
+                         &options->iteration_count);
 }
 
 int user_command(int argc, char **argv)
@@ -233,6 +230,5 @@ int user_command(int argc, char **argv)
     bool ok = strcmp(cli.words[0], "list") == 0  ? user_list(&cli)
               : strcmp(cli.words[0], "set") == 0 ? user_set(&cli, &options)
                                                  : user_delete(&cli, &options);
-    cli_disconnect(&cli);
-    return ok ? CLI_OK : CLI_FAILED;
+    return cli_finish(&cli, ok);
 }

@@ -36,9 +36,8 @@ bool gaps_read_local_starts(struct gaps *gaps)
 {
     struct cli *cli = gaps->cli;
     struct metadata_response metadata = {0};
-    if (gaps->_topic_count > 0 &&
-        client_metadata(&cli->client, gaps->_topics, gaps->_topic_count, false, &metadata, &cli->arena) != ERR_OK)
-        return cli_error("%s", cli->client.why);
+    if (gaps->_topic_count > 0 && !cli_metadata(cli, gaps->_topics, gaps->_topic_count, &metadata))
+        return false;
     for (int32_t t = 0; t < metadata.topics.count; t++) {
         const struct metadata_response_metadata_response_topic *topic = &metadata.topics.items[t];
         if (topic->error_code != KAFKA_ERROR_NONE && topic->error_code != KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION &&

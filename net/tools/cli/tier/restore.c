@@ -302,6 +302,5 @@ int tier_restore_command(int argc, char **argv)
     catalog_fini(&restore.catalog);
     image_release(restore.cli.client.mem, restore.image);
     tier_store_close(&restore.store);
-    cli_disconnect(&restore.cli);
-    return is_ok ? CLI_OK : CLI_FAILED;
+    return cli_finish(&restore.cli, is_ok);
 }

@@ -10,8 +10,6 @@
 #include "io/base/array.h"
 #include "net/tools/cli/tier/restore.h"
 
-#include <stdlib.h>
-
 enum { RESTORE_SHARE_SNAPSHOT = 0, RESTORE_SHARE_VALUE_VERSION = 0 };
 
 static bool restore_take_shares(struct restore *restore, struct slice bytes)
@@ -56,8 +54,7 @@ bool restore_read_shares(struct restore *restore)
         if (!restore_take_shares(restore, bytes))
             return restore_corrupt(restore, key);
     }
-    if (restore->share_count > 0)
-        qsort(restore->shares, (size_t)restore->share_count, sizeof *restore->shares, restore_shares_compare);
+    SORT_ITEMS(restore->shares, restore->share_count, restore_shares_compare);
     return !restore->cli.arena.failed || cli_out_of_memory();
 }
 

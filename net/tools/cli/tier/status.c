@@ -252,8 +252,8 @@ static bool status_run(struct tier_status *status)
     struct metadata_response metadata;
     if (status->partitions == NULL || status->problems == NULL || status->bad_records == NULL)
         return cli_out_of_memory();
-    if (client_metadata(&cli->client, NULL, -1, false, &metadata, &cli->arena) != ERR_OK)
-        return cli_error("%s", cli->client.why);
+    if (!cli_metadata(cli, NULL, -1, &metadata))
+        return false;
     bool is_complete = true;
     for (int32_t i = 0; i < metadata.brokers.count; i++)
         is_complete &= status_read_broker(status, metadata.brokers.items[i].node_id);

@@ -150,8 +150,7 @@ bool tier_store_list(struct tier_store *store, const char *prefix)
         if (store->cli->arena.failed)
             return cli_out_of_memory();
     } while (listing.token != NULL);
-    if (store->entry_count > 0)
-        qsort(store->entries, (size_t)store->entry_count, sizeof *store->entries, tier_entries_compare);
+    SORT_ITEMS(store->entries, store->entry_count, tier_entries_compare);
     return true;
 }
 

@@ -12,6 +12,7 @@
 #include "io/base/array.h"
 #include "net/tools/cli/tier/gaps.h"
 #include "net/tools/cli/tier/inspect.h"
+#include "net/tools/client/configs.h"
 #include "net/tools/client/consume/reader.h"
 
 enum verify_kind {
@@ -84,14 +85,11 @@ static bool verify_find_catalog(struct verify *verify)
 /* The cluster-wide value. Without one, or without the right to see it, that of the configuration file applies. */
 static bool verify_find_ignored_records(struct verify *verify)
 {
-    enum { RESOURCE_BROKER = 4 };
     struct cli *cli = &verify->cli;
-    struct slice key = SLICE_LITERAL(IGNORED_RECORDS_KEY);
-    struct describe_configs_request_describe_configs_resource resource = {
-        .resource_type = RESOURCE_BROKER, .resource_name = SLICE_LITERAL(""), .configuration_keys = {&key, 1}};
-    struct describe_configs_request request = {.resources = {&resource, 1}};
+    struct configs_query configs;
+    configs_query_init(&configs, CONFIG_RESOURCE_BROKER, SLICE_LITERAL(""), IGNORED_RECORDS_KEY);
     struct describe_configs_response response;
-    if (!cli_call(cli, CLIENT_ANY_BROKER, API_DESCRIBE_CONFIGS, &request, &response))
+    if (!cli_call(cli, CLIENT_ANY_BROKER, API_DESCRIBE_CONFIGS, &configs.request, &response))
         return false;
     verify->ignored_records = verify->store.config->ringmain_tier_ignored_metadata_records;
     if (response.results.count == 1 && response.results.items[0].configs.count == 1) {
@@ -104,13 +102,10 @@ static bool verify_find_ignored_records(struct verify *verify)
 /* The cluster of a rehearsed restore reads a bucket that it does not own. */
 static bool verify_find_read_only(struct verify *verify)
 {
-    struct slice key = SLICE_LITERAL("remote.log.copy.disable");
-    struct describe_configs_request_describe_configs_resource resource = {.resource_type = CONFIG_RESOURCE_TOPIC,
-                                                                          .resource_name = SLICE_LITERAL(CATALOG_TOPIC),
-                                                                          .configuration_keys = {&key, 1}};
-    struct describe_configs_request request = {.resources = {&resource, 1}};
+    struct configs_query configs;
+    configs_query_init(&configs, CONFIG_RESOURCE_TOPIC, SLICE_LITERAL(CATALOG_TOPIC), "remote.log.copy.disable");
     struct describe_configs_response response;
-    if (!cli_call(&verify->cli, CLIENT_ANY_BROKER, API_DESCRIBE_CONFIGS, &request, &response))
+    if (!cli_call(&verify->cli, CLIENT_ANY_BROKER, API_DESCRIBE_CONFIGS, &configs.request, &response))
         return false;
     verify->store.settings.is_read_only |= response.results.count == 1 &&
                                            response.results.items[0].configs.count == 1 &&

@@ -210,7 +210,7 @@ static bool tune_check_arguments(struct tune_call *call, const struct tune_argum
     if (options->root != NULL && (fs_info(sysfs_files(), options->root, &info) != ERR_OK || !info.is_directory))
         return cli_error("--root needs a directory, not '%s'.", options->root);
     options->root = options->root == NULL ? "" : options->root;
-    if (arguments->shards != NULL && !cli_number_in("--shards", arguments->shards, 0, LAYOUT_SHARDS_MAX, &shards))
+    if (!cli_number_in("--shards", arguments->shards, 0, LAYOUT_SHARDS_MAX, &shards))
         return false;
     options->data_shards = (int)shards;
     return tune_is_limit("--open-files", options->open_files) && tune_is_limit("--locked-memory", options->locked_kib);

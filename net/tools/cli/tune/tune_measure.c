@@ -284,9 +284,8 @@ static void measure_print_verdict(struct measure *measure)
 int tune_measure_action(struct tune_call *call)
 {
     struct measure measure = {.call = call, .files = {.root = "", .arena = &call->arena}, .rounds = 6, .seconds = 3};
-    if ((call->rounds != NULL &&
-         !cli_number_in("--rounds", call->rounds, TUNE_ROUNDS_MIN, TUNE_ROUNDS_MAX, &measure.rounds)) ||
-        (call->seconds != NULL && !cli_number_in("--seconds", call->seconds, 1, 3600, &measure.seconds)))
+    if (!cli_number_in("--rounds", call->rounds, TUNE_ROUNDS_MIN, TUNE_ROUNDS_MAX, &measure.rounds) ||
+        !cli_number_in("--seconds", call->seconds, 1, 3600, &measure.seconds))
         return CLI_USAGE;
     int code = tune_call_plan(call);
     if (code >= 0)

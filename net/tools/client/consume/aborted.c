@@ -1,8 +1,7 @@
 #include "net/tools/client/consume/aborted.h"
 
 #include "core/wire/marker.h"
-
-#include <stdlib.h>
+#include "net/tools/client/sort_names.h"
 
 static int aborted_by_first_offset(const void *a, const void *b)
 {
@@ -13,8 +12,7 @@ static int aborted_by_first_offset(const void *a, const void *b)
 void aborted_begin(struct aborted_filter *filter, struct fetch_response_aborted_transaction *list, int32_t count)
 {
     *filter = (struct aborted_filter){.list = list, .count = count < 0 ? 0 : count};
-    if (count > 1)
-        qsort(list, (size_t)count, sizeof *list, aborted_by_first_offset);
+    SORT_ITEMS(list, count, aborted_by_first_offset);
 }
 
 /* -1: the producer has no open aborted transaction. */

@@ -3,13 +3,14 @@
 #include "core/wire/batch.h"
 #include "core/wire/error.h"
 #include "io/base/duration.h"
+#include "net/tools/client/configs.h"
 #include "net/tools/client/produce/producer.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { SENDER_QUEUED_MAX_BYTES = 4 << 20, SENDER_PAUSE_MS = 200, SENDER_ARENA_BYTES = 64 << 20 };
-enum { SENDER_DEFAULT_MAX_BYTES = 1048588, SENDER_RESOURCE_TOPIC = 2 }; /* the default of max.message.bytes */
+enum { SENDER_DEFAULT_MAX_BYTES = 1048588 }; /* the default of max.message.bytes */
 
 _Static_assert((int)SENDER_RECORD_MAX_BYTES == (int)PRODUCER_RECORD_MAX_BYTES, "the producer sets the limit");
 
@@ -104,22 +105,14 @@ static enum err sender_await_topic(struct sender *sender, struct slice name, str
 /* Without the right to describe the topic's configuration, rejected batches show the limit. */
 static enum err sender_request_max_bytes(struct sender *sender, struct slice topic, struct arena *arena)
 {
-    struct slice key = SLICE_LITERAL("max.message.bytes");
-    struct describe_configs_request_describe_configs_resource resource;
-    struct describe_configs_request request;
     struct describe_configs_response response;
     sender->max_bytes = SENDER_DEFAULT_MAX_BYTES;
     if (client_version(sender->client, CLIENT_ANY_BROKER, API_DESCRIBE_CONFIGS) < 0)
         return ERR_OK;
-    wire_set_defaults(&describe_configs_request_describe_configs_resource_struct, &resource);
-    WIRE_DEFAULTS(describe_configs_request_schema, &request);
-    resource.resource_type = SENDER_RESOURCE_TOPIC;
-    resource.resource_name = topic;
-    resource.configuration_keys.items = &key;
-    resource.configuration_keys.count = 1;
-    request.resources.items = &resource;
-    request.resources.count = 1;
-    enum err err = client_call(sender->client, CLIENT_ANY_BROKER, API_DESCRIBE_CONFIGS, &request, &response, arena);
+    struct configs_query configs;
+    configs_query_init(&configs, CONFIG_RESOURCE_TOPIC, topic, "max.message.bytes");
+    enum err err =
+        client_call(sender->client, CLIENT_ANY_BROKER, API_DESCRIBE_CONFIGS, &configs.request, &response, arena);
     if (err != ERR_OK || response.results.count != 1 || response.results.items[0].configs.count != 1)
         return err == ERR_CANCELED || err == ERR_NO_MEMORY ? err : ERR_OK;
     struct slice value = response.results.items[0].configs.items[0].value;

@@ -1,6 +1,7 @@
 #include "net/tools/sql/scan/bounds.h"
 
 #include "io/base/hash.h"
+#include "net/tools/client/sort_names.h"
 #include "net/tools/sql/scan/source.h"
 
 #include <math.h>
@@ -197,8 +198,7 @@ static int sql_compare_ranges(const void *a, const void *b)
 
 void sql_ranges_sort(struct sql_ranges *ranges)
 {
-    if (ranges->count > 1)
-        qsort(ranges->items, (size_t)ranges->count, sizeof *ranges->items, sql_compare_ranges);
+    SORT_ITEMS(ranges->items, ranges->count, sql_compare_ranges);
 }
 
 static void sql_ranges_drop_empty(struct sql_ranges *ranges)

@@ -1,11 +1,12 @@
 #include "net/tools/sql/scan/topics.h"
 
 #include "core/wire/error.h"
+#include "net/tools/client/configs.h"
 #include "net/tools/client/leaders.h"
 
 #include <strings.h>
 
-enum { SQL_TOPIC_NAME_MAX = 249, SQL_RESOURCE_TOPIC = 2 };
+enum { SQL_TOPIC_NAME_MAX = 249 };
 
 struct metadata_response *sql_metadata(struct sql_query *query, struct network_call *call, const char *name)
 {
@@ -134,19 +135,16 @@ bool sql_topic_find_time_type(struct sql_query *query, struct sql_topic *topic)
 {
     if (topic->time_type != SQL_TIME_NOT_REQUESTED)
         return true;
-    struct slice key = SLICE_LITERAL("message.timestamp.type");
-    struct describe_configs_request_describe_configs_resource resource = {
-        .resource_type = SQL_RESOURCE_TOPIC,
-        .resource_name = slice_from_string(topic->name),
-        .configuration_keys = {.items = &key, .count = 1}};
-    const struct describe_configs_request request = {.resources = {.items = &resource, .count = 1}};
+    const char *key = "message.timestamp.type";
+    struct configs_query configs;
+    configs_query_init(&configs, CONFIG_RESOURCE_TOPIC, slice_from_string(topic->name), key);
     struct network_call call = {0};
-    bool has_response = sql_call(query, &call, NETWORK_ANY_BROKER, API_DESCRIBE_CONFIGS, &request);
+    bool has_response = sql_call(query, &call, NETWORK_ANY_BROKER, API_DESCRIBE_CONFIGS, &configs.request);
     const struct describe_configs_response *response = call.response;
     topic->time_type = SQL_TIME_CREATE;
     for (int32_t i = 0; has_response && response->results.count == 1 && i < response->results.items[0].configs.count;
          i++)
-        if (slice_equal(response->results.items[0].configs.items[i].name, key) &&
+        if (slice_equal_string(response->results.items[0].configs.items[i].name, key) &&
             slice_equal_string(response->results.items[0].configs.items[i].value, "LogAppendTime"))
             topic->time_type = SQL_TIME_LOG_APPEND;
     network_release(&call);
