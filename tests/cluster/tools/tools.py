@@ -9,6 +9,7 @@ import threading
 import time
 from typing import Any
 
+from tests.harness.gateway import Gateway
 from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.ports import free_port
 from tests.harness.scenario import Tier, scenario
@@ -315,3 +316,24 @@ def consume_isolation_levels(cluster: Cluster) -> list[str]:
             tools.check(f"only committed records are read ({options})", done.stdout == "first\nsecond\n", done.stdout[:200] + done.stderr)
     tools.check("another level is a usage error", tools.run("consume ledger --isolation dirty", node).returncode == 2)
     return tools.problems
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SMALL)
+def both_clients_skip_silent_and_closed_bootstrap_addresses(cluster: Cluster) -> list[str]:
+    cluster.create("orders", replicas=1)
+    with socket.create_server(("127.0.0.1", 0)) as listening, socket.socket() as bound:
+        bound.bind(("127.0.0.1", 0))
+        silent, closed = (f"127.0.0.1:{one.getsockname()[1]}" for one in (listening, bound))
+
+        def list_topics(bootstrap: str, timeout_ms: int) -> subprocess.CompletedProcess[str]:
+            words = [cluster.binary, "topic", "list", "--bootstrap", bootstrap, "--timeout", str(timeout_ms)]
+            return subprocess.run(words, capture_output=True, text=True, timeout=60, check=False)
+
+        addresses = f"{silent},{closed},{cluster.bootstrap}"
+        done = list_topics(addresses, 600000)
+        assert "orders" in done.stdout, done
+        done = list_topics(f"{silent},{closed}", 500)
+        assert done.returncode == 1 and f"{silent}: no response in time. Cannot connect to {closed}: " in done.stderr, done
+        with Gateway(cluster, "--timeout", "600000", bootstrap=addresses) as gateway:
+            assert "orders" in gateway.call("GET", "/topics").expect(200)
+    return []
