@@ -92,12 +92,16 @@ static inline struct io *boot_io(struct boot *boot)
     return broker_control(&boot->broker)->io;
 }
 
+/* The current step may never end, so a shutdown does not wait for it. */
+static inline bool boot_waits_for_others(const struct boot *boot)
+{
+    return boot->is_joining && boot->stage == BOOT_REGISTERING;
+}
+
 /* ---- broker.c ---- */
 
-void boot_listen(struct boot *boot);         /* opens the listeners on every shard */
-void boot_apply(struct boot *boot);          /* applies the first image on every shard, which opens the logs */
-void boot_register_alone(struct boot *boot); /* a single node writes its own registration */
-void boot_ready(struct boot *boot);          /* accepts clients */
+void boot_advance(struct boot *boot); /* runs the next step of the start; each but the last calls it when it is done */
+void boot_listen(struct boot *boot);  /* opens the listeners on every shard, unless they are open */
 /* The advertised listeners, with the ports that were bound. NULL: no memory. */
 struct image_endpoint *boot_endpoints(struct boot *boot, struct arena *arena, int *count);
 
@@ -115,8 +119,10 @@ bool boot_is_idle(const struct boot *boot);                        /* the contro
 bool join_is_needed(const struct boot *boot);
 /* The quorum's options for a node of a cluster. NULL: no memory. */
 const struct quorum_options *join_options(struct boot *boot);
-void boot_advance(struct boot *boot); /* runs the next step of the start; each but the last calls it when it is done */
-bool join_leave(struct boot *boot);   /* false: no controlled shutdown; else boot_hand_over follows */
+void join_listen(struct boot *boot);
+void join_start_quorum(struct boot *boot);
+void join_register(struct boot *boot);
+bool join_leave(struct boot *boot); /* false: no controlled shutdown; else boot_hand_over follows */
 
 static inline struct boot *boot_of(struct broker *broker)
 {

@@ -54,7 +54,7 @@ static enum err boot_catch_up_security(struct boot *boot)
                          : err;
 }
 
-void boot_ready(struct boot *boot)
+static void boot_ready(struct boot *boot)
 {
     enum err err = boot->stop_wanted ? ERR_OK : boot_catch_up_security(boot);
     if (err != ERR_OK) {
@@ -138,7 +138,7 @@ static enum err registration_records(struct boot *boot, struct controller *contr
     return err == ERR_OK ? meta_records_append(&controller->records, controller->arena, &boot->credentials) : err;
 }
 
-void boot_register_alone(struct boot *boot)
+static void boot_register_alone(struct boot *boot)
 {
     struct metadata *metadata = boot->control.metadata;
     boot->broker.epoch = quorum_end_offset(metadata_quorum(metadata));
@@ -157,6 +157,15 @@ void boot_register_alone(struct boot *boot)
         err = metadata_change(metadata, &boot->change);
     if (err != ERR_OK)
         boot_fail(boot, "the broker could not register itself in the metadata log", err);
+}
+
+/* A single node has no controller to wait for: it registers unfenced, in one batch. */
+static void boot_unfence(struct boot *boot)
+{
+    if (boot->is_joining)
+        lifecycle_serve(&boot->control.member.lifecycle);
+    else
+        boot_register_alone(boot);
 }
 
 static void listen_back(struct io_call *call)
@@ -223,13 +232,41 @@ static void first_image_applied(struct metadata_change *change)
     boot_advance(boot);
 }
 
-void boot_apply(struct boot *boot)
+static void boot_apply(struct boot *boot)
 {
     metadata_start(boot->control.metadata);
     boot->change = (struct metadata_change){.done = first_image_applied};
     enum err err = metadata_change(boot->control.metadata, &boot->change);
     if (err != ERR_OK)
         boot_fail(boot, "the metadata could not be applied", err);
+}
+
+/* The order is Kafka's (BrokerServer, ControllerServer). A node skips the steps whose needs it does not meet. */
+void boot_advance(struct boot *boot)
+{
+    enum { ANY = 0, CLUSTER = 1, BROKER = 2 };
+    static const struct {
+        void (*run)(struct boot *boot);
+        enum boot_stage stage;
+        int needs;
+    } steps[] = {
+        {join_listen, BOOT_LISTENING, CLUSTER}, /* this early only because the quorum needs the controller listener */
+        {join_start_quorum, BOOT_REGISTERING, CLUSTER},
+        {join_register, BOOT_REGISTERING, CLUSTER | BROKER}, /* fenced; it then catches up with the metadata log */
+        {boot_apply, BOOT_APPLYING, ANY},                    /* opens the logs */
+        {boot_listen, BOOT_LISTENING, ANY},
+        {boot_unfence, BOOT_REGISTERING, BROKER},
+        {boot_ready, BOOT_REGISTERING, ANY},
+    };
+    int met = !boot->is_joining ? BROKER : boot->config->is_broker ? CLUSTER | BROKER : CLUSTER;
+    ASSERT(boot->stage < BOOT_READY && boot->next_step < COUNT_OF(steps));
+    while ((steps[boot->next_step].needs & ~met) != 0)
+        boot->next_step++;
+    boot->stage = steps[boot->next_step].stage;
+    if (boot->stop_wanted && boot_waits_for_others(boot))
+        boot_stop(boot);
+    else
+        steps[boot->next_step++].run(boot);
 }
 
 static void begin(struct io_msg *msg, struct io *io)

@@ -1,6 +1,4 @@
-/* The start sequence of every node (boot_advance), and the steps that only a node of a cluster takes. The order is
- * Kafka's (BrokerServer, ControllerServer): open the listeners, so that the quorum can work; register; catch up with
- * the metadata log; open the partition logs; and accept clients once the controller has unfenced this broker. */
+/* The steps of the start (boot_advance) and of the shutdown that involve other nodes. */
 #include "net/start/boot.h"
 
 #include "core/controller/node_ids.h"
@@ -60,34 +58,7 @@ const struct quorum_options *join_options(struct boot *boot)
 
 /* ---- start ------------------------------------------------------------------------------------------------------- */
 
-static void join_listen(struct boot *boot);
-static void join_register(struct boot *boot);
-static void join_unfence(struct boot *boot);
-
-void boot_advance(struct boot *boot)
-{
-    enum { SINGLE = 1, CLUSTER = 2 };
-    static const struct {
-        void (*run)(struct boot *boot);
-        enum boot_stage stage;
-        int nodes;
-    } steps[] = {
-        {join_listen, BOOT_LISTENING, CLUSTER},     /* the quorum needs the controller listener */
-        {join_register, BOOT_REGISTERING, CLUSTER}, /* fenced; it then catches up with the metadata log */
-        {boot_apply, BOOT_APPLYING, SINGLE | CLUSTER},
-        {boot_listen, BOOT_LISTENING, SINGLE},           /* its ports stay closed during log recovery */
-        {boot_register_alone, BOOT_REGISTERING, SINGLE}, /* unfenced at once, in one batch */
-        {join_unfence, BOOT_REGISTERING, CLUSTER},
-        {boot_ready, BOOT_REGISTERING, SINGLE | CLUSTER},
-    };
-    ASSERT(boot->stage < BOOT_READY && boot->next_step < COUNT_OF(steps));
-    while ((steps[boot->next_step].nodes & (boot->is_joining ? CLUSTER : SINGLE)) == 0)
-        boot->next_step++;
-    boot->stage = steps[boot->next_step].stage;
-    steps[boot->next_step++].run(boot);
-}
-
-static void join_listen(struct boot *boot)
+void join_listen(struct boot *boot)
 {
     boot->join.has_new_disk = missing_dirs_were_replaced(boot->broker.dirs, metadata_latest(boot->control.metadata));
     boot_listen(boot);
@@ -237,37 +208,26 @@ static void join_refused(struct boot *boot, const struct lifecycle *lifecycle)
     boot_stop(boot);
 }
 
-static void join_register(struct boot *boot)
+void join_start_quorum(struct boot *boot)
 {
-    const struct broker_config *config = boot->config;
-    if (boot->stop_wanted) {
-        boot_stop(boot);
-        return;
-    }
     boot->control.member.active.levels = boot->levels;
     boot->control.member.active.level_count = boot->level_count;
     boot->control.member.active.credentials = boot->credentials;
     boot->join.watcher.changed = metadata_changed;
     metadata_watch(boot->control.metadata, &boot->join.watcher);
     quorum_start(metadata_quorum(boot->control.metadata));
-    if (config->controller_listener >= 0 && !join_build_controller_registration(boot))
+    if (boot->config->controller_listener >= 0 && !join_build_controller_registration(boot))
         boot_fail(boot, "the controller cannot register itself", ERR_NO_MEMORY);
-    else if (!config->is_broker)
+    else
         boot_advance(boot);
-    else if (join_build_registration(boot))
+}
+
+void join_register(struct boot *boot)
+{
+    if (join_build_registration(boot))
         lifecycle_register(&boot->control.member.lifecycle, &boot->join.registration, join_moved);
     else
         boot_fail(boot, "the broker cannot register itself", ERR_NO_MEMORY);
-}
-
-static void join_unfence(struct boot *boot)
-{
-    if (boot->stop_wanted)
-        boot_stop(boot);
-    else if (boot->config->is_broker)
-        lifecycle_serve(&boot->control.member.lifecycle);
-    else
-        boot_advance(boot);
 }
 
 static void join_moved(struct lifecycle *lifecycle)

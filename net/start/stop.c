@@ -281,7 +281,7 @@ void broker_stop(struct broker *broker)
     boot->stop_wanted = true;
     if (boot->stage == BOOT_READY)
         save_last_backup(boot);
-    else if (boot->is_joining && boot->stage == BOOT_REGISTERING)
+    else if (boot_waits_for_others(boot))
         boot_stop(boot);
     else if (!start_deadline(boot))
         boot->clean = false;

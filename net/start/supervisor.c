@@ -77,8 +77,7 @@ static void supervisor_send_ready(struct supervisor *supervisor, const char *sta
 static bool supervisor_waits_for_quorum(const struct supervisor *supervisor)
 {
     struct boot *boot = boot_of(supervisor->_broker);
-    return boot->is_joining && boot->stage == BOOT_REGISTERING &&
-           quorum_leader(metadata_quorum(boot->control.metadata)) < 0 &&
+    return boot_waits_for_others(boot) && quorum_leader(metadata_quorum(boot->control.metadata)) < 0 &&
            io_now_ns(supervisor->_io) - supervisor->_started_ns >= SUPERVISOR_QUORUM_WAIT_MS * NS_PER_MS;
 }
 
