@@ -151,13 +151,13 @@ static bool quotas_add_result(struct arena *arena, const struct quotas_change *c
                               struct alter_client_quotas_response *response)
 {
     const quotas_entry *entry = change->entry;
-    struct alter_client_quotas_response_entity *parts =
-        ARENA_ARRAY(arena, struct alter_client_quotas_response_entity, (size_t)entry->entity.count + 1);
+    struct client_quota_record_entity *parts =
+        ARENA_ARRAY(arena, struct client_quota_record_entity, (size_t)entry->entity.count + 1);
     if (parts == NULL)
         return false;
     for (int32_t i = 0; i < entry->entity.count; i++)
-        parts[i] = (struct alter_client_quotas_response_entity){.entity_type = entry->entity.items[i].entity_type,
-                                                                .entity_name = entry->entity.items[i].entity_name};
+        parts[i] = (struct client_quota_record_entity){.entity_type = entry->entity.items[i].entity_type,
+                                                       .entity_name = entry->entity.items[i].entity_name};
     response->entries.items[response->entries.count++] =
         (struct alter_client_quotas_response_entry){.error_code = change->verdict.code,
                                                     .error_message = slice_from_string(change->verdict.message),
@@ -243,13 +243,13 @@ static bool quotas_matches(const struct quota_entity *entity, const quotas_compo
 static bool quotas_describe_rule(struct arena *arena, const struct quota_rule *rule,
                                  struct describe_client_quotas_response_entry *entry)
 {
-    entry->entity.items = ARENA_ARRAY(arena, struct describe_client_quotas_response_entity, QUOTA_PART_COUNT);
+    entry->entity.items = ARENA_ARRAY(arena, struct client_quota_record_entity, QUOTA_PART_COUNT);
     entry->values.items = ARENA_ARRAY(arena, struct describe_client_quotas_response_value, QUOTA_KIND_COUNT);
     if (entry->entity.items == NULL || entry->values.items == NULL)
         return false;
     for (int part = 0; part < QUOTA_PART_COUNT; part++)
         if (rule->entity.has[part])
-            entry->entity.items[entry->entity.count++] = (struct describe_client_quotas_response_entity){
+            entry->entity.items[entry->entity.count++] = (struct client_quota_record_entity){
                 .entity_type = slice_from_string(quota_entity_types[part]), .entity_name = rule->entity.names[part]};
     for (int kind = 0; kind < QUOTA_KIND_COUNT; kind++)
         if (rule->is_set[kind])

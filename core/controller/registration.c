@@ -70,34 +70,6 @@ static int16_t check_registration(const struct image *image, const struct sessio
     return check_features(image, request);
 }
 
-/* The fields of the request and the record are the same, in structs of other names. */
-static bool copy_lists(struct arena *arena, const struct broker_registration_request *request,
-                       struct register_broker_record *record)
-{
-    int32_t listeners = request->listeners.count, features = request->features.count;
-    record->end_points.items = ARENA_ARRAY(arena, struct register_broker_record_broker_endpoint, (size_t)listeners + 1);
-    record->features.items = ARENA_ARRAY(arena, struct register_broker_record_broker_feature, (size_t)features + 1);
-    if (record->end_points.items == NULL || record->features.items == NULL)
-        return false;
-    for (int32_t i = 0; i < listeners; i++) {
-        const struct broker_registration_request_listener *from = &request->listeners.items[i];
-        record->end_points.items[i] = (struct register_broker_record_broker_endpoint){
-            .name = from->name, .host = from->host, .port = from->port, .security_protocol = from->security_protocol};
-    }
-    for (int32_t i = 0; i < features; i++) {
-        const struct broker_registration_request_feature *from = &request->features.items[i];
-        record->features.items[i] =
-            (struct register_broker_record_broker_feature){.name = from->name,
-                                                           .min_supported_version = from->min_supported_version,
-                                                           .max_supported_version = from->max_supported_version};
-    }
-    record->end_points.count = listeners;
-    record->features.count = features;
-    record->log_dirs.items = request->log_dirs.items;
-    record->log_dirs.count = request->log_dirs.count;
-    return true;
-}
-
 int64_t controller_next_offset(const struct controller *controller)
 {
     int64_t behind = controller->image->offset + 1;
@@ -130,9 +102,15 @@ enum err controller_register(struct controller *controller, struct sessions *ses
     }
     struct meta_record *record =
         err == ERR_OK ? meta_records_add(&controller->records, controller->arena, META_REGISTER_BROKER) : NULL;
-    if (record == NULL || !copy_lists(controller->arena, request, &record->register_broker))
+    if (record == NULL)
         return ERR_NO_MEMORY;
     struct register_broker_record *broker = &record->register_broker;
+    broker->end_points.items = request->listeners.items;
+    broker->end_points.count = request->listeners.count;
+    broker->features.items = request->features.items;
+    broker->features.count = request->features.count;
+    broker->log_dirs.items = request->log_dirs.items;
+    broker->log_dirs.count = request->log_dirs.count;
     broker->broker_id = request->broker_id;
     broker->incarnation_id = request->incarnation_id;
     broker->broker_epoch = epoch;
@@ -164,9 +142,7 @@ enum err controller_register_controller(struct controller *controller,
                                         const struct controller_registration_request *request,
                                         struct controller_registration_response *response)
 {
-    struct arena *arena = controller->arena;
-    struct meta_record *record = meta_records_add(&controller->records, arena, META_REGISTER_CONTROLLER);
-    int32_t listeners = request->listeners.count, features = request->features.count;
+    struct meta_record *record = meta_records_add(&controller->records, controller->arena, META_REGISTER_CONTROLLER);
     WIRE_DEFAULTS(controller_registration_response_schema, response);
     response->error_message = SLICE_NULL;
     if (record == NULL)
@@ -174,21 +150,9 @@ enum err controller_register_controller(struct controller *controller,
     struct register_controller_record *fields = &record->register_controller;
     fields->controller_id = request->controller_id;
     fields->incarnation_id = request->incarnation_id;
-    fields->end_points.items = ARENA_ARRAY(arena, struct register_broker_record_broker_endpoint, (size_t)listeners + 1);
-    fields->features.items = ARENA_ARRAY(arena, struct register_broker_record_broker_feature, (size_t)features + 1);
-    if (fields->end_points.items == NULL || fields->features.items == NULL)
-        return ERR_NO_MEMORY;
-    for (int32_t i = 0; i < listeners; i++) {
-        const struct controller_registration_request_listener *from = &request->listeners.items[i];
-        fields->end_points.items[fields->end_points.count++] = (struct register_broker_record_broker_endpoint){
-            .name = from->name, .host = from->host, .port = from->port, .security_protocol = from->security_protocol};
-    }
-    for (int32_t i = 0; i < features; i++) {
-        const struct controller_registration_request_feature *from = &request->features.items[i];
-        fields->features.items[fields->features.count++] =
-            (struct register_broker_record_broker_feature){.name = from->name,
-                                                           .min_supported_version = from->min_supported_version,
-                                                           .max_supported_version = from->max_supported_version};
-    }
+    fields->end_points.items = request->listeners.items;
+    fields->end_points.count = request->listeners.count;
+    fields->features.items = request->features.items;
+    fields->features.count = request->features.count;
     return ERR_OK;
 }

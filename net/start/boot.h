@@ -45,6 +45,7 @@ struct join {
     struct quorum_options quorum;
     struct broker_registration_request registration;
     struct controller_registration_request controller_registration;
+    char location[BUCKET_LOCATION_SIZE]; /* registered as a feature */
     struct metadata_watcher watcher;
     bool has_new_disk; /* missing_dirs_were_replaced, of the image at the start */
 };
@@ -102,8 +103,6 @@ static inline bool boot_waits_for_others(const struct boot *boot)
 
 void boot_advance(struct boot *boot); /* runs the next step of the start; each but the last calls it when it is done */
 void boot_listen(struct boot *boot);  /* opens the listeners on every shard, unless they are open */
-/* The advertised listeners, with the ports that were bound. NULL: no memory. */
-struct image_endpoint *boot_endpoints(struct boot *boot, struct arena *arena, int *count);
 
 /* ---- stop.c ---- */
 

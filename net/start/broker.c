@@ -85,7 +85,8 @@ uint16_t broker_told_port(const struct broker *broker, int listener)
     return port != 0 ? port : broker->ports[listener];
 }
 
-struct image_endpoint *boot_endpoints(struct boot *boot, struct arena *arena, int *count)
+/* The advertised listeners, with the ports that were bound. NULL: no memory. */
+static struct image_endpoint *boot_endpoints(struct boot *boot, struct arena *arena, int *count)
 {
     const struct broker_config *config = boot->config;
     struct image_endpoint *list = ARENA_ARRAY(arena, struct image_endpoint, (size_t)config->listener_count);

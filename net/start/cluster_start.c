@@ -64,44 +64,35 @@ void join_listen(struct boot *boot)
     boot_listen(boot);
 }
 
-static bool copy_endpoints(struct boot *boot, struct broker_registration_request *request)
+/* Either the controller's listeners or the broker's. NULL: no memory. */
+static struct register_broker_record_broker_endpoint *join_endpoints(struct boot *boot, bool of_controller,
+                                                                     int32_t *count)
 {
-    int count;
-    const struct image_endpoint *endpoints = boot_endpoints(boot, &boot->join.arena, &count);
-    struct broker_registration_request_listener *listeners =
-        ARENA_ARRAY(&boot->join.arena, struct broker_registration_request_listener, (size_t)count + 1);
-    if (endpoints == NULL || listeners == NULL)
-        return false;
-    for (int i = 0; i < count; i++)
-        listeners[i] = (struct broker_registration_request_listener){.name = slice_from_string(endpoints[i].name),
-                                                                     .host = slice_from_string(endpoints[i].host),
-                                                                     .port = endpoints[i].port,
-                                                                     .security_protocol = endpoints[i].security};
-    request->listeners.items = listeners;
-    request->listeners.count = count;
-    return true;
+    const struct broker_config *config = boot->config;
+    struct register_broker_record_broker_endpoint *list =
+        ARENA_ARRAY(&boot->join.arena, struct register_broker_record_broker_endpoint, (size_t)config->listener_count);
+    *count = 0;
+    for (int i = 0; list != NULL && i < config->listener_count; i++)
+        if (config->listeners_parsed[i].is_controller == of_controller)
+            list[(*count)++] = (struct register_broker_record_broker_endpoint){
+                .name = slice_from_string(config->listeners_parsed[i].name),
+                .host = slice_from_string(broker_told_host(&boot->broker, i)),
+                .port = broker_told_port(&boot->broker, i),
+                .security_protocol = (int16_t)config->listeners_parsed[i].security};
+    return list;
 }
 
-static bool copy_features(struct boot *boot, struct broker_registration_request *request)
+/* The array has space for one more. NULL: no memory. */
+static struct register_broker_record_broker_feature *join_features(struct boot *boot, int32_t *count)
 {
-    int count;
-    const struct feature *known = features_to_join(&count);
-    struct broker_registration_request_feature *list =
-        ARENA_ARRAY(&boot->join.arena, struct broker_registration_request_feature, (size_t)count + 1);
-    char *location = arena_alloc(&boot->join.arena, BUCKET_LOCATION_SIZE);
-    if (list == NULL || location == NULL)
-        return false;
-    for (int i = 0; i < count; i++)
-        list[i] = (struct broker_registration_request_feature){.name = slice_from_string(known[i].name),
-                                                               .min_supported_version = known[i].min,
-                                                               .max_supported_version = known[i].max};
-    if (boot->broker.tiering != NULL) {
-        bucket_location_format(tiering_settings(boot->broker.tiering), location);
-        list[count++] = (struct broker_registration_request_feature){.name = slice_from_string(location)};
-    }
-    request->features.items = list;
-    request->features.count = count;
-    return true;
+    const struct feature *known = features_to_join(count);
+    struct register_broker_record_broker_feature *list =
+        ARENA_ARRAY(&boot->join.arena, struct register_broker_record_broker_feature, (size_t)*count + 1);
+    for (int i = 0; list != NULL && i < *count; i++)
+        list[i] = (struct register_broker_record_broker_feature){.name = slice_from_string(known[i].name),
+                                                                 .min_supported_version = known[i].min,
+                                                                 .max_supported_version = known[i].max};
+    return list;
 }
 
 /* Kafka sorts them. */
@@ -135,37 +126,26 @@ static bool join_build_registration(struct boot *boot)
     request->rack = rack == NULL ? SLICE_NULL : slice_from_string(rack);
     request->previous_broker_epoch =
         boot->events->node_id_taken != NULL ? CONTROLLER_ONLY_IF_UNUSED : log_dirs_previous_epoch(boot->broker.dirs);
-    return copy_endpoints(boot, request) && copy_features(boot, request) && copy_directories(boot, request);
+    request->listeners.items = join_endpoints(boot, false, &request->listeners.count);
+    request->features.items = join_features(boot, &request->features.count);
+    if (boot->broker.tiering != NULL && request->features.items != NULL) {
+        bucket_location_format(tiering_settings(boot->broker.tiering), boot->join.location);
+        request->features.items[request->features.count++].name = slice_from_string(boot->join.location);
+    }
+    return request->listeners.items != NULL && request->features.items != NULL && copy_directories(boot, request);
 }
 
 /* Builds the ControllerRegistration request. */
 static bool join_build_controller_registration(struct boot *boot)
 {
-    int count;
-    const struct feature *known = features_to_join(&count);
-    const struct broker_config *config = boot->config;
     struct controller_registration_request *request = &boot->join.controller_registration;
-    struct arena *arena = &boot->join.arena;
     WIRE_DEFAULTS(controller_registration_request_schema, request);
-    request->controller_id = config->node;
+    request->controller_id = boot->config->node;
     request->incarnation_id = boot->broker.incarnation;
-    request->listeners.items =
-        ARENA_ARRAY(arena, struct controller_registration_request_listener, (size_t)config->listener_count);
-    request->features.items = ARENA_ARRAY(arena, struct controller_registration_request_feature, (size_t)count);
+    request->listeners.items = join_endpoints(boot, true, &request->listeners.count);
+    request->features.items = join_features(boot, &request->features.count);
     if (request->listeners.items == NULL || request->features.items == NULL)
         return false;
-    for (int i = 0; i < config->listener_count; i++)
-        if (config->listeners_parsed[i].is_controller)
-            request->listeners.items[request->listeners.count++] = (struct controller_registration_request_listener){
-                .name = slice_from_string(config->listeners_parsed[i].name),
-                .host = slice_from_string(broker_told_host(&boot->broker, i)),
-                .port = broker_told_port(&boot->broker, i),
-                .security_protocol = (int16_t)config->listeners_parsed[i].security};
-    for (int i = 0; i < count; i++)
-        request->features.items[request->features.count++] =
-            (struct controller_registration_request_feature){.name = slice_from_string(known[i].name),
-                                                             .min_supported_version = known[i].min,
-                                                             .max_supported_version = known[i].max};
     boot->control.member.registrar.request = request;
     return true;
 }

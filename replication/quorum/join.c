@@ -15,7 +15,7 @@ struct join {
         struct add_raft_voter_request add;
         struct remove_raft_voter_request remove;
     };
-    struct update_raft_voter_request_listener where;
+    struct voters_record_endpoint where;
     struct add_raft_voter_request_listener listener;
 };
 
@@ -53,8 +53,8 @@ static bool join_build_request(struct join *join)
     while (at < voters->keys.count && voters->keys.keys[at].id != quorum->node_id)
         at++;
     if (raft_is_voter(&quorum->raft)) {
-        join->where = (struct update_raft_voter_request_listener){
-            .name = quorum->options.listener, .host = own->host, .port = own->port};
+        join->where =
+            (struct voters_record_endpoint){.name = quorum->options.listener, .host = own->host, .port = own->port};
         join->update = (struct update_raft_voter_request){.cluster_id = cluster_id,
                                                           .current_leader_epoch = join->epoch,
                                                           .voter_id = quorum->node_id,

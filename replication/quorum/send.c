@@ -47,7 +47,7 @@ struct outbound {
         struct fetch_request_fetch_partition fetch_part;
         struct fetch_snapshot_request_partition_snapshot chunk_part;
     };
-    struct begin_quorum_epoch_request_leader_endpoint endpoint;
+    struct quorum_leader_endpoint endpoint;
     struct end_quorum_epoch_request_replica_info successors[RAFT_VOTERS_MAX];
     int32_t successor_ids[RAFT_VOTERS_MAX];
 };
@@ -464,7 +464,7 @@ static void build_begin_epoch(struct outbound *outbound, const struct raft_messa
         (struct begin_quorum_epoch_request_partition_data){.voter_directory_id = message->receiver.directory,
                                                            .leader_id = quorum->node_id,
                                                            .leader_epoch = message->epoch};
-    outbound->endpoint = (struct begin_quorum_epoch_request_leader_endpoint){
+    outbound->endpoint = (struct quorum_leader_endpoint){
         .name = quorum->options.listener, .host = quorum->options.own.host, .port = quorum->options.own.port};
     outbound->begin.leader_endpoints.items = &outbound->endpoint;
     outbound->begin.leader_endpoints.count = quorum->options.own.host.length > 0;

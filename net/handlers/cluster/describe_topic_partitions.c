@@ -77,11 +77,11 @@ static bool fill_partition(struct request *request, partition_answer *out, const
 
 static bool set_cursor(struct page *page, struct slice name, int32_t partition)
 {
-    struct describe_topic_partitions_response_cursor *cursor =
-        ARENA_NEW(&page->request->arena, struct describe_topic_partitions_response_cursor);
+    struct describe_topic_partitions_cursor *cursor =
+        ARENA_NEW(&page->request->arena, struct describe_topic_partitions_cursor);
     if (cursor == NULL)
         return false;
-    *cursor = (struct describe_topic_partitions_response_cursor){.topic_name = name, .partition_index = partition};
+    *cursor = (struct describe_topic_partitions_cursor){.topic_name = name, .partition_index = partition};
     page->response.next_cursor = cursor;
     return true;
 }

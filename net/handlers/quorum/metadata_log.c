@@ -120,7 +120,7 @@ static void piece_read(struct quorum_piece *piece)
     struct fetch_snapshot_response response;
     struct fetch_snapshot_response_topic_snapshot topic = {.name = QUORUM_TOPIC};
     struct fetch_snapshot_response_partition_snapshot part;
-    struct fetch_snapshot_response_node_endpoint endpoint = {0};
+    struct quorum_node_endpoint endpoint = {0};
     WIRE_DEFAULTS(fetch_snapshot_response_schema, &response);
     wire_set_defaults(&fetch_snapshot_response_partition_snapshot_struct, &part);
     part.error_code = piece->error;

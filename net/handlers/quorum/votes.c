@@ -23,10 +23,10 @@ static struct talk *new_talk(struct request *request, void (*done)(struct quorum
 #define VOTES_RESPOND(prefix, call, refusal, more)                                                                     \
     do {                                                                                                               \
         struct prefix##_response response;                                                                             \
-        struct prefix##_response_topic_data topic = {.topic_name = QUORUM_TOPIC};                                      \
-        struct prefix##_response_partition_data part = {                                                               \
+        __typeof__(*response.topics.items) topic = {.topic_name = QUORUM_TOPIC};                                       \
+        __typeof__(*topic.partitions.items) part = {                                                                   \
             .error_code = (call)->raft.error, .leader_id = (call)->raft.leader, .leader_epoch = (call)->raft.epoch};   \
-        struct prefix##_response_node_endpoint endpoint = {0};                                                         \
+        struct quorum_node_endpoint endpoint = {0};                                                                    \
         WIRE_DEFAULTS(prefix##_response_schema, &response);                                                            \
         response.error_code = (refusal);                                                                               \
         if ((refusal) == KAFKA_ERROR_NONE) {                                                                           \

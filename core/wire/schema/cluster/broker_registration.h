@@ -3,27 +3,14 @@
 #ifndef RINGMAIN_CORE_WIRE_SCHEMA_CLUSTER_BROKER_REGISTRATION_H
 #define RINGMAIN_CORE_WIRE_SCHEMA_CLUSTER_BROKER_REGISTRATION_H
 
-#include "core/wire/wire.h"
-
-#define BROKER_REGISTRATION_REQUEST_LISTENER(ONE, LIST, MANY, PART, M)                                                 \
-    ONE(M, str, name, 0, LAST, NEVER, UNTAGGED, 0)                                                                     \
-    ONE(M, str, host, 0, LAST, NEVER, UNTAGGED, 0)                                                                     \
-    ONE(M, u16, port, 0, LAST, NEVER, UNTAGGED, 0)                                                                     \
-    ONE(M, i16, security_protocol, 0, LAST, NEVER, UNTAGGED, 0)
-WIRE_STRUCT(broker_registration_request_listener, BROKER_REGISTRATION_REQUEST_LISTENER)
-
-#define BROKER_REGISTRATION_REQUEST_FEATURE(ONE, LIST, MANY, PART, M)                                                  \
-    ONE(M, str, name, 0, LAST, NEVER, UNTAGGED, 0)                                                                     \
-    ONE(M, i16, min_supported_version, 0, LAST, NEVER, UNTAGGED, 0)                                                    \
-    ONE(M, i16, max_supported_version, 0, LAST, NEVER, UNTAGGED, 0)
-WIRE_STRUCT(broker_registration_request_feature, BROKER_REGISTRATION_REQUEST_FEATURE)
+#include "core/wire/schema/cluster/metadata_records.h"
 
 #define BROKER_REGISTRATION_REQUEST(ONE, LIST, MANY, PART, M)                                                          \
     ONE(M, i32, broker_id, 0, LAST, NEVER, UNTAGGED, 0)                                                                \
     ONE(M, str, cluster_id, 0, LAST, NEVER, UNTAGGED, 0)                                                               \
     ONE(M, uuid, incarnation_id, 0, LAST, NEVER, UNTAGGED, 0)                                                          \
-    MANY(M, broker_registration_request_listener, listeners, 0, LAST, NEVER, UNTAGGED)                                 \
-    MANY(M, broker_registration_request_feature, features, 0, LAST, NEVER, UNTAGGED)                                   \
+    MANY(M, register_broker_record_broker_endpoint, listeners, 0, LAST, NEVER, UNTAGGED)                               \
+    MANY(M, register_broker_record_broker_feature, features, 0, LAST, NEVER, UNTAGGED)                                 \
     ONE(M, str, rack, 0, LAST, 0, UNTAGGED, 0)                                                                         \
     ONE(M, bool, is_migrating_zk_broker, 1, LAST, NEVER, UNTAGGED, 0)                                                  \
     LIST(M, uuid, log_dirs, 2, LAST, NEVER, UNTAGGED)                                                                  \

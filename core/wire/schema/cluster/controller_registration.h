@@ -3,27 +3,14 @@
 #ifndef RINGMAIN_CORE_WIRE_SCHEMA_CLUSTER_CONTROLLER_REGISTRATION_H
 #define RINGMAIN_CORE_WIRE_SCHEMA_CLUSTER_CONTROLLER_REGISTRATION_H
 
-#include "core/wire/wire.h"
-
-#define CONTROLLER_REGISTRATION_REQUEST_LISTENER(ONE, LIST, MANY, PART, M)                                             \
-    ONE(M, str, name, 0, LAST, NEVER, UNTAGGED, 0)                                                                     \
-    ONE(M, str, host, 0, LAST, NEVER, UNTAGGED, 0)                                                                     \
-    ONE(M, u16, port, 0, LAST, NEVER, UNTAGGED, 0)                                                                     \
-    ONE(M, i16, security_protocol, 0, LAST, NEVER, UNTAGGED, 0)
-WIRE_STRUCT(controller_registration_request_listener, CONTROLLER_REGISTRATION_REQUEST_LISTENER)
-
-#define CONTROLLER_REGISTRATION_REQUEST_FEATURE(ONE, LIST, MANY, PART, M)                                              \
-    ONE(M, str, name, 0, LAST, NEVER, UNTAGGED, 0)                                                                     \
-    ONE(M, i16, min_supported_version, 0, LAST, NEVER, UNTAGGED, 0)                                                    \
-    ONE(M, i16, max_supported_version, 0, LAST, NEVER, UNTAGGED, 0)
-WIRE_STRUCT(controller_registration_request_feature, CONTROLLER_REGISTRATION_REQUEST_FEATURE)
+#include "core/wire/schema/cluster/metadata_records.h"
 
 #define CONTROLLER_REGISTRATION_REQUEST(ONE, LIST, MANY, PART, M)                                                      \
     ONE(M, i32, controller_id, 0, LAST, NEVER, UNTAGGED, 0)                                                            \
     ONE(M, uuid, incarnation_id, 0, LAST, NEVER, UNTAGGED, 0)                                                          \
     ONE(M, bool, zk_migration_ready, 0, LAST, NEVER, UNTAGGED, 0)                                                      \
-    MANY(M, controller_registration_request_listener, listeners, 0, LAST, NEVER, UNTAGGED)                             \
-    MANY(M, controller_registration_request_feature, features, 0, LAST, NEVER, UNTAGGED)
+    MANY(M, register_broker_record_broker_endpoint, listeners, 0, LAST, NEVER, UNTAGGED)                               \
+    MANY(M, register_broker_record_broker_feature, features, 0, LAST, NEVER, UNTAGGED)
 WIRE_STRUCT(controller_registration_request, CONTROLLER_REGISTRATION_REQUEST)
 
 WIRE_SCHEMA(controller_registration_request, ControllerRegistrationRequest, 70, 0, 0, 0)

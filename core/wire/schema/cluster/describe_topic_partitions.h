@@ -9,15 +9,15 @@
     ONE(M, str, name, 0, LAST, NEVER, UNTAGGED, 0)
 WIRE_STRUCT(describe_topic_partitions_request_topic_request, DESCRIBE_TOPIC_PARTITIONS_REQUEST_TOPIC_REQUEST)
 
-#define DESCRIBE_TOPIC_PARTITIONS_REQUEST_CURSOR(ONE, LIST, MANY, PART, M) \
+#define DESCRIBE_TOPIC_PARTITIONS_CURSOR(ONE, LIST, MANY, PART, M) \
     ONE(M, str, topic_name, 0, LAST, NEVER, UNTAGGED, 0)                   \
     ONE(M, i32, partition_index, 0, LAST, NEVER, UNTAGGED, 0)
-WIRE_STRUCT(describe_topic_partitions_request_cursor, DESCRIBE_TOPIC_PARTITIONS_REQUEST_CURSOR)
+WIRE_STRUCT(describe_topic_partitions_cursor, DESCRIBE_TOPIC_PARTITIONS_CURSOR)
 
 #define DESCRIBE_TOPIC_PARTITIONS_REQUEST(ONE, LIST, MANY, PART, M)                            \
     MANY(M, describe_topic_partitions_request_topic_request, topics, 0, LAST, NEVER, UNTAGGED) \
     ONE(M, i32, response_partition_limit, 0, LAST, NEVER, UNTAGGED, 2000)                      \
-    PART(M, describe_topic_partitions_request_cursor, cursor, 0, LAST, 0, UNTAGGED)
+    PART(M, describe_topic_partitions_cursor, cursor, 0, LAST, 0, UNTAGGED)
 WIRE_STRUCT(describe_topic_partitions_request, DESCRIBE_TOPIC_PARTITIONS_REQUEST)
 
 WIRE_SCHEMA(describe_topic_partitions_request, DescribeTopicPartitionsRequest, 75, 0, 0, 0)
@@ -43,15 +43,10 @@ WIRE_STRUCT(describe_topic_partitions_response_describe_topic_partitions_respons
     ONE(M, i32, topic_authorized_operations, 0, LAST, NEVER, UNTAGGED, INT32_MIN)
 WIRE_STRUCT(describe_topic_partitions_response_describe_topic_partitions_response_topic, DESCRIBE_TOPIC_PARTITIONS_RESPONSE_DESCRIBE_TOPIC_PARTITIONS_RESPONSE_TOPIC)
 
-#define DESCRIBE_TOPIC_PARTITIONS_RESPONSE_CURSOR(ONE, LIST, MANY, PART, M) \
-    ONE(M, str, topic_name, 0, LAST, NEVER, UNTAGGED, 0)                    \
-    ONE(M, i32, partition_index, 0, LAST, NEVER, UNTAGGED, 0)
-WIRE_STRUCT(describe_topic_partitions_response_cursor, DESCRIBE_TOPIC_PARTITIONS_RESPONSE_CURSOR)
-
 #define DESCRIBE_TOPIC_PARTITIONS_RESPONSE(ONE, LIST, MANY, PART, M)                                                       \
     ONE(M, i32, throttle_time_ms, 0, LAST, NEVER, UNTAGGED, 0)                                                             \
     MANY(M, describe_topic_partitions_response_describe_topic_partitions_response_topic, topics, 0, LAST, NEVER, UNTAGGED) \
-    PART(M, describe_topic_partitions_response_cursor, next_cursor, 0, LAST, 0, UNTAGGED)
+    PART(M, describe_topic_partitions_cursor, next_cursor, 0, LAST, 0, UNTAGGED)
 WIRE_STRUCT(describe_topic_partitions_response, DESCRIBE_TOPIC_PARTITIONS_RESPONSE)
 
 WIRE_SCHEMA(describe_topic_partitions_response, DescribeTopicPartitionsResponse, 75, 0, 0, 0)

@@ -2,26 +2,15 @@
 #ifndef RINGMAIN_CORE_WIRE_SCHEMA_QUORUM_UPDATE_RAFT_VOTER_H
 #define RINGMAIN_CORE_WIRE_SCHEMA_QUORUM_UPDATE_RAFT_VOTER_H
 
-#include "core/wire/wire.h"
-
-#define UPDATE_RAFT_VOTER_REQUEST_LISTENER(ONE, LIST, MANY, PART, M)                                                   \
-    ONE(M, str, name, 0, LAST, NEVER, UNTAGGED, 0)                                                                     \
-    ONE(M, str, host, 0, LAST, NEVER, UNTAGGED, 0)                                                                     \
-    ONE(M, u16, port, 0, LAST, NEVER, UNTAGGED, 0)
-WIRE_STRUCT(update_raft_voter_request_listener, UPDATE_RAFT_VOTER_REQUEST_LISTENER)
-
-#define UPDATE_RAFT_VOTER_REQUEST_KRAFT_VERSION_FEATURE(ONE, LIST, MANY, PART, M)                                      \
-    ONE(M, i16, min_supported_version, 0, LAST, NEVER, UNTAGGED, 0)                                                    \
-    ONE(M, i16, max_supported_version, 0, LAST, NEVER, UNTAGGED, 0)
-WIRE_STRUCT(update_raft_voter_request_kraft_version_feature, UPDATE_RAFT_VOTER_REQUEST_KRAFT_VERSION_FEATURE)
+#include "core/wire/schema/quorum/quorum_records.h"
 
 #define UPDATE_RAFT_VOTER_REQUEST(ONE, LIST, MANY, PART, M)                                                            \
     ONE(M, str, cluster_id, 0, LAST, 0, UNTAGGED, 0)                                                                   \
     ONE(M, i32, current_leader_epoch, 0, LAST, NEVER, UNTAGGED, 0)                                                     \
     ONE(M, i32, voter_id, 0, LAST, NEVER, UNTAGGED, 0)                                                                 \
     ONE(M, uuid, voter_directory_id, 0, LAST, NEVER, UNTAGGED, 0)                                                      \
-    MANY(M, update_raft_voter_request_listener, listeners, 0, LAST, NEVER, UNTAGGED)                                   \
-    PART(M, update_raft_voter_request_kraft_version_feature, kraft_version_feature, 0, LAST, NEVER, UNTAGGED)
+    MANY(M, voters_record_endpoint, listeners, 0, LAST, NEVER, UNTAGGED)                                               \
+    PART(M, voters_record_kraft_version_feature, kraft_version_feature, 0, LAST, NEVER, UNTAGGED)
 WIRE_STRUCT(update_raft_voter_request, UPDATE_RAFT_VOTER_REQUEST)
 
 WIRE_SCHEMA(update_raft_voter_request, UpdateRaftVoterRequest, 82, 0, 0, 0)

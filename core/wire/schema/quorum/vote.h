@@ -2,7 +2,7 @@
 #ifndef RINGMAIN_CORE_WIRE_SCHEMA_QUORUM_VOTE_H
 #define RINGMAIN_CORE_WIRE_SCHEMA_QUORUM_VOTE_H
 
-#include "core/wire/wire.h"
+#include "core/wire/schema/quorum/quorum_common.h"
 
 #define VOTE_REQUEST_PARTITION_DATA(ONE, LIST, MANY, PART, M)                                                          \
     ONE(M, i32, partition_index, 0, LAST, NEVER, UNTAGGED, 0)                                                          \
@@ -41,16 +41,10 @@ WIRE_STRUCT(vote_response_partition_data, VOTE_RESPONSE_PARTITION_DATA)
     MANY(M, vote_response_partition_data, partitions, 0, LAST, NEVER, UNTAGGED)
 WIRE_STRUCT(vote_response_topic_data, VOTE_RESPONSE_TOPIC_DATA)
 
-#define VOTE_RESPONSE_NODE_ENDPOINT(ONE, LIST, MANY, PART, M)                                                          \
-    ONE(M, i32, node_id, 1, LAST, NEVER, UNTAGGED, 0)                                                                  \
-    ONE(M, str, host, 1, LAST, NEVER, UNTAGGED, 0)                                                                     \
-    ONE(M, u16, port, 1, LAST, NEVER, UNTAGGED, 0)
-WIRE_STRUCT(vote_response_node_endpoint, VOTE_RESPONSE_NODE_ENDPOINT)
-
 #define VOTE_RESPONSE(ONE, LIST, MANY, PART, M)                                                                        \
     ONE(M, i16, error_code, 0, LAST, NEVER, UNTAGGED, 0)                                                               \
     MANY(M, vote_response_topic_data, topics, 0, LAST, NEVER, UNTAGGED)                                                \
-    MANY(M, vote_response_node_endpoint, node_endpoints, 1, LAST, NEVER, 0)
+    MANY(M, quorum_node_endpoint, node_endpoints, 1, LAST, NEVER, 0)
 WIRE_STRUCT(vote_response, VOTE_RESPONSE)
 
 WIRE_SCHEMA(vote_response, VoteResponse, 52, 0, 2, 0)

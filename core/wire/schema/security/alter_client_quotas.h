@@ -3,7 +3,7 @@
 #ifndef RINGMAIN_CORE_WIRE_SCHEMA_SECURITY_ALTER_CLIENT_QUOTAS_H
 #define RINGMAIN_CORE_WIRE_SCHEMA_SECURITY_ALTER_CLIENT_QUOTAS_H
 
-#include "core/wire/wire.h"
+#include "core/wire/schema/cluster/metadata_records.h"
 
 #define ALTER_CLIENT_QUOTAS_REQUEST_ENTITY(ONE, LIST, MANY, PART, M)                                                   \
     ONE(M, str, entity_type, 0, LAST, NEVER, UNTAGGED, 0)                                                              \
@@ -28,15 +28,10 @@ WIRE_STRUCT(alter_client_quotas_request, ALTER_CLIENT_QUOTAS_REQUEST)
 
 WIRE_SCHEMA(alter_client_quotas_request, AlterClientQuotasRequest, 49, 0, 1, 1)
 
-#define ALTER_CLIENT_QUOTAS_RESPONSE_ENTITY(ONE, LIST, MANY, PART, M)                                                  \
-    ONE(M, str, entity_type, 0, LAST, NEVER, UNTAGGED, 0)                                                              \
-    ONE(M, str, entity_name, 0, LAST, 0, UNTAGGED, 0)
-WIRE_STRUCT(alter_client_quotas_response_entity, ALTER_CLIENT_QUOTAS_RESPONSE_ENTITY)
-
 #define ALTER_CLIENT_QUOTAS_RESPONSE_ENTRY(ONE, LIST, MANY, PART, M)                                                   \
     ONE(M, i16, error_code, 0, LAST, NEVER, UNTAGGED, 0)                                                               \
     ONE(M, str, error_message, 0, LAST, 0, UNTAGGED, 0)                                                                \
-    MANY(M, alter_client_quotas_response_entity, entity, 0, LAST, NEVER, UNTAGGED)
+    MANY(M, client_quota_record_entity, entity, 0, LAST, NEVER, UNTAGGED)
 WIRE_STRUCT(alter_client_quotas_response_entry, ALTER_CLIENT_QUOTAS_RESPONSE_ENTRY)
 
 #define ALTER_CLIENT_QUOTAS_RESPONSE(ONE, LIST, MANY, PART, M)                                                         \

@@ -3,7 +3,7 @@
 #ifndef RINGMAIN_CORE_WIRE_SCHEMA_SECURITY_DESCRIBE_CLIENT_QUOTAS_H
 #define RINGMAIN_CORE_WIRE_SCHEMA_SECURITY_DESCRIBE_CLIENT_QUOTAS_H
 
-#include "core/wire/wire.h"
+#include "core/wire/schema/cluster/metadata_records.h"
 
 #define DESCRIBE_CLIENT_QUOTAS_REQUEST_COMPONENT(ONE, LIST, MANY, PART, M)                                             \
     ONE(M, str, entity_type, 0, LAST, NEVER, UNTAGGED, 0)                                                              \
@@ -18,18 +18,13 @@ WIRE_STRUCT(describe_client_quotas_request, DESCRIBE_CLIENT_QUOTAS_REQUEST)
 
 WIRE_SCHEMA(describe_client_quotas_request, DescribeClientQuotasRequest, 48, 0, 1, 1)
 
-#define DESCRIBE_CLIENT_QUOTAS_RESPONSE_ENTITY(ONE, LIST, MANY, PART, M)                                               \
-    ONE(M, str, entity_type, 0, LAST, NEVER, UNTAGGED, 0)                                                              \
-    ONE(M, str, entity_name, 0, LAST, 0, UNTAGGED, 0)
-WIRE_STRUCT(describe_client_quotas_response_entity, DESCRIBE_CLIENT_QUOTAS_RESPONSE_ENTITY)
-
 #define DESCRIBE_CLIENT_QUOTAS_RESPONSE_VALUE(ONE, LIST, MANY, PART, M)                                                \
     ONE(M, str, key, 0, LAST, NEVER, UNTAGGED, 0)                                                                      \
     ONE(M, f64, value, 0, LAST, NEVER, UNTAGGED, 0)
 WIRE_STRUCT(describe_client_quotas_response_value, DESCRIBE_CLIENT_QUOTAS_RESPONSE_VALUE)
 
 #define DESCRIBE_CLIENT_QUOTAS_RESPONSE_ENTRY(ONE, LIST, MANY, PART, M)                                                \
-    MANY(M, describe_client_quotas_response_entity, entity, 0, LAST, NEVER, UNTAGGED)                                  \
+    MANY(M, client_quota_record_entity, entity, 0, LAST, NEVER, UNTAGGED)                                              \
     MANY(M, describe_client_quotas_response_value, values, 0, LAST, NEVER, UNTAGGED)
 WIRE_STRUCT(describe_client_quotas_response_entry, DESCRIBE_CLIENT_QUOTAS_RESPONSE_ENTRY)
 

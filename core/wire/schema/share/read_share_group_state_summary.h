@@ -2,21 +2,12 @@
 #ifndef RINGMAIN_CORE_WIRE_SCHEMA_SHARE_READ_SHARE_GROUP_STATE_SUMMARY_H
 #define RINGMAIN_CORE_WIRE_SCHEMA_SHARE_READ_SHARE_GROUP_STATE_SUMMARY_H
 
+#include "core/wire/schema/share/read_share_group_state.h"
 #include "core/wire/schema/share/share_common.h"
-
-#define READ_SHARE_GROUP_STATE_SUMMARY_REQUEST_PARTITION(ONE, LIST, MANY, PART, M)                                     \
-    ONE(M, i32, partition, 0, LAST, NEVER, UNTAGGED, 0)                                                                \
-    ONE(M, i32, leader_epoch, 0, LAST, NEVER, UNTAGGED, 0)
-WIRE_STRUCT(read_share_group_state_summary_request_partition, READ_SHARE_GROUP_STATE_SUMMARY_REQUEST_PARTITION)
-
-#define READ_SHARE_GROUP_STATE_SUMMARY_REQUEST_TOPIC(ONE, LIST, MANY, PART, M)                                         \
-    ONE(M, uuid, topic_id, 0, LAST, NEVER, UNTAGGED, 0)                                                                \
-    MANY(M, read_share_group_state_summary_request_partition, partitions, 0, LAST, NEVER, UNTAGGED)
-WIRE_STRUCT(read_share_group_state_summary_request_topic, READ_SHARE_GROUP_STATE_SUMMARY_REQUEST_TOPIC)
 
 #define READ_SHARE_GROUP_STATE_SUMMARY_REQUEST(ONE, LIST, MANY, PART, M)                                               \
     ONE(M, str, group_id, 0, LAST, NEVER, UNTAGGED, 0)                                                                 \
-    MANY(M, read_share_group_state_summary_request_topic, topics, 0, LAST, NEVER, UNTAGGED)
+    MANY(M, read_share_group_state_request_topic, topics, 0, LAST, NEVER, UNTAGGED)
 WIRE_STRUCT(read_share_group_state_summary_request, READ_SHARE_GROUP_STATE_SUMMARY_REQUEST)
 
 WIRE_SCHEMA(read_share_group_state_summary_request, ReadShareGroupStateSummaryRequest, 87, 0, 1, 0)

@@ -49,9 +49,9 @@ static inline int16_t cluster_register(struct cluster *cluster, int32_t id, uint
 {
     struct controller controller = cluster_controller(cluster);
     char rack[] = {'r', (char)('0' + id % 3), '\0'};
-    struct broker_registration_request_listener listener = {
+    struct register_broker_record_broker_endpoint listener = {
         .name = SLICE_LITERAL("PLAINTEXT"), .host = SLICE_LITERAL("localhost"), .port = (uint16_t)(9000 + id)};
-    struct broker_registration_request_feature features[] = {
+    struct register_broker_record_broker_feature features[] = {
         {.name = SLICE_LITERAL("metadata.version"), .min_supported_version = 7, .max_supported_version = 30},
         {.name = SLICE_LITERAL(CONTROLLER_ELR_FEATURE), .max_supported_version = 1}};
     struct uuid directory = {{200, (uint8_t)id}};

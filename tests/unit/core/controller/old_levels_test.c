@@ -43,9 +43,9 @@ static void before_3_7_directories_are_neither_required_nor_assigned(void **stat
     struct cluster *cluster = *state;
     old_set_level(cluster, 16);
     struct controller controller = cluster_controller(cluster);
-    struct broker_registration_request_feature feature = {
+    struct register_broker_record_broker_feature feature = {
         .name = SLICE_LITERAL("metadata.version"), .min_supported_version = 1, .max_supported_version = 16};
-    struct broker_registration_request_feature features[] = {
+    struct register_broker_record_broker_feature features[] = {
         feature, {.name = SLICE_LITERAL(CONTROLLER_ELR_FEATURE), .max_supported_version = 1}};
     struct broker_registration_request request = {.broker_id = 9,
                                                   .cluster_id = SLICE_LITERAL("my cluster"),

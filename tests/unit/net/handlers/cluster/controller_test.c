@@ -82,14 +82,14 @@ static void wait_ms(int64_t ms)
 
 static struct broker_registration_response enter(int32_t id, uint64_t incarnation)
 {
-    static const struct broker_registration_request_feature features[] = {
+    static const struct register_broker_record_broker_feature features[] = {
         {.name = SLICE_LITERAL("metadata.version"), .min_supported_version = 7, .max_supported_version = 29},
         {.name = SLICE_LITERAL("transaction.version"), .max_supported_version = 2},
         {.name = SLICE_LITERAL("group.version"), .max_supported_version = 1},
         {.name = SLICE_LITERAL("share.version"), .max_supported_version = 1},
         {.name = SLICE_LITERAL("streams.version"), .max_supported_version = 1},
         {.name = SLICE_LITERAL(CONTROLLER_ELR_FEATURE), .max_supported_version = 1}};
-    struct broker_registration_request_listener listener = {
+    struct register_broker_record_broker_endpoint listener = {
         .name = SLICE_LITERAL("PLAINTEXT"), .host = SLICE_LITERAL("10.0.0.2"), .port = 9092};
     struct uuid directory = uuid_from_random((uint64_t)id, incarnation);
     struct broker_registration_request request;
@@ -100,7 +100,7 @@ static struct broker_registration_response enter(int32_t id, uint64_t incarnatio
     request.incarnation_id = uuid_from_random(incarnation, incarnation);
     request.listeners.items = &listener;
     request.listeners.count = 1;
-    request.features.items = (struct broker_registration_request_feature *)(uintptr_t)features;
+    request.features.items = (struct register_broker_record_broker_feature *)(uintptr_t)features;
     request.features.count = COUNT_OF(features);
     request.log_dirs.items = &directory;
     request.log_dirs.count = 1;
