@@ -23,11 +23,6 @@ struct alter {
     const char *repeated; /* a listener's key that the request sets again, perhaps to the value that it has */
 };
 
-static struct verdict no_memory(void)
-{
-    return (struct verdict){KAFKA_ERROR_UNKNOWN_SERVER_ERROR, "out of memory"};
-}
-
 struct verdict check_topic_settings(struct arena *arena, const struct broker_config *broker,
                                     const struct config_setting *settings, int count)
 {
@@ -110,7 +105,7 @@ static struct verdict begin_set(struct alter *alter, int changes, bool keep)
     alter->after_capacity = alter->before_count + changes + 1;
     alter->after = ARENA_ARRAY(alter->controller->arena, struct config_setting, (size_t)alter->after_capacity);
     if (alter->after == NULL)
-        return no_memory();
+        return NO_MEMORY;
     for (int i = 0; keep && i < alter->before_count; i++)
         alter->after[alter->after_count++] = alter->before[i];
     return GOOD;
@@ -140,7 +135,7 @@ static struct verdict set_one(struct alter *alter, struct slice name, const char
     }
     const char *key = text_of(alter->controller->arena, name);
     if (key == NULL || memchr(name.data, '\0', name.length) != NULL)
-        return key == NULL ? no_memory()
+        return key == NULL ? NO_MEMORY
                            : refuse(alter->controller->arena, KAFKA_ERROR_INVALID_REQUEST,
                                     "A name contains a NUL byte.");
     ASSERT(alter->after_count < alter->after_capacity);
@@ -252,7 +247,7 @@ static struct verdict change_one(struct alter *alter, struct slice name, int8_t 
     const char *text = slice_is_null(value) ? "" : text_of(arena, value);
     struct verdict verdict = check_least_in_sync(alter, name, operation == OP_DELETE);
     if (text == NULL)
-        return no_memory();
+        return NO_MEMORY;
     if (is_bad(verdict))
         return verdict;
     if (operation == OP_DELETE)
@@ -265,7 +260,7 @@ static struct verdict change_one(struct alter *alter, struct slice name, int8_t 
     if (is_bad(verdict))
         return verdict;
     text = change_list(arena, list_before(alter, key_of(alter, name)), text, operation == OP_APPEND);
-    return text == NULL ? no_memory() : set_one(alter, name, text);
+    return text == NULL ? NO_MEMORY : set_one(alter, name, text);
 }
 
 /* ---- the check, and the records -----------------------------------------------------------------------------------
@@ -322,7 +317,7 @@ static struct verdict check_local_retention(const struct alter *alter)
     char why[CONFIG_WHY_SIZE];
     enum err err = config_load(&layers, controller->arena, &problems, &config);
     if (err == ERR_NO_MEMORY)
-        return no_memory();
+        return NO_MEMORY;
     return err != ERR_OK || config_check_local_retention(config, why)
                ? GOOD
                : refuse(controller->arena, KAFKA_ERROR_INVALID_REQUEST, "%s", why);
@@ -366,8 +361,8 @@ static struct verdict check_broker_settings(const struct alter *alter)
     return changes_retention(alter) ? check_local_retention(alter) : GOOD;
 }
 
-static enum err add_config_record(struct controller *controller, int8_t type, struct slice resource, const char *name,
-                                  const char *value)
+enum err add_config_record(struct controller *controller, int8_t type, struct slice resource, const char *name,
+                           const char *value)
 {
     struct meta_record *record = meta_records_add(&controller->records, controller->arena, META_CONFIG);
     if (record == NULL)
@@ -443,7 +438,7 @@ static struct verdict check_topic_change(const struct alter *alter)
     char why[CONFIG_WHY_SIZE];
     int count = 0;
     if (checked == NULL)
-        return no_memory();
+        return NO_MEMORY;
     for (int i = 0; i < alter->after_count; i++) {
         const struct config_setting *setting = &alter->after[i];
         const struct config_key *key = config_topic_key(slice_from_string(setting->name));
@@ -480,12 +475,12 @@ static struct verdict finish(const struct alter *alter)
     for (int i = 0; i < alter->before_count; i++)
         if (find_setting(alter->after, alter->after_count, slice_from_string(alter->before[i].name)) < 0 &&
             add_record(alter, alter->before[i].name, NULL) != ERR_OK)
-            return no_memory();
+            return NO_MEMORY;
     /* Setting a key store's location again is how a broker is told to read the file again (KAFKA-14136). */
     for (int i = 0; i < alter->after_count; i++)
         if ((is_changed(alter, &alter->after[i]) || alter->after[i].name == alter->repeated) &&
             add_record(alter, alter->after[i].name, alter->after[i].value) != ERR_OK)
-            return no_memory();
+            return NO_MEMORY;
     return GOOD;
 }
 
@@ -534,31 +529,6 @@ static struct verdict repeated_key(struct arena *arena)
     return refuse(arena, KAFKA_ERROR_INVALID_REQUEST, "Error due to duplicate config keys");
 }
 
-static struct verdict alter_resource(struct controller *controller,
-                                     const struct alter_configs_request_alter_configs_resource *resource)
-{
-    struct alter alter = {.controller = controller, .type = resource->resource_type, .name = resource->resource_name};
-    int count = resource->configs.count < 0 ? 0 : resource->configs.count;
-    struct repeat *names = ARENA_ARRAY(controller->arena, struct repeat, (size_t)count + 1);
-    if (count > CONTROLLER_SETTINGS_MAX)
-        return too_many_settings(controller->arena);
-    for (int i = 0; names != NULL && i < count; i++) {
-        if (slice_is_null(resource->configs.items[i].value))
-            return null_value(controller->arena, resource->configs.items[i].name);
-        names[i].name = resource->configs.items[i].name;
-    }
-    if (names == NULL || !mark_repeats(controller->arena, names, count))
-        return no_memory();
-    struct verdict verdict = find_resource(&alter);
-    if (!is_bad(verdict))
-        verdict = begin_set(&alter, count, false);
-    for (int i = 0; i < count && !is_bad(verdict); i++)
-        verdict = names[i].mark != REPEAT_NONE
-                      ? repeated_key(controller->arena)
-                      : change_one(&alter, names[i].name, OP_SET, resource->configs.items[i].value);
-    return is_bad(verdict) ? verdict : finish(&alter);
-}
-
 /* Of a topic Kafka looks at this before it looks for the topic. */
 static struct verdict check_lists(const struct alter *alter,
                                   const struct incremental_alter_configs_request_alter_configs_resource *resource)
@@ -570,9 +540,9 @@ static struct verdict check_lists(const struct alter *alter,
     return verdict;
 }
 
-static struct verdict
-alter_incrementally(struct controller *controller,
-                    const struct incremental_alter_configs_request_alter_configs_resource *resource)
+static struct verdict alter_resource(struct controller *controller,
+                                     const struct incremental_alter_configs_request_alter_configs_resource *resource,
+                                     bool keeps_others)
 {
     struct alter alter = {.controller = controller, .type = resource->resource_type, .name = resource->resource_name};
     int count = resource->configs.count < 0 ? 0 : resource->configs.count;
@@ -586,12 +556,12 @@ alter_incrementally(struct controller *controller,
         names[i].name = config->name;
     }
     if (names == NULL || !mark_repeats(controller->arena, names, count))
-        return no_memory();
+        return NO_MEMORY;
     struct verdict verdict = check_lists(&alter, resource);
     if (!is_bad(verdict))
         verdict = find_resource(&alter);
     if (!is_bad(verdict))
-        verdict = begin_set(&alter, count, true);
+        verdict = begin_set(&alter, count, keeps_others);
     for (int i = 0; i < count && !is_bad(verdict); i++) {
         const struct incremental_alter_configs_request_alterable_config *config = &resource->configs.items[i];
         verdict = names[i].mark != REPEAT_NONE
@@ -618,33 +588,32 @@ static struct verdict repeated_resource(struct arena *arena)
     return refuse(arena, KAFKA_ERROR_INVALID_REQUEST, "Each resource must appear at most once.");
 }
 
-enum err controller_alter_configs(struct controller *controller, const struct alter_configs_request *request,
-                                  struct alter_configs_response *response)
+static enum err alter_resources(struct controller *controller, const struct incremental_alter_configs_request *request,
+                                bool keeps_others, struct incremental_alter_configs_response *response)
 {
     struct arena *arena = controller->arena;
     int count = request->resources.count < 0 ? 0 : request->resources.count;
     struct repeat *keys = ARENA_ARRAY(arena, struct repeat, (size_t)count + 1);
-    WIRE_DEFAULTS(alter_configs_response_schema, response);
-    response->responses.items =
-        ARENA_ARRAY(arena, struct alter_configs_response_alter_configs_resource_response, (size_t)count + 1);
+    WIRE_DEFAULTS(incremental_alter_configs_response_schema, response);
+    response->responses.items = ARENA_ARRAY(arena, struct alter_configs_result, (size_t)count + 1);
     for (int i = 0; keys != NULL && i < count; i++)
         keys[i].name =
             resource_key(arena, request->resources.items[i].resource_type, request->resources.items[i].resource_name);
     if (keys == NULL || response->responses.items == NULL || !mark_repeats(arena, keys, count))
         return ERR_NO_MEMORY;
     for (int i = 0; i < count; i++) {
-        const struct alter_configs_request_alter_configs_resource *resource = &request->resources.items[i];
+        const struct incremental_alter_configs_request_alter_configs_resource *resource = &request->resources.items[i];
         int kept = controller->records.count;
         struct verdict verdict =
-            keys[i].mark != REPEAT_NONE ? repeated_resource(arena) : alter_resource(controller, resource);
+            keys[i].mark != REPEAT_NONE ? repeated_resource(arena) : alter_resource(controller, resource, keeps_others);
         if (is_bad(verdict))
             controller->records.count = kept;
         response->responses.items[response->responses.count++] =
-            (struct alter_configs_response_alter_configs_resource_response){.error_code = verdict.code,
-                                                                            .error_message =
-                                                                                slice_from_string(verdict.message),
-                                                                            .resource_type = resource->resource_type,
-                                                                            .resource_name = resource->resource_name};
+            (struct alter_configs_result){
+                .error_code = verdict.code,
+                .error_message = slice_from_string(verdict.message),
+                .resource_type = resource->resource_type,
+                .resource_name = resource->resource_name};
     }
     if (request->validate_only)
         controller->records.count = 0;
@@ -655,32 +624,32 @@ enum err controller_incremental_alter_configs(struct controller *controller,
                                               const struct incremental_alter_configs_request *request,
                                               struct incremental_alter_configs_response *response)
 {
+    return alter_resources(controller, request, true, response);
+}
+
+/* AlterConfigs sets every entry, and keeps none of the resource's other settings. */
+enum err controller_alter_configs(struct controller *controller, const struct alter_configs_request *request,
+                                  struct alter_configs_response *response)
+{
     struct arena *arena = controller->arena;
-    int count = request->resources.count < 0 ? 0 : request->resources.count;
-    struct repeat *keys = ARENA_ARRAY(arena, struct repeat, (size_t)count + 1);
-    WIRE_DEFAULTS(incremental_alter_configs_response_schema, response);
-    response->responses.items = ARENA_ARRAY(
-        arena, struct incremental_alter_configs_response_alter_configs_resource_response, (size_t)count + 1);
-    for (int i = 0; keys != NULL && i < count; i++)
-        keys[i].name =
-            resource_key(arena, request->resources.items[i].resource_type, request->resources.items[i].resource_name);
-    if (keys == NULL || response->responses.items == NULL || !mark_repeats(arena, keys, count))
-        return ERR_NO_MEMORY;
-    for (int i = 0; i < count; i++) {
-        const struct incremental_alter_configs_request_alter_configs_resource *resource = &request->resources.items[i];
-        int kept = controller->records.count;
-        struct verdict verdict =
-            keys[i].mark != REPEAT_NONE ? repeated_resource(arena) : alter_incrementally(controller, resource);
-        if (is_bad(verdict))
-            controller->records.count = kept;
-        response->responses.items[response->responses.count++] =
-            (struct incremental_alter_configs_response_alter_configs_resource_response){
-                .error_code = verdict.code,
-                .error_message = slice_from_string(verdict.message),
-                .resource_type = resource->resource_type,
-                .resource_name = resource->resource_name};
+    struct incremental_alter_configs_request sets = {.resources.count = request->resources.count,
+                                                     .validate_only = request->validate_only};
+    struct incremental_alter_configs_response results = {0};
+    sets.resources.items = arena_alloc_array(arena, (size_t)request->resources.count + 1, sizeof *sets.resources.items);
+    for (int i = 0; i < request->resources.count && !arena->failed; i++) {
+        const struct alter_configs_request_alter_configs_resource *from = &request->resources.items[i];
+        int count = from->configs.count > CONTROLLER_SETTINGS_MAX ? 0 : from->configs.count; /* more are not read */
+        struct incremental_alter_configs_request_alterable_config *configs =
+            arena_alloc_array(arena, (size_t)count + 1, sizeof *configs);
+        for (int k = 0; configs != NULL && k < count; k++)
+            configs[k] = (struct incremental_alter_configs_request_alterable_config){
+                .name = from->configs.items[k].name, .config_operation = OP_SET, .value = from->configs.items[k].value};
+        sets.resources.items[i] = (struct incremental_alter_configs_request_alter_configs_resource){
+            .resource_type = from->resource_type,
+            .resource_name = from->resource_name,
+            .configs = {configs, from->configs.count}};
     }
-    if (request->validate_only)
-        controller->records.count = 0;
-    return arena->failed ? ERR_NO_MEMORY : ERR_OK;
+    enum err err = arena->failed ? ERR_NO_MEMORY : alter_resources(controller, &sets, false, &results);
+    *response = (struct alter_configs_response){.responses = {results.responses.items, results.responses.count}};
+    return err;
 }

@@ -35,6 +35,9 @@ int64_t controller_next_offset(const struct controller *controller);
 /* Checks one value against its key and, for topics, the whole set against each other. */
 struct verdict check_topic_settings(struct arena *arena, const struct broker_config *broker,
                                     const struct config_setting *settings, int count);
+/* A NULL value deletes the setting. The record points to the strings. */
+enum err add_config_record(struct controller *controller, int8_t type, struct slice resource, const char *name,
+                           const char *value) MUST_CHECK;
 /* KIP-966: records that make min.insync.replicas a setting of the cluster and of no single broker. */
 enum err settle_least_in_sync(struct controller *controller) MUST_CHECK;
 

@@ -90,14 +90,9 @@ static enum err internal_raise_min_isr(struct controller *controller, const char
     if (completed == 0)
         return ERR_OK;
     const char *value = arena_printf(controller->arena, "%d", (int)min_isr);
-    struct meta_record *record = meta_records_add(&controller->records, controller->arena, META_CONFIG);
-    if (value == NULL || record == NULL)
+    if (value == NULL)
         return ERR_NO_MEMORY;
-    record->config.resource_type = CONFIG_RESOURCE_TOPIC;
-    record->config.resource_name = slice_from_string(name);
-    record->config.name = SLICE_LITERAL("min.insync.replicas");
-    record->config.value = slice_from_string(value);
-    return ERR_OK;
+    return add_config_record(controller, CONFIG_RESOURCE_TOPIC, slice_from_string(name), "min.insync.replicas", value);
 }
 
 enum err controller_raise_internal_min_isr(struct controller *controller)

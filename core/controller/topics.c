@@ -314,16 +314,10 @@ static enum err tell_settings(struct controller *controller, const struct config
 static enum err add_settings(struct controller *controller, struct slice topic, const struct config_setting *settings,
                              int count)
 {
-    for (int i = 0; i < count; i++) {
-        struct meta_record *record = meta_records_add(&controller->records, controller->arena, META_CONFIG);
-        if (record == NULL)
-            return ERR_NO_MEMORY;
-        record->config.resource_type = CONFIG_RESOURCE_TOPIC;
-        record->config.resource_name = topic;
-        record->config.name = slice_from_string(settings[i].name);
-        record->config.value = slice_from_string(settings[i].value);
-    }
-    return ERR_OK;
+    enum err err = ERR_OK;
+    for (int i = 0; i < count && err == ERR_OK; i++)
+        err = add_config_record(controller, CONFIG_RESOURCE_TOPIC, topic, settings[i].name, settings[i].value);
+    return err;
 }
 
 static struct verdict create_one(struct controller *controller,

@@ -22,16 +22,16 @@ WIRE_STRUCT(alter_configs_request, ALTER_CONFIGS_REQUEST)
 
 WIRE_SCHEMA(alter_configs_request, AlterConfigsRequest, 33, 0, 2, 2)
 
-#define ALTER_CONFIGS_RESPONSE_ALTER_CONFIGS_RESOURCE_RESPONSE(ONE, LIST, MANY, PART, M) \
+#define ALTER_CONFIGS_RESULT(ONE, LIST, MANY, PART, M) \
     ONE(M, i16, error_code, 0, LAST, NEVER, UNTAGGED, 0)                                 \
     ONE(M, str, error_message, 0, LAST, 0, UNTAGGED, 0)                                  \
     ONE(M, i8, resource_type, 0, LAST, NEVER, UNTAGGED, 0)                               \
     ONE(M, str, resource_name, 0, LAST, NEVER, UNTAGGED, 0)
-WIRE_STRUCT(alter_configs_response_alter_configs_resource_response, ALTER_CONFIGS_RESPONSE_ALTER_CONFIGS_RESOURCE_RESPONSE)
+WIRE_STRUCT(alter_configs_result, ALTER_CONFIGS_RESULT)
 
 #define ALTER_CONFIGS_RESPONSE(ONE, LIST, MANY, PART, M)                                                 \
     ONE(M, i32, throttle_time_ms, 0, LAST, NEVER, UNTAGGED, 0)                                           \
-    MANY(M, alter_configs_response_alter_configs_resource_response, responses, 0, LAST, NEVER, UNTAGGED)
+    MANY(M, alter_configs_result, responses, 0, LAST, NEVER, UNTAGGED)
 WIRE_STRUCT(alter_configs_response, ALTER_CONFIGS_RESPONSE)
 
 WIRE_SCHEMA(alter_configs_response, AlterConfigsResponse, 33, 0, 2, 2)

@@ -3,7 +3,7 @@
 #ifndef RINGMAIN_CORE_WIRE_SCHEMA_CLUSTER_INCREMENTAL_ALTER_CONFIGS_H
 #define RINGMAIN_CORE_WIRE_SCHEMA_CLUSTER_INCREMENTAL_ALTER_CONFIGS_H
 
-#include "core/wire/wire.h"
+#include "core/wire/schema/cluster/alter_configs.h"
 
 #define INCREMENTAL_ALTER_CONFIGS_REQUEST_ALTERABLE_CONFIG(ONE, LIST, MANY, PART, M) \
     ONE(M, str, name, 0, LAST, NEVER, UNTAGGED, 0)                                   \
@@ -24,16 +24,9 @@ WIRE_STRUCT(incremental_alter_configs_request, INCREMENTAL_ALTER_CONFIGS_REQUEST
 
 WIRE_SCHEMA(incremental_alter_configs_request, IncrementalAlterConfigsRequest, 44, 0, 1, 1)
 
-#define INCREMENTAL_ALTER_CONFIGS_RESPONSE_ALTER_CONFIGS_RESOURCE_RESPONSE(ONE, LIST, MANY, PART, M) \
-    ONE(M, i16, error_code, 0, LAST, NEVER, UNTAGGED, 0)                                             \
-    ONE(M, str, error_message, 0, LAST, 0, UNTAGGED, 0)                                              \
-    ONE(M, i8, resource_type, 0, LAST, NEVER, UNTAGGED, 0)                                           \
-    ONE(M, str, resource_name, 0, LAST, NEVER, UNTAGGED, 0)
-WIRE_STRUCT(incremental_alter_configs_response_alter_configs_resource_response, INCREMENTAL_ALTER_CONFIGS_RESPONSE_ALTER_CONFIGS_RESOURCE_RESPONSE)
-
 #define INCREMENTAL_ALTER_CONFIGS_RESPONSE(ONE, LIST, MANY, PART, M)                                                 \
     ONE(M, i32, throttle_time_ms, 0, LAST, NEVER, UNTAGGED, 0)                                                       \
-    MANY(M, incremental_alter_configs_response_alter_configs_resource_response, responses, 0, LAST, NEVER, UNTAGGED)
+    MANY(M, alter_configs_result, responses, 0, LAST, NEVER, UNTAGGED)
 WIRE_STRUCT(incremental_alter_configs_response, INCREMENTAL_ALTER_CONFIGS_RESPONSE)
 
 WIRE_SCHEMA(incremental_alter_configs_response, IncrementalAlterConfigsResponse, 44, 0, 1, 1)

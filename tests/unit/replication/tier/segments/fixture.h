@@ -89,8 +89,7 @@ static inline void delete_topic(void)
     assert_int_equal(response.responses.items[0].error_code, KAFKA_ERROR_NONE);
 }
 
-static inline struct incremental_alter_configs_response_alter_configs_resource_response *
-try_alter_named(int8_t type, struct slice name, const char *const *settings)
+static inline struct alter_configs_result *try_alter_named(int8_t type, struct slice name, const char *const *settings)
 {
     struct incremental_alter_configs_request_alterable_config configs[SETTINGS_MAX];
     struct incremental_alter_configs_request_alter_configs_resource resource = {
@@ -104,8 +103,7 @@ try_alter_named(int8_t type, struct slice name, const char *const *settings)
     return response.responses.items;
 }
 
-static inline struct incremental_alter_configs_response_alter_configs_resource_response *
-try_alter(int8_t type, const char *const *settings)
+static inline struct alter_configs_result *try_alter(int8_t type, const char *const *settings)
 {
     return try_alter_named(type, type == OF_TOPIC ? topic.name : SLICE_LITERAL(""), settings);
 }

@@ -13,8 +13,7 @@ static void expect_refusal(const char *const *settings, const char *text)
 
 static void expect_refused_change(const char *const *settings, const char *text)
 {
-    const struct incremental_alter_configs_response_alter_configs_resource_response *result =
-        try_alter(OF_TOPIC, settings);
+    const struct alter_configs_result *result = try_alter(OF_TOPIC, settings);
     assert_int_equal(result->error_code, KAFKA_ERROR_INVALID_CONFIG);
     assert_non_null(memmem(result->error_message.data, result->error_message.length, text, strlen(text)));
 }
