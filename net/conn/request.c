@@ -148,6 +148,22 @@ bool request_decode(struct request *request, void *message)
     return false;
 }
 
+void *request_decode_new(struct request *request, size_t size, size_t message_at)
+{
+    uint8_t *state = arena_alloc(&request->arena, size);
+    if (state == NULL)
+        request_close(request);
+    return state != NULL && request_decode(request, state + message_at) ? state : NULL;
+}
+
+void request_respond_or_close(struct request *request, const void *response, bool is_complete)
+{
+    if (is_complete)
+        request_answer(request, response);
+    else
+        request_close(request);
+}
+
 /* The top-level error code, where the response has one. Handlers count the errors of partitions. */
 static int16_t request_top_level_error(const struct request *request, const void *message)
 {

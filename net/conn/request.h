@@ -82,6 +82,10 @@ struct request {
 
 /* Decodes the body into `message`, the API's request struct. On false the request has been closed. */
 bool request_decode(struct request *request, void *message) MUST_CHECK;
+/* Allocates a handler's state in the arena, and decodes the body into its `member`. NULL: as false above. */
+#define REQUEST_DECODE_NEW(request, type, member)                                                                      \
+    ((type *)request_decode_new(request, sizeof(type), offsetof(type, member)))
+void *request_decode_new(struct request *request, size_t size, size_t message_at) MUST_CHECK;
 /* Encodes `message`, the API's response struct, and finishes the request. */
 void request_answer(struct request *request, const void *message);
 /* The same with a body that was encoded before, for the same API and version. */
@@ -91,6 +95,8 @@ void request_answer_written(struct request *request, int16_t error);
 void request_done(struct request *request);  /* the response is in request->out */
 void request_drop(struct request *request);  /* no response: produce with acks=0 */
 void request_close(struct request *request); /* out of memory: the connection is closed */
+/* Closes it instead of responding if there was no memory to complete the response. */
+void request_respond_or_close(struct request *request, const void *response, bool is_complete);
 /* For a request that would change the cluster long after its client has given up: logs that, and closes it. */
 void request_discard(struct request *request);
 /* Beyond is_abandoned it asks the kernel, with a system call, whether the client has closed behind the request. */

@@ -200,12 +200,8 @@ static void send_wishes(struct alter_log_dirs *state)
 
 void handle_alter_replica_log_dirs(struct request *request)
 {
-    struct alter_log_dirs *state = ARENA_NEW(&request->arena, struct alter_log_dirs);
-    if (state == NULL) {
-        request_close(request);
-        return;
-    }
-    if (!request_decode(request, &state->message))
+    struct alter_log_dirs *state = REQUEST_DECODE_NEW(request, struct alter_log_dirs, message);
+    if (state == NULL)
         return;
     state->on.run = move_run;
     state->on.done = move_done;

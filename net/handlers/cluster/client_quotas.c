@@ -36,10 +36,8 @@ void handle_describe_client_quotas(struct request *request)
     struct describe_client_quotas_response response;
     if (!request_decode(request, &decoded))
         return;
-    if (controller_describe_client_quotas(request->shard->image, &request->arena, &decoded, &response) == ERR_OK)
-        request_answer(request, &response);
-    else
-        request_close(request);
+    enum err err = controller_describe_client_quotas(request->shard->image, &request->arena, &decoded, &response);
+    request_respond_or_close(request, &response, err == ERR_OK);
 }
 
 /* False: it can be neither an address nor a host name. */

@@ -13,10 +13,8 @@ void handle_describe_configs(struct request *request)
     struct describe_configs_response response;
     if (!request_decode(request, &asked))
         return;
-    if (controller_describe_configs(request->shard->image, &request->arena, &asked, &response) == ERR_OK)
-        request_answer(request, &response);
-    else
-        request_close(request);
+    enum err err = controller_describe_configs(request->shard->image, &request->arena, &asked, &response);
+    request_respond_or_close(request, &response, err == ERR_OK);
 }
 
 /* A broker's own settings are changed at that broker. */

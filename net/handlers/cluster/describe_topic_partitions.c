@@ -141,8 +141,5 @@ void handle_describe_topic_partitions(struct request *request)
         }
         ok = fill_topic(&page, &page.response.topics.items[page.response.topics.count++], page.names[i], from);
     }
-    if (ok)
-        request_answer(request, &page.response);
-    else
-        request_close(request);
+    request_respond_or_close(request, &page.response, ok);
 }

@@ -55,8 +55,5 @@ void handle_consumer_group_describe(struct request *request)
         if (out->error_code == KAFKA_ERROR_NONE && decoded.include_authorized_operations)
             out->authorized_operations = authorize_operations(request, ACL_GROUP, out->group_id);
     }
-    if (is_described)
-        request_answer(request, &response);
-    else
-        request_close(request);
+    request_respond_or_close(request, &response, is_described);
 }

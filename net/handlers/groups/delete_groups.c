@@ -56,12 +56,8 @@ static bool is_repeated(const struct delete_groups_request *asked, int32_t at)
 
 void handle_delete_groups(struct request *request)
 {
-    struct delete_groups *state = ARENA_NEW(&request->arena, struct delete_groups);
-    if (state == NULL) {
-        request_close(request);
-        return;
-    }
-    if (!request_decode(request, &state->asked))
+    struct delete_groups *state = REQUEST_DECODE_NEW(request, struct delete_groups, asked);
+    if (state == NULL)
         return;
     WIRE_DEFAULTS(delete_groups_response_schema, &state->response);
     size_t count = (size_t)state->asked.groups_names.count;

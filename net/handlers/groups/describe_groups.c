@@ -37,8 +37,5 @@ void handle_describe_groups(struct request *request)
     for (int32_t i = 0; made && i < asked.groups.count; i++)
         made = describe(request, asked.groups.items[i], with_operations, &response.groups.items[i]);
     response.groups.count = asked.groups.count;
-    if (made)
-        request_answer(request, &response);
-    else
-        request_close(request);
+    request_respond_or_close(request, &response, made);
 }

@@ -123,12 +123,8 @@ static void on_created(struct auto_create *create)
 
 void handle_find_coordinator(struct request *request)
 {
-    struct find_coordinator *state = ARENA_NEW(&request->arena, struct find_coordinator);
-    if (state == NULL) {
-        request_close(request);
-        return;
-    }
-    if (!request_decode(request, &state->asked))
+    struct find_coordinator *state = REQUEST_DECODE_NEW(request, struct find_coordinator, asked);
+    if (state == NULL)
         return;
     state->request = request;
     if (state->asked.key_type == KEY_GROUP)

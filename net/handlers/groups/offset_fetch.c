@@ -288,12 +288,8 @@ static bool make_one_group(struct offset_fetch *state)
 void handle_offset_fetch(struct request *request)
 {
     struct arena *arena = &request->arena;
-    struct offset_fetch *state = ARENA_NEW(arena, struct offset_fetch);
-    if (state == NULL) {
-        request_close(request);
-        return;
-    }
-    if (!request_decode(request, &state->asked))
+    struct offset_fetch *state = REQUEST_DECODE_NEW(request, struct offset_fetch, asked);
+    if (state == NULL)
         return;
     state->request = request;
     WIRE_DEFAULTS(offset_fetch_response_schema, &state->response);

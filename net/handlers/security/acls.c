@@ -10,10 +10,8 @@ void handle_describe_acls(struct request *request)
     struct describe_acls_response response;
     if (!request_decode(request, &asked))
         return;
-    if (controller_describe_acls(request->shard->image, &request->arena, &asked, &response) == ERR_OK)
-        request_answer(request, &response);
-    else
-        request_close(request);
+    enum err err = controller_describe_acls(request->shard->image, &request->arena, &asked, &response);
+    request_respond_or_close(request, &response, err == ERR_OK);
 }
 
 static enum err create_acls_decide(struct controller_call *call, struct controller *controller, const void *request,

@@ -11,10 +11,8 @@ void handle_describe_user_scram_credentials(struct request *request)
     struct describe_user_scram_credentials_response response;
     if (!request_decode(request, &decoded))
         return;
-    if (controller_describe_scram_users(request->shard->image, &request->arena, &decoded, &response) == ERR_OK)
-        request_answer(request, &response);
-    else
-        request_close(request);
+    enum err err = controller_describe_scram_users(request->shard->image, &request->arena, &decoded, &response);
+    request_respond_or_close(request, &response, err == ERR_OK);
 }
 
 static enum err alter_scram_decide(struct controller_call *call, struct controller *controller, const void *request,
@@ -41,8 +39,6 @@ void handle_alter_user_scram_credentials(struct request *request)
     if (!request_decode(request, &decoded))
         return;
     int16_t error = authorize_error(request, KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED);
-    if (controller_refuse_scram_users(&request->arena, &decoded, error, &response) == ERR_OK)
-        request_answer(request, &response);
-    else
-        request_close(request);
+    enum err err = controller_refuse_scram_users(&request->arena, &decoded, error, &response);
+    request_respond_or_close(request, &response, err == ERR_OK);
 }

@@ -120,10 +120,7 @@ static void search_work(struct io_job *job, struct fs *fs)
 static void search_done(struct io_job *job)
 {
     struct search *search = CONTAINER_OF(job, struct search, job);
-    if (search->has_memory)
-        request_answer(search->request, &search->response);
-    else
-        request_close(search->request);
+    request_respond_or_close(search->request, &search->response, search->has_memory);
 }
 
 /* False: no memory. */
@@ -225,8 +222,5 @@ void handle_describe_transactions(struct request *request)
         wire_set_defaults(&describe_transactions_response_transaction_state_struct, out);
         made = describe(request, asked.transactional_ids.items[i], out);
     }
-    if (made)
-        request_answer(request, &response);
-    else
-        request_close(request);
+    request_respond_or_close(request, &response, made);
 }

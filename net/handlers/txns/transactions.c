@@ -55,12 +55,8 @@ static void init_go(struct txns_wait *wait, bool has_ids)
 
 void handle_init_transactional(struct request *request)
 {
-    struct init *init = ARENA_NEW(&request->arena, struct init);
-    if (init == NULL) {
-        request_close(request);
-        return;
-    }
-    if (!request_decode(request, &init->asked))
+    struct init *init = REQUEST_DECODE_NEW(request, struct init, asked);
+    if (init == NULL)
         return;
     txn_request_init(&init->base, request, init_answered);
     init->base.wait.go = init_go;
@@ -235,14 +231,10 @@ static bool prepare_add(struct add *add, const asked_transaction **list, int32_t
 
 void handle_add_partitions_to_txn(struct request *request)
 {
-    struct add *add = ARENA_NEW(&request->arena, struct add);
+    struct add *add = REQUEST_DECODE_NEW(request, struct add, asked);
     const asked_transaction *list;
     int32_t count;
-    if (add == NULL) {
-        request_close(request);
-        return;
-    }
-    if (!request_decode(request, &add->asked))
+    if (add == NULL)
         return;
     add->request = request;
     WIRE_DEFAULTS(add_partitions_to_txn_response_schema, &add->response);
@@ -297,13 +289,9 @@ static void add_offsets_answered(struct txn_call *call)
 
 void handle_add_offsets_to_txn(struct request *request)
 {
-    struct add_offsets *state = ARENA_NEW(&request->arena, struct add_offsets);
+    struct add_offsets *state = REQUEST_DECODE_NEW(request, struct add_offsets, asked);
     struct txn_machine *machine;
-    if (state == NULL) {
-        request_close(request);
-        return;
-    }
-    if (!request_decode(request, &state->asked))
+    if (state == NULL)
         return;
     txn_request_init(&state->base, request, add_offsets_answered);
     state->partition = group_partition_of(request->shard->image, state->asked.group_id);
@@ -367,12 +355,8 @@ static void end_go(struct txns_wait *wait, bool has_ids)
 
 void handle_end_txn(struct request *request)
 {
-    struct end *end = ARENA_NEW(&request->arena, struct end);
-    if (end == NULL) {
-        request_close(request);
-        return;
-    }
-    if (!request_decode(request, &end->asked))
+    struct end *end = REQUEST_DECODE_NEW(request, struct end, asked);
+    if (end == NULL)
         return;
     txn_request_init(&end->base, request, end_answered);
     end->base.wait.go = end_go;

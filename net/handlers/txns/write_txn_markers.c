@@ -154,12 +154,8 @@ static bool start_all(struct markers *markers)
 
 void handle_write_txn_markers(struct request *request)
 {
-    struct markers *markers = ARENA_NEW(&request->arena, struct markers);
-    if (markers == NULL) {
-        request_close(request);
-        return;
-    }
-    if (!request_decode(request, &markers->asked))
+    struct markers *markers = REQUEST_DECODE_NEW(request, struct markers, asked);
+    if (markers == NULL)
         return;
     WIRE_DEFAULTS(write_txn_markers_response_schema, &markers->response);
     markers->on.run = append_here;
