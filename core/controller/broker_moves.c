@@ -3,6 +3,7 @@
 #include "core/controller/partition_change.h"
 
 #include "core/controller/internal.h"
+#include "io/base/array.h"
 
 /* Selects the affected partitions, and describes what has happened to the broker. */
 struct broker_move {
@@ -15,14 +16,6 @@ struct broker_move {
     struct id_list others; /* brokers that leave together with it */
     bool has_lost_logs;    /* is_unclean, and known for certain */
 };
-
-static bool has_id(const int32_t *ids, int32_t count, int32_t id)
-{
-    for (int32_t i = 0; i < count; i++)
-        if (ids[i] == id)
-            return true;
-    return false;
-}
 
 static bool lies_in_lost(const struct broker_move *move, const struct image_partition *partition)
 {
@@ -39,12 +32,12 @@ static bool is_concerned(const struct broker_move *move, const struct image_part
     if (move->lost != NULL && !lies_in_lost(move, partition))
         return false;
     for (int32_t i = 0; i < move->others.count; i++)
-        if (has_id(partition->isr, partition->isr_count, move->others.items[i]))
+        if (ids_contain(partition->isr, partition->isr_count, move->others.items[i]))
             return true;
     return (move->returns && partition->leader < 0) ||
-           (move->has_lost_logs && has_id(partition->last_known_elr, partition->last_known_elr_count, id)) ||
-           (move->leaves && (has_id(partition->isr, partition->isr_count, id) || partition->leader == id)) ||
-           (move->is_unclean && has_id(partition->elr, partition->elr_count, id));
+           (move->has_lost_logs && ids_contain(partition->last_known_elr, partition->last_known_elr_count, id)) ||
+           (move->leaves && (ids_contain(partition->isr, partition->isr_count, id) || partition->leader == id)) ||
+           (move->is_unclean && ids_contain(partition->elr, partition->elr_count, id));
 }
 
 /* What the topic says, else the cluster's setting or this controller's own. The list of remote segments is the only

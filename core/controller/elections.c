@@ -3,6 +3,7 @@
 
 #include "core/controller/internal.h"
 #include "core/controller/recovery.h"
+#include "io/base/array.h"
 
 enum { ASKED_PREFERRED = 0, ASKED_UNCLEAN = 1 };
 
@@ -128,20 +129,13 @@ enum err controller_balance_leaders(struct controller *controller, bool *more)
 
 /* ---- the only node ---------------------------------------------------------------------------------------------- */
 
-static bool has_id(const int32_t *ids, int32_t count, int32_t id)
-{
-    for (int32_t i = 0; i < count; i++)
-        if (ids[i] == id)
-            return true;
-    return false;
-}
-
 /* Nothing acknowledged may be missing here: it was in sync last (KIP-966), or has the only copy. */
 static bool may_lead(const struct image_partition *partition, int32_t node_id)
 {
-    return has_id(partition->isr, partition->isr_count, node_id) ||
-           has_id(partition->elr, partition->elr_count, node_id) ||
-           (partition->elr_count == 0 && has_id(partition->last_known_elr, partition->last_known_elr_count, node_id)) ||
+    return ids_contain(partition->isr, partition->isr_count, node_id) ||
+           ids_contain(partition->elr, partition->elr_count, node_id) ||
+           (partition->elr_count == 0 &&
+            ids_contain(partition->last_known_elr, partition->last_known_elr_count, node_id)) ||
            (partition->replica_count == 1 && partition->replicas[0] == node_id);
 }
 
@@ -172,7 +166,7 @@ static enum err settle_leader(struct controller *controller, const struct image_
 {
     const struct image_partition *partition = &topic->partitions[index];
     int32_t node_id = controller->image->node_id;
-    bool is_here = has_id(partition->replicas, partition->replica_count, node_id);
+    bool is_here = ids_contain(partition->replicas, partition->replica_count, node_id);
     bool is_lost = is_here && places != NULL && places->is_lost(places, topic, index);
     bool may_gain = partition->leader < 0 && !is_lost && may_lead(partition, node_id);
     if (!may_gain && !(is_lost && partition->leader == node_id))

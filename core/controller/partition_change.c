@@ -1,15 +1,13 @@
 #include "core/controller/partition_change.h"
 
 #include "core/controller/internal.h"
+#include "io/base/array.h"
 
 /* ---- lists of ids ----------------------------------------------------------------------------------------------- */
 
 bool id_list_has(const struct id_list *list, int32_t id)
 {
-    for (int32_t i = 0; i < list->count; i++)
-        if (list->items[i] == id)
-            return true;
-    return false;
+    return ids_contain(list->items, list->count, id);
 }
 
 void id_list_remove(struct id_list *list, int32_t id)

@@ -3,6 +3,7 @@
 #include "core/controller/partition_change.h"
 
 #include "core/controller/internal.h"
+#include "io/base/array.h"
 
 typedef struct alter_partition_reassignments_request_reassignable_topic request_topic;
 typedef struct alter_partition_reassignments_request_reassignable_partition request_partition;
@@ -10,14 +11,6 @@ typedef struct alter_partition_reassignments_request_reassignable_partition requ
 static bool is_reassigning(const struct image_partition *partition)
 {
     return partition->adding_count > 0 || partition->removing_count > 0;
-}
-
-static bool has_id(const int32_t *ids, int32_t count, int32_t id)
-{
-    for (int32_t i = 0; i < count; i++)
-        if (ids[i] == id)
-            return true;
-    return false;
 }
 
 /* The adding replicas are removed, and the removing replicas stay. */
@@ -51,7 +44,7 @@ static struct verdict check_factor(struct controller *controller, const struct i
 {
     int32_t has = 0; /* after the current reassignment */
     for (int32_t i = 0; i < now->replica_count; i++)
-        has += !has_id(now->removing, now->removing_count, now->replicas[i]);
+        has += !ids_contain(now->removing, now->removing_count, now->replicas[i]);
     if (has == wanted)
         return GOOD;
     return refuse(controller->arena, KAFKA_ERROR_INVALID_REPLICATION_FACTOR,
@@ -77,11 +70,12 @@ struct verdict controller_begin_reassignment(struct controller *controller, cons
     change.replicas.count = change.adding.count = change.removing.count = 0;
     for (int32_t i = 0; i < count; i++) {
         change.replicas.items[change.replicas.count++] = wanted[i];
-        if (!has_id(now->replicas, now->replica_count, wanted[i]) || has_id(now->adding, now->adding_count, wanted[i]))
+        if (!ids_contain(now->replicas, now->replica_count, wanted[i]) ||
+            ids_contain(now->adding, now->adding_count, wanted[i]))
             id_list_insert(&change.adding, wanted[i]);
     }
     for (int32_t i = 0; i < now->replica_count; i++)
-        if (!has_id(wanted, count, now->replicas[i]))
+        if (!ids_contain(wanted, count, now->replicas[i]))
             id_list_insert(&change.removing, now->replicas[i]);
     for (int32_t i = 0; i < change.removing.count; i++)
         change.replicas.items[change.replicas.count++] = change.removing.items[i];

@@ -3,6 +3,7 @@
 
 #include "core/controller/internal.h"
 #include "core/controller/partition_change.h"
+#include "io/base/array.h"
 
 enum {
     RECOVERY_ELECTIONS_MAX = 5000,   /* per batch of records */
@@ -20,19 +21,11 @@ struct recovery_tally {
     int32_t online, pending, responded;
 };
 
-static bool recovery_has_id(const int32_t *ids, int32_t count, int32_t id)
-{
-    for (int32_t i = 0; i < count; i++)
-        if (ids[i] == id)
-            return true;
-    return false;
-}
-
 /* Without the ELR feature the last member stays in the ISR. */
 static bool recovery_is_member(const struct image_partition *state, int32_t id)
 {
-    return recovery_has_id(state->isr, state->isr_count, id) || recovery_has_id(state->elr, state->elr_count, id) ||
-           recovery_has_id(state->last_known_elr, state->last_known_elr_count, id);
+    return ids_contain(state->isr, state->isr_count, id) || ids_contain(state->elr, state->elr_count, id) ||
+           ids_contain(state->last_known_elr, state->last_known_elr_count, id);
 }
 
 /* Above 0: a is more complete than b. A log without epochs is compared by its end offset alone: it is empty, perhaps

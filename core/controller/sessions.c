@@ -2,6 +2,7 @@
 
 #include "core/controller/internal.h"
 #include "core/controller/partition_change.h"
+#include "io/base/array.h"
 
 enum broker_state { BROKER_FENCED, BROKER_SERVING, BROKER_STOPPING, BROKER_MAY_STOP /* fenced, and told so */ };
 
@@ -49,15 +50,8 @@ static struct session *session_of(const struct sessions *sessions, int32_t id)
 static struct session *session_add(struct sessions *sessions, const struct image_broker *broker)
 {
     struct session *session = session_of(sessions, broker->id);
-    if (session == NULL && sessions->count == sessions->capacity) {
-        int32_t larger = sessions->capacity == 0 ? 8 : sessions->capacity * 2;
-        void *grown = mem_resize(sessions->mem, sessions->items, (size_t)sessions->capacity * sizeof *session,
-                                 (size_t)larger * sizeof *session);
-        if (grown == NULL)
-            return NULL;
-        sessions->items = grown;
-        sessions->capacity = larger;
-    }
+    if (session == NULL && !ARRAY_GROW(sessions->mem, sessions->items, sessions->count, sessions->capacity, 8))
+        return NULL;
     if (session == NULL)
         session = &sessions->items[sessions->count++];
     else if (session->epoch == broker->epoch)

@@ -1,6 +1,8 @@
 /* Members of a group: who they are, and which protocols they have in common. */
 #include "core/group/internal.h"
 
+#include "io/base/array.h"
+
 static bool has_id(const void *value, const void *key)
 {
     return slice_equal(((const struct group_member *)value)->id, *(const struct slice *)key);
@@ -80,17 +82,7 @@ static struct group_support *support_of(const struct group *group, struct slice 
 /* Room for `more` new names, so that counting cannot fail. */
 static bool reserve_supports(struct group *group, int32_t more)
 {
-    int32_t wanted = group->support_count + more;
-    if (wanted <= group->support_capacity)
-        return true;
-    struct group_support *supports =
-        mem_resize(group->machine->mem, group->supports, (size_t)group->support_capacity * sizeof *supports,
-                   (size_t)wanted * sizeof *supports);
-    if (supports == NULL)
-        return false;
-    group->supports = supports;
-    group->support_capacity = wanted;
-    return true;
+    return ARRAY_RESERVE(group->machine->mem, group->supports, group->support_capacity, group->support_count + more);
 }
 
 /* The names are views of some member's protocols that has them: found anew when that member goes. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "core/group/internal.h"
+#include "io/base/array.h"
 
 void modern_read_value(struct slice bytes, const struct wire_schema *schema, struct arena *arena, void *value)
 {
@@ -44,22 +45,10 @@ bool modern_is_blank(struct slice text)
     return !slice_is_null(text);
 }
 
-static int modern_compare_names(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 struct slice *modern_sort_names(const struct slice *names, int32_t *count, struct arena *arena)
 {
     struct slice *sorted = *count > 0 ? arena_copy(arena, names, (size_t)*count * sizeof *names) : NULL;
-    int32_t kept = 0;
-    if (sorted != NULL) {
-        qsort(sorted, (size_t)*count, sizeof *sorted, modern_compare_names);
-        for (int32_t i = 0; i < *count; i++)
-            if (kept == 0 || !slice_equal(sorted[kept - 1], sorted[i]))
-                sorted[kept++] = sorted[i];
-    }
-    *count = kept;
+    *count = sorted == NULL ? 0 : ARRAY_SORT_UNIQUE(sorted, *count, array_compare_slices);
     return sorted;
 }
 

@@ -1,16 +1,13 @@
 /* Which topics the members of a consumer group subscribe to: their offsets do not expire (KIP-211). */
 #include "core/group/internal.h"
 
+#include "io/base/array.h"
+
 #include <stdlib.h>
 
 bool group_is_consumer(const struct group *group)
 {
     return slice_equal_string(group->protocol_type, "consumer");
-}
-
-static int by_bytes(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
 }
 
 /* ConsumerProtocolSubscription, of which every version begins with version i16 and the topics, an array of strings. */
@@ -96,7 +93,7 @@ void group_update_subscribed(struct group *group)
         ASSERT(read);
         filled += more;
     }
-    qsort(names, (size_t)filled, sizeof *names, by_bytes);
+    qsort(names, (size_t)filled, sizeof *names, array_compare_slices);
     filled = keep_different(names, filled);
     uint8_t *at = (uint8_t *)(names + count);
     for (int32_t i = 0; i < filled; i++) {
@@ -116,5 +113,5 @@ bool group_is_subscribed(const struct group *group, struct slice topic)
     if (!group->subscribed_known)
         return group_is_consumer(group);
     return group->subscribed_count > 0 && bsearch(&topic, group->subscribed, (size_t)group->subscribed_count,
-                                                  sizeof *group->subscribed, by_bytes) != NULL;
+                                                  sizeof *group->subscribed, array_compare_slices) != NULL;
 }

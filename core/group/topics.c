@@ -1,6 +1,8 @@
 /* Offsets by topic and partition: of a group, or of one transaction in it. */
 #include "core/group/internal.h"
 
+#include "io/base/array.h"
+
 static bool has_name(const void *value, const void *key)
 {
     return slice_equal(((const struct group_topic *)value)->name, *(const struct slice *)key);
@@ -95,17 +97,7 @@ static void drop_topic(struct group_topics *topics, struct mem *mem, struct grou
 
 static bool make_room(struct group_topic *topic, struct mem *mem)
 {
-    if (topic->count < topic->capacity)
-        return true;
-    int32_t capacity = topic->capacity == 0 ? 4 : topic->capacity * 2;
-    struct group_stored_offset **items =
-        mem_resize(mem, topic->items, (size_t)topic->capacity * sizeof(struct group_stored_offset *),
-                   (size_t)capacity * sizeof(struct group_stored_offset *));
-    if (items == NULL)
-        return false;
-    topic->items = items;
-    topic->capacity = capacity;
-    return true;
+    return ARRAY_GROW(mem, topic->items, topic->count, topic->capacity, 4);
 }
 
 static bool insert(struct group_topic *topic, struct mem *mem, int32_t at, const struct group_stored_offset *from)

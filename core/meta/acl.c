@@ -1,5 +1,6 @@
 #include "core/meta/acl.h"
 
+#include "io/base/array.h"
 #include "io/base/check.h"
 
 #include <stdlib.h>
@@ -79,12 +80,7 @@ static int acl_compare_for_qsort(const void *a, const void *b)
 
 size_t acl_bindings_sort_unique(struct acl_binding *acls, size_t count)
 {
-    size_t kept = 0;
-    qsort(acls, count, sizeof *acls, acl_compare_for_qsort);
-    for (size_t i = 0; i < count; i++)
-        if (kept == 0 || acl_binding_compare(&acls[kept - 1], &acls[i]) != 0)
-            acls[kept++] = acls[i];
-    return kept;
+    return (size_t)ARRAY_SORT_UNIQUE(acls, (int32_t)count, acl_compare_for_qsort);
 }
 
 static bool acl_pattern_matches(const struct acl_binding *filter, const struct acl_binding *acl)

@@ -1,6 +1,7 @@
 #include "core/meta/internal.h"
 
 #include "core/config/tiered.h"
+#include "io/base/array.h"
 
 #include <strings.h>
 
@@ -42,10 +43,7 @@ const struct image_partition *image_partition_at(const struct image_topic *topic
 
 bool image_partition_has_replica(const struct image_partition *partition, int32_t broker_id)
 {
-    for (int32_t i = 0; i < partition->replica_count; i++)
-        if (partition->replicas[i] == broker_id)
-            return true;
-    return false;
+    return ids_contain(partition->replicas, partition->replica_count, broker_id);
 }
 
 const struct image_broker *image_broker_by_id(const struct image *image, int32_t id)

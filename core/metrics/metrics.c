@@ -1,6 +1,7 @@
 #include "core/metrics/metrics.h"
 
 #include "core/metrics/slow_log.h"
+#include "io/base/array.h"
 #include "io/base/check.h"
 
 #define METRIC(id, type_, scope_, unit_, name_, kafka_, help_)                                                         \
@@ -164,14 +165,7 @@ static bool grow_partitions(struct metrics_reading *reading)
 {
     int32_t wanted = reading->partition_capacity + reading->partitions_missing;
     wanted += wanted / 8 + 16; /* some may come while the next round is on its way */
-    void *larger =
-        mem_resize(reading->mem, reading->partitions, (size_t)reading->partition_capacity * sizeof *reading->partitions,
-                   (size_t)wanted * sizeof *reading->partitions);
-    if (larger == NULL)
-        return false;
-    reading->partitions = larger;
-    reading->partition_capacity = wanted;
-    return true;
+    return ARRAY_RESERVE(reading->mem, reading->partitions, reading->partition_capacity, wanted);
 }
 
 bool metrics_reading_grow(struct metrics_reading *reading, bool *no_memory)

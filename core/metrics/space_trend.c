@@ -1,5 +1,7 @@
 #include "core/metrics/space_trend.h"
 
+#include "io/base/array.h"
+
 #include <math.h>
 #include <stdbool.h>
 #include <stdlib.h>
@@ -10,12 +12,6 @@ void space_trend_add(struct space_trend *trend, int64_t free_bytes)
     if (trend->count == SPACE_TREND_CAPACITY)
         memmove(trend->free_bytes, trend->free_bytes + 1, (size_t)--trend->count * sizeof *trend->free_bytes);
     trend->free_bytes[trend->count++] = free_bytes;
-}
-
-static int space_trend_compare(const void *one, const void *other)
-{
-    int64_t a = *(const int64_t *)one, b = *(const int64_t *)other;
-    return (a > b) - (a < b);
 }
 
 /* Where retention keeps up, the free space rises and falls but reaches no new low. */
@@ -39,7 +35,7 @@ int64_t space_trend_full_seconds(const struct space_trend *trend, int64_t usable
     int64_t used[SPACE_TREND_CAPACITY];
     for (int i = 0; i < count; i++)
         used[i] = trend->free_bytes[i] - trend->free_bytes[i + span];
-    qsort(used, (size_t)count, sizeof *used, space_trend_compare);
+    qsort(used, (size_t)count, sizeof *used, array_compare_int64);
     int64_t median = used[(count - 1) / 2];
     if (median <= 0)
         return -1;

@@ -2,6 +2,7 @@
  * Rules: Kafka 4.3's ProducerAppendInfo, ProducerStateManager, VerificationStateEntry. */
 #include "core/producers/producer_state.h"
 #include "core/wire/error.h"
+#include "io/base/array.h"
 
 /* A client's batch is being verified with the coordinator. */
 struct verification {
@@ -159,16 +160,7 @@ int16_t producer_txn_check(const struct producer_state *state, const struct batc
 
 static bool reserve_decided(struct producer_state *state)
 {
-    if (state->decided_count < state->decided_capacity)
-        return true;
-    int32_t larger = state->decided_capacity == 0 ? 8 : state->decided_capacity * 2;
-    void *moved = mem_resize(state->mem, state->decided, (size_t)state->decided_capacity * sizeof(*state->decided),
-                             (size_t)larger * sizeof(*state->decided));
-    if (moved == NULL)
-        return false;
-    state->decided = moved;
-    state->decided_capacity = larger;
-    return true;
+    return ARRAY_GROW(state->mem, state->decided, state->decided_count, state->decided_capacity, 8);
 }
 
 struct producer_entry *producer_txn_prepare(struct producer_state *state, const struct batch_header *header)

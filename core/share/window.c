@@ -1,6 +1,7 @@
 /* The runs of a window, and everything that ends a lock. window_acquire.c begins them. */
 #include "core/share/window_internal.h"
 #include "core/wire/error.h"
+#include "io/base/array.h"
 
 #define RUNS_EACH(run, window)                                                                                         \
     for (struct share_run * (run) = (window)->_runs; (run) != (window)->_runs + (window)->_count; (run)++)
@@ -26,13 +27,7 @@ bool window_reserve(struct share_window *window, int64_t more)
     if (more > RUNS_MAX - window->_count)
         return false;
     int32_t capacity = (int32_t)offset_max(window->_count + more, 2 * (int64_t)window->_capacity);
-    struct share_run *runs = mem_resize(window->mem, window->_runs, (size_t)window->_capacity * sizeof *runs,
-                                        (size_t)capacity * sizeof *runs);
-    if (runs == NULL)
-        return false;
-    window->_runs = runs;
-    window->_capacity = capacity;
-    return true;
+    return ARRAY_RESERVE(window->mem, window->_runs, window->_capacity, capacity);
 }
 
 int32_t window_find(const struct share_window *window, int64_t offset)

@@ -1,6 +1,8 @@
 /* The partitions of a transaction, by topic: sorted, so that equal sets give equal bytes. */
 #include "core/txn/internal.h"
 
+#include "io/base/array.h"
+
 static struct slice name_of(const struct txn_topic *topic)
 {
     return slice_of(topic->name, topic->name_length);
@@ -40,19 +42,6 @@ static int32_t find_partition(const struct txn_topic *topic, int32_t index, bool
     return low;
 }
 
-static bool grow(struct mem *mem, void **items, int32_t count, int32_t *capacity, size_t size)
-{
-    if (count < *capacity)
-        return true;
-    int32_t larger = *capacity == 0 ? 2 : *capacity * 2;
-    void *moved = mem_resize(mem, *items, (size_t)*capacity * size, (size_t)larger * size);
-    if (moved == NULL)
-        return false;
-    *items = moved;
-    *capacity = larger;
-    return true;
-}
-
 void txn_topics_fini(struct txn_topics *topics, struct mem *mem)
 {
     for (int32_t i = 0; i < topics->count; i++) {
@@ -70,7 +59,7 @@ static struct txn_topic *topic_for(struct txn_topics *topics, struct slice name,
     int32_t place = find_topic(topics, name, &found);
     if (found)
         return &topics->items[place];
-    if (!grow(mem, (void **)&topics->items, topics->count, &topics->capacity, sizeof(*topics->items)))
+    if (!ARRAY_GROW(mem, topics->items, topics->count, topics->capacity, 2))
         return NULL;
     char *copy = mem_copy_string(mem, (const char *)name.data, name.length);
     if (copy == NULL)
@@ -91,7 +80,7 @@ bool txn_topics_add(struct txn_topics *topics, struct slice name, int32_t partit
     int32_t place = find_partition(topic, partition, &found);
     if (found)
         return true;
-    if (!grow(mem, (void **)&topic->partitions, topic->count, &topic->capacity, sizeof(*topic->partitions)))
+    if (!ARRAY_GROW(mem, topic->partitions, topic->count, topic->capacity, 2))
         return false;
     memmove(topic->partitions + place + 1, topic->partitions + place,
             (size_t)(topic->count - place) * sizeof(*topic->partitions));

@@ -1,5 +1,6 @@
 #include "core/wire/api.h"
 #include "core/wire/wire.h"
+#include "io/base/array.h"
 
 struct encoder {
     struct wire_writer *out;
@@ -362,16 +363,8 @@ void wire_put_uvarint(struct wire_writer *writer, uint64_t value)
 
 bool wire_add_range(struct wire_writer *writer, size_t at, const struct wire_file_range *range)
 {
-    if (writer->splice_count == writer->splice_capacity) {
-        int capacity = writer->splice_capacity == 0 ? 8 : writer->splice_capacity * 2;
-        struct wire_splice *splices =
-            mem_resize(writer->mem, writer->splices, (size_t)writer->splice_capacity * sizeof *splices,
-                       (size_t)capacity * sizeof *splices);
-        if (splices == NULL)
-            return false;
-        writer->splices = splices;
-        writer->splice_capacity = capacity;
-    }
+    if (!ARRAY_GROW(writer->mem, writer->splices, writer->splice_count, writer->splice_capacity, 8))
+        return false;
     writer->splices[writer->splice_count++] = (struct wire_splice){at, *range};
     return true;
 }

@@ -1,5 +1,9 @@
 #include "io/base/array.h"
 
+#include "io/base/bytes.h"
+
+#include <stdlib.h>
+
 enum { ARRAY_FIRST_CAPACITY = 4 };
 
 /* The capacity is not stored: it is at least the count rounded up to a power of two. */
@@ -17,6 +21,43 @@ void *array_append(struct arena *arena, void *items, int *count, const void *ite
     memcpy((uint8_t *)items + used * size, item, size);
     ++*count;
     return items;
+}
+
+bool array_resize(struct mem *mem, void **items, int32_t *capacity, int32_t wanted, size_t size)
+{
+    void *moved = mem_resize(mem, *items, (size_t)*capacity * size, (size_t)wanted * size);
+    if (moved == NULL)
+        return false;
+    *items = moved;
+    *capacity = wanted;
+    return true;
+}
+
+int32_t array_sort_unique(void *items, int32_t count, size_t size, int (*compare)(const void *, const void *))
+{
+    uint8_t *bytes = items;
+    size_t kept = 1;
+    while ((int32_t)kept < count && compare(bytes + (kept - 1) * size, bytes + kept * size) < 0)
+        kept++;
+    if ((int32_t)kept >= count)
+        return count;
+    qsort(items, (size_t)count, size, compare);
+    kept = 1;
+    for (size_t i = 1; i < (size_t)count; i++)
+        if (compare(bytes + (kept - 1) * size, bytes + i * size) != 0)
+            memmove(bytes + kept++ * size, bytes + i * size, size);
+    return (int32_t)kept;
+}
+
+int array_compare_slices(const void *a, const void *b)
+{
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+int array_compare_int64(const void *a, const void *b)
+{
+    int64_t left = *(const int64_t *)a, right = *(const int64_t *)b;
+    return (left > right) - (left < right);
 }
 
 void names_add(struct names *names, struct arena *arena, const char *name)

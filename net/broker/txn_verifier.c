@@ -3,6 +3,7 @@
 #include "core/controller/controller.h"
 #include "core/coordinator/txns.h"
 #include "core/wire/error.h"
+#include "io/base/array.h"
 #include "net/broker/control.h"
 
 #include <stdlib.h>
@@ -115,18 +116,14 @@ static bool verification_may_join(struct list *sent, const struct txn_verificati
 /* The distinct partitions that the entries name for this transaction. */
 static int32_t collect_wanted(struct list *sent, const struct txn_verification *first, struct wanted *wanted)
 {
-    int32_t count = 0, kept = 0;
+    int32_t count = 0;
     LIST_EACH(link, sent)
     {
         const struct txn_verification *entry = verification_of(link);
         for (int32_t i = 0; slice_equal(entry->producer.id, first->producer.id) && i < entry->count; i++)
             wanted[count++] = (struct wanted){entry->topics[i].name, entry->topics[i].partitions.items[0]};
     }
-    qsort(wanted, (size_t)count, sizeof *wanted, compare_wanted);
-    for (int32_t i = 0; i < count; i++)
-        if (i == 0 || compare_wanted(&wanted[i], &wanted[kept - 1]) != 0)
-            wanted[kept++] = wanted[i];
-    return kept;
+    return ARRAY_SORT_UNIQUE(wanted, count, compare_wanted);
 }
 
 static bool put_transaction(struct arena *arena, struct list *sent, const struct txn_verification *first, size_t most,

@@ -1,5 +1,7 @@
 #include "replication/quorum/internal.h"
 
+#include "io/base/array.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -243,25 +245,12 @@ static bool see_entry(void *context, const char *name, bool is_directory)
     int64_t offset;
     if (is_directory || strlen(name) != 24 || strcmp(name + 20, ".log") != 0 || !quorum_parse_digits(name, 20, &offset))
         return true;
-    if (listing->count == listing->capacity) {
-        int capacity = listing->capacity == 0 ? 16 : listing->capacity * 2;
-        int64_t *grown = mem_resize(listing->mem, listing->offsets, (size_t)listing->capacity * sizeof *grown,
-                                    (size_t)capacity * sizeof *grown);
-        if (grown == NULL) {
-            listing->failed = true;
-            return false;
-        }
-        listing->offsets = grown;
-        listing->capacity = capacity;
+    if (!ARRAY_GROW(listing->mem, listing->offsets, listing->count, listing->capacity, 16)) {
+        listing->failed = true;
+        return false;
     }
     listing->offsets[listing->count++] = offset;
     return true;
-}
-
-static int by_offset(const void *a, const void *b)
-{
-    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-    return (x > y) - (x < y);
 }
 
 static enum err list_directory(const struct quorum *quorum, struct fs *fs, struct listing *listing)
@@ -271,7 +260,7 @@ static enum err list_directory(const struct quorum *quorum, struct fs *fs, struc
     if (err == ERR_OK && listing->failed)
         err = ERR_NO_MEMORY;
     if (listing->count > 0)
-        qsort(listing->offsets, (size_t)listing->count, sizeof *listing->offsets, by_offset);
+        qsort(listing->offsets, (size_t)listing->count, sizeof *listing->offsets, array_compare_int64);
     return err;
 }
 

@@ -7,6 +7,7 @@
 #include "replication/quorum/internal.h"
 
 #include "core/wire/schema/quorum/quorum_records.h"
+#include "io/base/array.h"
 #include "replication/quorum/formatted.h"
 
 #include <stdio.h>
@@ -15,10 +16,7 @@ enum { GUARD_IDS_SIZE = 80 };
 
 static bool guard_contains(const struct quorum_ids *set, int32_t id)
 {
-    for (int32_t i = 0; i < set->count; i++)
-        if (set->ids[i] == id)
-            return true;
-    return false;
+    return ids_contain(set->ids, set->count, id);
 }
 
 bool quorum_majorities_overlap(const struct quorum_ids *a, const struct quorum_ids *b)

@@ -1,6 +1,8 @@
 /* Sets of partitions, and their forms in messages. */
 #include "core/group/consumer/internal.h"
 
+#include "io/base/array.h"
+
 #include <stdlib.h>
 
 static int consumer_compare_partitions(const void *left, const void *right)
@@ -17,18 +19,7 @@ struct consumer_partitions consumer_partitions_new(struct arena *arena, size_t c
 
 void consumer_partitions_sort(struct consumer_partitions *partitions)
 {
-    struct consumer_partition *items = partitions->items;
-    int32_t kept = 1;
-    while (kept < partitions->count && consumer_compare_partitions(&items[kept - 1], &items[kept]) < 0)
-        kept++;
-    if (kept >= partitions->count)
-        return;
-    qsort(items, (size_t)partitions->count, sizeof *items, consumer_compare_partitions);
-    kept = 1;
-    for (int32_t i = 1; i < partitions->count; i++)
-        if (consumer_compare_partitions(&items[kept - 1], &items[i]) != 0)
-            items[kept++] = items[i];
-    partitions->count = kept;
+    partitions->count = ARRAY_SORT_UNIQUE(partitions->items, partitions->count, consumer_compare_partitions);
 }
 
 const struct consumer_partition *consumer_partitions_find(struct consumer_partitions partitions, struct uuid topic_id,

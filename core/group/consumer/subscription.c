@@ -1,28 +1,15 @@
 /* What members subscribe to. Equal subscriptions are stored once, so even a large group usually has only one. */
 #include "core/group/consumer/internal.h"
 
+#include "io/base/array.h"
+
 #include <stdlib.h>
 
 /* ---- names ------------------------------------------------------------------------------------------------------- */
 
-static int consumer_compare_names(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 int32_t consumer_names_sort(struct slice *names, int32_t count)
 {
-    int32_t kept = 1;
-    while (kept < count && slice_compare(names[kept - 1], names[kept]) < 0)
-        kept++;
-    if (kept >= count)
-        return count;
-    qsort(names, (size_t)count, sizeof *names, consumer_compare_names);
-    kept = 1;
-    for (int32_t i = 1; i < count; i++)
-        if (slice_compare(names[kept - 1], names[i]) != 0)
-            names[kept++] = names[i];
-    return kept;
+    return ARRAY_SORT_UNIQUE(names, count, array_compare_slices);
 }
 
 bool consumer_names_equal(const struct consumer_names *names, const struct slice *sorted, int32_t count)
@@ -38,7 +25,7 @@ bool consumer_names_equal(const struct consumer_names *names, const struct slice
 static bool consumer_names_contain(const struct consumer_names *names, struct slice name)
 {
     return names != NULL &&
-           bsearch(&name, names->items, (size_t)names->count, sizeof name, consumer_compare_names) != NULL;
+           bsearch(&name, names->items, (size_t)names->count, sizeof name, array_compare_slices) != NULL;
 }
 
 void consumer_names_release(struct mem *mem, struct consumer_names *names)

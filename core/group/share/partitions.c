@@ -18,17 +18,7 @@ void share_set_add(struct share_set *set, struct arena *arena, const struct shar
 
 void share_set_sort(struct share_set *set)
 {
-    int kept = 1;
-    while (kept < set->count && share_set_compare(&set->items[kept - 1], &set->items[kept]) < 0)
-        kept++;
-    if (kept >= set->count)
-        return;
-    qsort(set->items, (size_t)set->count, sizeof *set->items, share_set_compare);
-    kept = 1;
-    for (int i = 1; i < set->count; i++)
-        if (share_set_compare(&set->items[kept - 1], &set->items[i]) != 0)
-            set->items[kept++] = set->items[i];
-    set->count = kept;
+    set->count = ARRAY_SORT_UNIQUE(set->items, set->count, share_set_compare);
 }
 
 const struct share_group_partition *share_set_find(const struct share_set *set, struct uuid topic_id, int32_t partition)

@@ -1,5 +1,7 @@
 #include "core/group/streams/tasks.h"
 
+#include "io/base/array.h"
+
 #include <stdlib.h>
 
 static int streams_task_compare(const void *left, const void *right)
@@ -18,17 +20,7 @@ struct streams_tasks streams_tasks_reserve(struct arena *arena, size_t capacity)
 
 void streams_tasks_sort(struct streams_tasks *tasks)
 {
-    int32_t kept = 1;
-    while (kept < tasks->count && streams_task_compare(&tasks->items[kept - 1], &tasks->items[kept]) < 0)
-        kept++;
-    if (kept >= tasks->count)
-        return;
-    qsort(tasks->items, (size_t)tasks->count, sizeof *tasks->items, streams_task_compare);
-    kept = 1;
-    for (int32_t i = 1; i < tasks->count; i++)
-        if (streams_task_compare(&tasks->items[kept - 1], &tasks->items[i]) != 0)
-            tasks->items[kept++] = tasks->items[i];
-    tasks->count = kept;
+    tasks->count = ARRAY_SORT_UNIQUE(tasks->items, tasks->count, streams_task_compare);
 }
 
 /* ---- messages and records ---------------------------------------------------------------------------------------- */

@@ -1,6 +1,7 @@
 #include "net/broker/share/acquire.h"
 
 #include "core/wire/error.h"
+#include "io/base/array.h"
 #include "io/base/duration.h"
 #include "net/broker/control.h"
 
@@ -184,16 +185,8 @@ static enum scan_step acquire_add_batch(struct share_acquire *acquire, const str
         return SCAN_CORRUPT;
     if (header->size > read->length - acquire->_scanned_bytes)
         return SCAN_ENOUGH;
-    if (count == acquire->_batch_capacity) {
-        int32_t capacity = count == 0 ? BATCHES_AT_FIRST : 2 * count;
-        struct share_log_batch *batches =
-            mem_resize(io_mem(acquire_io(acquire)), acquire->_batches, (size_t)count * sizeof *batches,
-                       (size_t)capacity * sizeof *batches);
-        if (batches == NULL)
-            return SCAN_NO_MEMORY;
-        acquire->_batches = batches;
-        acquire->_batch_capacity = capacity;
-    }
+    if (!ARRAY_GROW(io_mem(acquire_io(acquire)), acquire->_batches, count, acquire->_batch_capacity, BATCHES_AT_FIRST))
+        return SCAN_NO_MEMORY;
     /* A compressed set of the formats 0 and 1 shows only its last offset. */
     acquire->_batches[acquire->_batch_count++] =
         (struct share_log_batch){.first = header->magic < BATCH_MAGIC ? next : header->base_offset,

@@ -2,6 +2,7 @@
 
 #include "core/wire/error.h"
 #include "core/wire/text.h"
+#include "io/base/array.h"
 #include "io/base/duration.h"
 #include "io/reactor/diag.h"
 
@@ -255,16 +256,7 @@ static void share_request_back(struct io_call *call)
 static bool share_request_reserve(struct share_partition *partition, int32_t batch_count)
 {
     struct share_request *request = &partition->_request;
-    if (batch_count <= request->batch_capacity)
-        return true;
-    struct share_state_batch *batches =
-        mem_resize(partition->window.mem, request->batches, (size_t)request->batch_capacity * sizeof *batches,
-                   (size_t)batch_count * sizeof *batches);
-    if (batches == NULL)
-        return false;
-    request->batches = batches;
-    request->batch_capacity = batch_count;
-    return true;
+    return ARRAY_RESERVE(partition->window.mem, request->batches, request->batch_capacity, batch_count);
 }
 
 static void share_request_send(struct share_partition *partition, enum share_action action)

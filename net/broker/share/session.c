@@ -1,5 +1,6 @@
 #include "net/broker/share/session.h"
 
+#include "io/base/array.h"
 #include "net/broker/share/partition.h"
 #include "net/conn/conn_watch.h"
 
@@ -114,14 +115,7 @@ static bool session_reserve(struct share_session *session, const struct share_fe
         return true;
     if (needed > WIRE_ARRAY_MAX || !machine_may_grow(mem))
         return false;
-    struct share_session_partition *partitions =
-        mem_resize(mem, session->partitions, (size_t)session->_partition_capacity * sizeof *partitions,
-                   (size_t)needed * sizeof *partitions);
-    if (partitions == NULL)
-        return false;
-    session->partitions = partitions;
-    session->_partition_capacity = (int32_t)needed;
-    return true;
+    return ARRAY_RESERVE(mem, session->partitions, session->_partition_capacity, (int32_t)needed);
 }
 
 /* Sorts the first `count` elements and keeps each once, but not those of deleted topics that are forgotten. */
