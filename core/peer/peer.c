@@ -252,11 +252,6 @@ static void peer_sent(struct io_send *send)
     peer_complete_calls(&silent, ERR_OK);
 }
 
-bool peer_is_sending(const struct peer *peer)
-{
-    return peer->_sending || peer->_held.length > 0;
-}
-
 static enum err peer_encode(struct peer *peer, struct wire_writer *out, struct peer_call *call, const void *request)
 {
     size_t start = out->length;

@@ -112,8 +112,6 @@ int peer_version(const struct peer *peer, int16_t api_key);
  * ERR_INVALID: the request does not fit into this version. */
 enum err peer_send(struct peer *peer, struct peer_call *call, int16_t api_key, int16_t version,
                    const void *request) MUST_CHECK;
-/* Something of a request is still to be handed to the kernel. */
-bool peer_is_sending(const struct peer *peer);
 /* In done() or later: the response struct of the call's API, in the call's arena, pointing into the frame. */
 enum err peer_decode(const struct peer_call *call, void *response) MUST_CHECK;
 

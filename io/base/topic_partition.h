@@ -20,4 +20,12 @@ static inline uint64_t topic_partition_hash(struct topic_partition key, uint64_t
     return hash_bytes(key.topic_id.bytes, sizeof key.topic_id.bytes, seed + (uint32_t)key.partition);
 }
 
+/* For qsort and bsearch over structs that begin with a struct topic_partition. */
+static inline int topic_partition_compare(const void *one, const void *other)
+{
+    const struct topic_partition *a = one, *b = other;
+    int order = memcmp(a->topic_id.bytes, b->topic_id.bytes, sizeof a->topic_id.bytes);
+    return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
+}
+
 #endif

@@ -36,7 +36,7 @@ enum err client_send(struct client *client, int32_t node, int16_t api_key, const
     list_push_back(&pipeline, &one->link);
     enum err err = peer_send(peer, &one->call, api_key, (int16_t)peer_version(peer, api_key), request);
     ASSERT(err == ERR_OK);
-    while (one->peer != NULL && (peer_is_sending(peer) || peer->state == PEER_CLOSING))
+    while (one->peer != NULL && (peer->_sending || peer->_held.length > 0 || peer->state == PEER_CLOSING))
         client->turn(client);
     return one->peer == NULL ? one->call.err : ERR_OK;
 }

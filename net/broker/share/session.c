@@ -8,13 +8,6 @@
 
 #define SESSION_OF(link) CONTAINER_OF(link, struct share_session, _link)
 
-int share_topic_partition_compare(const void *one, const void *other)
-{
-    const struct share_topic_partition *a = one, *b = other;
-    int order = memcmp(a->topic_id.bytes, b->topic_id.bytes, sizeof a->topic_id.bytes);
-    return order != 0 ? order : (a->index > b->index) - (a->index < b->index);
-}
-
 static uint64_t session_hash(const struct share_service *service, const struct share_session_key *key)
 {
     return hash_bytes(key->group_id.data, key->group_id.length, share_member_hash(service, key->member_id));
@@ -96,10 +89,10 @@ struct share_session *share_session_open(const struct request *request, const st
 static struct share_session_partition *session_partition(const struct share_session *session, struct uuid topic_id,
                                                          int32_t index)
 {
-    struct share_topic_partition id = {topic_id, index};
+    struct topic_partition id = {topic_id, index};
     return session->partition_count == 0 ? NULL
                                          : bsearch(&id, session->partitions, (size_t)session->partition_count,
-                                                   sizeof *session->partitions, share_topic_partition_compare);
+                                                   sizeof *session->partitions, topic_partition_compare);
 }
 
 static bool session_reserve(struct share_session *session, const struct share_fetch_request *request)
@@ -122,10 +115,10 @@ static bool session_reserve(struct share_session *session, const struct share_fe
 static void session_sort(struct share_session *session, int32_t count)
 {
     struct share_session_partition *all = session->partitions;
-    qsort(all, (size_t)count, sizeof *all, share_topic_partition_compare);
+    qsort(all, (size_t)count, sizeof *all, topic_partition_compare);
     int32_t kept = 0;
     for (int32_t i = 0; i < count; i++)
-        if ((kept == 0 || share_topic_partition_compare(&all[i], &all[kept - 1]) != 0) &&
+        if ((kept == 0 || topic_partition_compare(&all[i], &all[kept - 1]) != 0) &&
             (!all[i].is_forgotten || image_topic_by_id(session->_shard->shard->image, all[i].id.topic_id) != NULL))
             all[kept++] = all[i];
     session->partition_count = kept;
@@ -177,7 +170,7 @@ static void session_release(struct io_call *call)
     uint64_t member = share_member_hash(service, session->key.member_id);
     for (int32_t i = 0; i < session->partition_count; i++) {
         struct share_key key = {session->key.group_id, session->partitions[i].id.topic_id,
-                                session->partitions[i].id.index};
+                                session->partitions[i].id.partition};
         struct share_partition *partition = share_partition_find(&service->shards[io_shard(call->io)], &key);
         if (partition != NULL)
             share_partition_leave(partition, member);

@@ -10,6 +10,7 @@
 #define RINGMAIN_NET_BROKER_SHARE_SESSION_H
 
 #include "core/wire/schema/share/share_fetch.h"
+#include "io/base/topic_partition.h"
 #include "io/reactor/scatter.h"
 #include "net/broker/share/service.h"
 
@@ -19,13 +20,8 @@ struct share_session_key {
     struct slice group_id, member_id;
 };
 
-struct share_topic_partition {
-    struct uuid topic_id;
-    int32_t index;
-};
-
 struct share_session_partition {
-    struct share_topic_partition id;
+    struct topic_partition id;
     bool is_forgotten; /* it is no longer fetched, but may have records to release */
 };
 
@@ -48,8 +44,6 @@ struct share_session {
     } _calls[]; /* by data shard; the key's text follows */
 };
 
-/* For qsort and bsearch over structs that begin with a struct share_topic_partition. */
-int share_topic_partition_compare(const void *one, const void *other);
 int share_session_shard(const struct share_service *service, const struct share_session_key *key);
 
 /* On the connection's shard, before a request that opens a session moves on. False: no memory. */

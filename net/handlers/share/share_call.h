@@ -20,7 +20,7 @@
 #include "net/broker/share/session.h"
 
 struct share_part {
-    struct share_topic_partition id;
+    struct topic_partition id;
     const struct share_request_partition *listed; /* NULL: it is only in the session */
     bool is_fetched;
     struct share_acknowledge acknowledge;
@@ -77,7 +77,7 @@ struct share_call {
 
 static inline struct share_key share_part_key(const struct share_call *call, const struct share_part *part)
 {
-    return (struct share_key){call->key.group_id, part->id.topic_id, part->id.index};
+    return (struct share_key){call->key.group_id, part->id.topic_id, part->id.partition};
 }
 
 static inline bool share_part_acknowledges(const struct share_part *part)

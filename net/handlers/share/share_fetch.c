@@ -161,7 +161,7 @@ static void share_refuse_session_later(struct share_call *call)
 
 /* What the parts are sorted as; a part is much larger. */
 struct share_mention {
-    struct share_topic_partition id;
+    struct topic_partition id;
     const struct share_request_partition *listed; /* NULL: the session fetches it */
 };
 
@@ -184,7 +184,7 @@ static struct share_mention *share_collect(struct share_call *call, const struct
             all[(*count)++] = (struct share_mention){{topic->topic_id, topic->partitions.items[p].partition_index},
                                                      &topic->partitions.items[p]};
     }
-    qsort(all, *count, sizeof *all, share_topic_partition_compare);
+    qsort(all, *count, sizeof *all, topic_partition_compare);
     return all;
 }
 
@@ -217,7 +217,7 @@ static void share_admit_parts(struct share_call *call)
                 topic_error = authorize_error(request, KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED);
         }
         int16_t error = topic_error;
-        if (error == KAFKA_ERROR_NONE && image_partition_at(topic, part->id.index) == NULL)
+        if (error == KAFKA_ERROR_NONE && image_partition_at(topic, part->id.partition) == NULL)
             error = KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;
         if (error == KAFKA_ERROR_NONE)
             continue;
@@ -235,12 +235,12 @@ static bool share_make_parts(struct share_call *call, const struct share_session
     size_t count, distinct = 0;
     const struct share_mention *all = share_collect(call, fetched, &count);
     for (size_t i = 0; all != NULL && i < count; i++)
-        distinct += i == 0 || share_topic_partition_compare(&all[i], &all[i - 1]) != 0;
+        distinct += i == 0 || topic_partition_compare(&all[i], &all[i - 1]) != 0;
     call->parts = ARENA_ARRAY(&call->request->arena, struct share_part, distinct + 1);
     if (all == NULL || call->parts == NULL)
         return false;
     for (size_t i = 0; i < count; i++) {
-        if (i == 0 || share_topic_partition_compare(&all[i], &all[i - 1]) != 0)
+        if (i == 0 || topic_partition_compare(&all[i], &all[i - 1]) != 0)
             call->parts[call->count++].id = all[i].id;
         struct share_part *part = &call->parts[call->count - 1];
         if (all[i].listed == NULL)

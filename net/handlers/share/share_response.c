@@ -57,7 +57,7 @@ static bool response_leader(struct share_call *call, const struct share_part *pa
         part->acknowledge.error != KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER)
         return true;
     *leader = (struct share_leader){.leader_id = -1, .leader_epoch = -1};
-    return leader_hint(call->request, part->id.topic_id, part->id.index, hints, &leader->leader_id,
+    return leader_hint(call->request, part->id.topic_id, part->id.partition, hints, &leader->leader_id,
                        &leader->leader_epoch);
 }
 
@@ -65,7 +65,7 @@ static struct share_fetch_response_partition response_part(const struct share_pa
 {
     const struct share_acquired *acquired = &part->acquired;
     struct share_fetch_response_partition out = {
-        .partition_index = part->id.index,
+        .partition_index = part->id.partition,
         .error_code = acquired->error,
         .error_message = response_text(acquired->error, NULL),
         .acknowledge_error_code = part->acknowledge.error,

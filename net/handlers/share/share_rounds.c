@@ -34,7 +34,7 @@ static bool rounds_make_slices(struct share_call *call)
         struct share_part *part = &call->parts[(call->rotation + (uint64_t)i) % (uint64_t)call->count];
         if (!part->is_fetched && !part_has_acknowledgements(part))
             continue;
-        int shard = shard_map_find(call->request->shard->broker->shard_map, part->id.topic_id, part->id.index);
+        int shard = shard_map_find(call->request->shard->broker->shard_map, part->id.topic_id, part->id.partition);
         struct share_slice *slice = by_shard[shard];
         if (slice == NULL) {
             *last = by_shard[shard] = slice = ARENA_NEW(arena, struct share_slice);
