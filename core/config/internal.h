@@ -29,6 +29,7 @@ bool config_store_value(const struct config_key *key, const char *text, void *ba
 
 /* Walks a comma separated list; false at its end. Items are trimmed; an empty list has no items. */
 bool config_next_item(const char **rest, struct slice *item);
+bool config_list_has(const char *list, const char *name); /* ignores the case */
 
 /* Says which keys do nothing, and which were meant by slips. */
 enum err config_name_idle_keys(const struct config_settings *node, struct arena *arena,

@@ -1,5 +1,6 @@
 #include "core/config/internal.h"
 #include "core/config/listener_keys.h"
+#include "io/base/words.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -123,11 +124,11 @@ static int parse_endpoints(struct load *load, const char *key, const char *text,
     return count;
 }
 
-static bool list_has(const char *list, const char *name)
+bool config_list_has(const char *list, const char *name)
 {
     struct slice item;
     while (config_next_item(&list, &item))
-        if (item.length == strlen(name) && strncasecmp((const char *)item.data, name, item.length) == 0)
+        if (words_equal(item, name))
             return true;
     return false;
 }
@@ -136,7 +137,7 @@ static bool security_named(struct slice name, enum config_security *security)
 {
     static const char *const names[] = {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
     for (size_t i = 0; i < COUNT_OF(names); i++)
-        if (name.length == strlen(names[i]) && strncasecmp((const char *)name.data, names[i], name.length) == 0) {
+        if (words_equal(name, names[i])) {
             *security = (enum config_security)i;
             return true;
         }
@@ -164,7 +165,7 @@ bool config_security_of(const struct broker_config *config, const char *listener
     struct slice protocol;
     *security = CONFIG_PLAINTEXT;
     if (slice_is_null(security_entry(config->listener_security_protocol_map, listener, &protocol)))
-        return list_has(config->controller_listener_names, listener);
+        return config_list_has(config->controller_listener_names, listener);
     return security_named(protocol, security);
 }
 
@@ -207,7 +208,7 @@ static void make_listener(struct load *load, struct config_listener *listener, c
                           const struct endpoint *advertised, int advertised_count)
 {
     *listener = (struct config_listener){.name = endpoint->name, .host = endpoint->host, .port = endpoint->port};
-    listener->is_controller = list_has(load->config->controller_listener_names, endpoint->name);
+    listener->is_controller = config_list_has(load->config->controller_listener_names, endpoint->name);
     advertise(load, listener, advertised, advertised_count);
     security_of(load, "listeners", endpoint->name, listener->is_controller, &listener->security);
 }
@@ -281,7 +282,7 @@ static int find_controller_listener(const struct broker_config *config)
     if (config_next_item(&rest, &first))
         for (int i = 0; i < config->listener_count; i++) {
             const char *name = config->listeners_parsed[i].name;
-            if (first.length == strlen(name) && strncasecmp((const char *)first.data, name, first.length) == 0)
+            if (words_equal(first, name))
                 return i;
         }
     return -1;

@@ -17,15 +17,6 @@ static enum err blame(struct quorum_load *load, const char *key, struct slice it
                               (int)size_min(item.length, 200), (const char *)item.data, text);
 }
 
-static bool has_item(const char *list, const char *wanted)
-{
-    struct slice item;
-    while (config_next_item(&list, &item))
-        if (item.length == strlen(wanted) && strncasecmp((const char *)item.data, wanted, item.length) == 0)
-            return true;
-    return false;
-}
-
 /* id@, as long as it fits into an int32; returns what is behind it. */
 static struct slice take_id(struct slice item, int32_t *id)
 {
@@ -94,8 +85,8 @@ enum err config_load_quorum(struct broker_config *config, struct arena *arena, s
                             const struct config_settings *node)
 {
     struct quorum_load load = {arena, problems, node};
-    config->is_broker = has_item(config->process_roles, "broker");
-    config->is_controller = has_item(config->process_roles, "controller");
+    config->is_broker = config_list_has(config->process_roles, "broker");
+    config->is_controller = config_list_has(config->process_roles, "controller");
     enum err err = load_voters(&load, "controller.quorum.voters", config->controller_quorum_voters, true,
                                &config->voters, &config->voter_count);
     if (err == ERR_OK)

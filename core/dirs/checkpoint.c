@@ -1,5 +1,8 @@
 #include "core/dirs/checkpoint.h"
 
+#include "io/base/utf8.h"
+#include "io/base/words.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -50,17 +53,6 @@ static bool next_line(const uint8_t **at, const uint8_t *end, struct slice *line
     return true;
 }
 
-/* Takes the word up to the next blank (or the end) off the line. */
-static struct slice next_word(struct slice *line)
-{
-    const uint8_t *blank = line->length == 0 ? NULL : memchr(line->data, ' ', line->length);
-    struct slice word = slice_of(line->data, blank == NULL ? line->length : (size_t)(blank - line->data));
-    size_t taken = word.length + (blank != NULL);
-    line->data += taken;
-    line->length -= taken;
-    return word;
-}
-
 static struct slice trim(struct slice text)
 {
     while (text.length > 0 && (*text.data == ' ' || *text.data == '\t'))
@@ -99,9 +91,9 @@ enum err checkpoint_next(struct checkpoint_reader *reader, struct checkpoint_ent
     if (err != ERR_OK)
         return err;
     int64_t partition;
-    entry->topic = next_word(&line);
+    entry->topic = words_next(&line);
     if (entry->topic.length == 0 || entry->topic.length > CHECKPOINT_TOPIC_MAX ||
-        !parse_number(next_word(&line), INT32_MAX, &partition) || !parse_number(line, INT64_MAX, &entry->offset))
+        !parse_number(words_next(&line), INT32_MAX, &partition) || !parse_number(line, INT64_MAX, &entry->offset))
         return ERR_CORRUPT;
     entry->partition = (int32_t)partition;
     return ERR_OK;
@@ -114,7 +106,7 @@ enum err checkpoint_next_epoch(struct checkpoint_reader *reader, int32_t *epoch,
     if (err != ERR_OK)
         return err;
     int64_t number;
-    if (!parse_number(next_word(&line), INT32_MAX, &number) || !parse_number(line, INT64_MAX, start_offset))
+    if (!parse_number(words_next(&line), INT32_MAX, &number) || !parse_number(line, INT64_MAX, start_offset))
         return ERR_CORRUPT;
     *epoch = (int32_t)number;
     return ERR_OK;
@@ -157,16 +149,6 @@ static bool parse_unit(struct slice text, uint32_t *unit)
     return true;
 }
 
-static size_t put_utf8(char to[4], uint32_t c)
-{
-    static const uint8_t marks[] = {0, 0, 0xc0, 0xe0, 0xf0};
-    size_t length = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
-    for (size_t i = length - 1; i > 0; i--, c >>= 6)
-        to[i] = (char)(0x80 | (c & 0x3f));
-    to[0] = (char)(marks[length] | c);
-    return length;
-}
-
 /* One character, what stands behind a backslash included, off the text; Java writes UTF-16 in units. 0: none is whole.
  */
 static uint32_t next_character(struct slice *text)
@@ -202,9 +184,9 @@ static bool read_text(struct slice value, char *text, size_t size)
 {
     size_t length = 0;
     while (value.length > 0) {
-        char character[4];
+        uint8_t character[UTF8_CHARACTER_MAX_BYTES];
         uint32_t c = next_character(&value);
-        size_t more = put_utf8(character, c);
+        size_t more = utf8_encode(c, character);
         if (c == 0 || more >= size - length)
             return false;
         memcpy(text + length, character, more);

@@ -18,12 +18,6 @@
 enum { MAGIC = 0x524d4d46, VERSION = 1, HEADER_BYTES = 20, FILE_MAX = 256 << 20, CRC_FROM = 12 };
 static const char manifest_name[] = "ringmain-manifest";
 
-static bool join(const char *directory, const char *name, char path[FS_PATH_MAX])
-{
-    int length = snprintf(path, FS_PATH_MAX, "%s/%s", directory, name);
-    return length > 0 && length < FS_PATH_MAX;
-}
-
 /* ---- reading ----------------------------------------------------------------------------------------------------- */
 
 static bool parse_one(struct slice *from, struct log_dirs_described *described)
@@ -73,14 +67,14 @@ enum err log_dirs_read_manifest(struct log_dirs *dirs, struct fs *fs, int dir)
     char path[FS_PATH_MAX];
     void *checkpoint;
     size_t checkpoint_length;
-    if (!join(of->path, manifest_name, path))
+    if (!log_dirs_path_of(of->path, manifest_name, path))
         return ERR_INVALID;
     enum err err = fs_read_file(fs, dirs->mem, path, FILE_MAX, &of->manifest, &of->manifest_length);
     if (err != ERR_OK) {
         of->manifest = NULL;
         return err == ERR_NOT_FOUND || err == ERR_LIMIT ? ERR_OK : err;
     }
-    if (!join(of->path, checkpoint_file_name(CHECKPOINT_RECOVERY_POINT), path))
+    if (!log_dirs_path_of(of->path, checkpoint_file_name(CHECKPOINT_RECOVERY_POINT), path))
         return ERR_INVALID;
     err = fs_read_file(fs, dirs->mem, path, FILE_MAX, &checkpoint, &checkpoint_length);
     bool good = err == ERR_OK &&
@@ -111,7 +105,7 @@ void log_dirs_drop_manifest(struct log_dirs *dirs, int dir)
 enum err log_dirs_remove_manifest(struct fs *fs, const char *directory)
 {
     char path[FS_PATH_MAX];
-    enum err err = join(directory, manifest_name, path) ? fs_unlink(fs, path) : ERR_INVALID;
+    enum err err = log_dirs_path_of(directory, manifest_name, path) ? fs_unlink(fs, path) : ERR_INVALID;
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
@@ -149,7 +143,7 @@ enum err log_dirs_write_manifest(struct log_dirs *dirs, struct fs *fs, int dir)
         file.failed |= lines->text.failed;
         count += lines->count;
     }
-    enum err err = file.failed ? ERR_NO_MEMORY : join(of->path, manifest_name, path) ? ERR_OK : ERR_INVALID;
+    enum err err = file.failed ? ERR_NO_MEMORY : log_dirs_path_of(of->path, manifest_name, path) ? ERR_OK : ERR_INVALID;
     if (err == ERR_OK && count > 0) {
         uint8_t *to = (uint8_t *)file.data;
         put_u32(to, MAGIC);

@@ -1,14 +1,6 @@
 #include "core/dirs/places.h"
 
-/* The next word of a line; empty at its end. */
-static struct slice next_word(struct slice *line)
-{
-    const uint8_t *blank = line->length == 0 ? NULL : memchr(line->data, ' ', line->length);
-    struct slice word = slice_of(line->data, blank == NULL ? line->length : (size_t)(blank - line->data));
-    size_t taken = word.length + (blank != NULL);
-    *line = slice_of(line->data + taken, line->length - taken);
-    return word;
-}
+#include "io/base/words.h"
 
 static bool is_at_or_below(const char *path, struct slice top)
 {
@@ -27,12 +19,12 @@ static bool contains(struct slice text, const char *part)
 static bool read_mount(struct slice line, struct slice *root, struct slice *point, struct slice *type)
 {
     for (int i = 0; i < 3; i++)
-        (void)next_word(&line);
-    *root = next_word(&line);
-    *point = next_word(&line);
-    while (line.length > 0 && !slice_equal_string(next_word(&line), "-"))
+        (void)words_next(&line);
+    *root = words_next(&line);
+    *point = words_next(&line);
+    while (line.length > 0 && !slice_equal_string(words_next(&line), "-"))
         continue;
-    *type = next_word(&line);
+    *type = words_next(&line);
     return type->length > 0;
 }
 

@@ -1,5 +1,7 @@
 #include "core/meta/group_config.h"
 
+#include "io/base/words.h"
+
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -138,11 +140,6 @@ static bool group_parse_offset_reset(struct slice text, struct group_config *gro
     return true;
 }
 
-static bool group_is_word(struct slice text, const char *word)
-{
-    return text.length == strlen(word) && strncasecmp((const char *)text.data, word, text.length) == 0;
-}
-
 static bool group_config_refuse(const struct config_setting *setting, const char *reason, char why[CONFIG_WHY_SIZE])
 {
     snprintf(why, CONFIG_WHY_SIZE, "Invalid value %.64s for configuration %.64s: %s", setting->value, setting->name,
@@ -174,8 +171,8 @@ static bool group_config_set(const struct broker_config *broker, struct group_co
                group_config_refuse(setting, "String must be one of: read_committed, read_uncommitted", why);
     }
     if (strcmp(setting->name, "share.renew.acknowledge.enable") == 0) {
-        group->share_renew_acknowledge_enable = !group_is_word(text, "false");
-        return !group->share_renew_acknowledge_enable || group_is_word(text, "true") ||
+        group->share_renew_acknowledge_enable = !words_equal(text, "false");
+        return !group->share_renew_acknowledge_enable || words_equal(text, "true") ||
                group_config_refuse(setting, "Expected value to be either true or false", why);
     }
     snprintf(why, CONFIG_WHY_SIZE, "Unknown group config name: %.128s", setting->name);

@@ -1,5 +1,6 @@
 #include "net/start/quorum_check.h"
 
+#include "io/base/words.h"
 #include "io/reactor/fs.h"
 #include "io/real/host/own_name.h"
 
@@ -17,13 +18,10 @@ static const struct config_setting *chosen(const struct config_settings *setting
 /* The next item of a list, without the blanks around it; false at its end. */
 static bool next_item(const char **rest, char item[OWN_NAME_SIZE])
 {
-    const char *at = *rest + strspn(*rest, ", \t");
-    size_t length = strcspn(at, ",");
-    *rest = at + length;
-    while (length > 0 && (at[length - 1] == ' ' || at[length - 1] == '\t'))
-        length--;
-    snprintf(item, OWN_NAME_SIZE, "%.*s", (int)size_min(length, OWN_NAME_SIZE - 1), at);
-    return length > 0;
+    struct slice text;
+    bool is_found = words_next_item(rest, &text);
+    snprintf(item, OWN_NAME_SIZE, "%.*s", SLICE_ARG(text));
+    return is_found;
 }
 
 /* Matches an advertised name of this node, the host name, or a local address. */

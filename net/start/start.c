@@ -1,4 +1,5 @@
 #include "net/auth/authenticator.h"
+#include "net/http/viewer.h"
 #include "net/start/start.h"
 
 #include "io/real/build_info.h"
@@ -207,19 +208,10 @@ static void say_told(const struct process *process, struct broker *broker)
     }
 }
 
-/* The first listener that is for clients; of a controller, which has none, the first. */
-static int near_listener(const struct broker_config *config)
-{
-    for (int i = 0; i < config->listener_count; i++)
-        if (!config->listeners_parsed[i].is_controller)
-            return i;
-    return 0;
-}
-
 /* Where a client on this machine finds it. */
 static void near_address(const struct process *process, const struct broker *broker, char text[300])
 {
-    int listener = near_listener(process->config);
+    int listener = viewer_listener(process->config);
     const char *host = process->config->listeners_parsed[listener].host;
     host = config_is_any_host(host) ? "127.0.0.1" : host;
     bool is_ipv6 = strchr(host, ':') != NULL;
@@ -253,7 +245,8 @@ static void on_ready(struct broker_events *events, struct broker *broker)
     DIAG(broker_control(broker)->io, DIAG_INFO, "ready", "node=%d cluster=%s listen=%s shards=%d topics=%d",
          broker->node_id, broker->cluster_id, at, broker->data_shards, broker_control(broker)->image->topic_count);
     supervisor_report_ready(&process->supervisor, at);
-    bool is_open = process->config->listeners_parsed[near_listener(process->config)].security == CONFIG_PLAINTEXT;
+    bool is_open =
+        process->config->listeners_parsed[viewer_listener(process->config)].security == CONFIG_PLAINTEXT;
     if (process->config->is_broker && is_open && !systemd_is_supervised())
         say_how_to_begin(at);
 }

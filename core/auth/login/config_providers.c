@@ -3,6 +3,7 @@
 #include "core/config/listener_keys.h"
 #include "io/base/pattern.h"
 #include "io/base/prefix.h"
+#include "io/base/words.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -22,21 +23,10 @@ struct variable {
     const char *problem;                          /* when it has no value; NULL: out of memory */
 };
 
-static bool providers_next_item(const char **rest, struct slice *item)
-{
-    const char *at = *rest + strspn(*rest, ", \t");
-    size_t length = strcspn(at, ",");
-    *rest = at + length;
-    while (length > 0 && (at[length - 1] == ' ' || at[length - 1] == '\t'))
-        length--;
-    *item = slice_of(at, length);
-    return length > 0;
-}
-
 static bool providers_include(const struct config_settings *settings, struct slice name)
 {
     struct slice item;
-    for (const char *rest = config_setting(settings, PROVIDERS_KEY); rest != NULL && providers_next_item(&rest, &item);)
+    for (const char *rest = config_setting(settings, PROVIDERS_KEY); rest != NULL && words_next_item(&rest, &item);)
         if (slice_equal(item, name))
             return true;
     return false;
@@ -57,7 +47,7 @@ static bool variable_path_is_allowed(const struct variable *variable, const char
     struct slice item;
     if (rest == NULL || rest[0] == '\0')
         return true;
-    while (strstr(path, "/../") == NULL && providers_next_item(&rest, &item)) {
+    while (strstr(path, "/../") == NULL && words_next_item(&rest, &item)) {
         item.length -= item.data[item.length - 1] == '/';
         if (strncmp(path, (const char *)item.data, item.length) == 0 &&
             (path[item.length] == '/' || path[item.length] == '\0'))
@@ -138,7 +128,7 @@ static const char *variable_value(struct variable *variable)
                      {PROVIDERS_PACKAGE "EnvVarConfigProvider", variable_from_environment}};
     const char *rest = variable_option(variable, "class");
     struct slice class_name;
-    if (rest == NULL || !providers_next_item(&rest, &class_name)) {
+    if (rest == NULL || !words_next_item(&rest, &class_name)) {
         variable->problem = arena_printf(variable->arena, PROVIDERS_KEY ".%s.class is not set", variable->provider);
         return NULL;
     }

@@ -1,5 +1,6 @@
 /* ListGroups: the groups of every partition led here, by state and type if asked so (KIP-518, KIP-848). */
 #include "core/group/java_order.h"
+#include "io/base/words.h"
 #include "net/handlers/api.h"
 #include "net/handlers/groups/group_call.h"
 
@@ -7,15 +8,10 @@
 
 typedef struct list_groups_response_listed_group listed;
 
-static bool equals_text(struct slice text, const char *word)
-{
-    return text.length == strlen(word) && strncasecmp((const char *)text.data, word, text.length) == 0;
-}
-
 static bool has_state(const struct list_groups_request *asked, const char *state)
 {
     for (int32_t i = 0; i < asked->states_filter.count; i++)
-        if (equals_text(slice_trim(asked->states_filter.items[i]), state))
+        if (words_equal(slice_trim(asked->states_filter.items[i]), state))
             return true;
     return asked->states_filter.count == 0;
 }
@@ -23,7 +19,7 @@ static bool has_state(const struct list_groups_request *asked, const char *state
 static bool has_type(const struct list_groups_request *asked, const char *type)
 {
     for (int32_t i = 0; i < asked->types_filter.count; i++)
-        if (equals_text(asked->types_filter.items[i], type))
+        if (words_equal(asked->types_filter.items[i], type))
             return true;
     return asked->types_filter.count == 0;
 }

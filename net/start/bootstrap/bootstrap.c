@@ -1,5 +1,6 @@
 /* What --cluster and --join have in common: the state of the directories, requests to other nodes, and formatting. */
 #include "io/base/prefix.h"
+#include "io/base/words.h"
 #include "net/start/bootstrap/bootstrap_internal.h"
 
 #include "core/wire/error.h"
@@ -39,13 +40,10 @@ static const char *bootstrap_log_dirs(const struct config_settings *settings)
 /* The next path of a list, without the blanks around it. */
 static bool bootstrap_next_path(const char **rest, char path[FS_PATH_MAX])
 {
-    const char *at = *rest + strspn(*rest, ", \t");
-    size_t length = strcspn(at, ",");
-    *rest = at + length;
-    while (length > 0 && (at[length - 1] == ' ' || at[length - 1] == '\t'))
-        length--;
-    snprintf(path, FS_PATH_MAX, "%.*s", (int)size_min(length, FS_PATH_MAX - 1), at);
-    return length > 0;
+    struct slice text;
+    bool is_found = words_next_item(rest, &text);
+    snprintf(path, FS_PATH_MAX, "%.*s", SLICE_ARG(text));
+    return is_found;
 }
 
 const char *bootstrap_first_directory(const struct bootstrap_run *run)
