@@ -121,6 +121,10 @@ void bucket_end_round(struct bucket *bucket, enum err err, const char *why)
 
 void bucket_accept(struct bucket *bucket)
 {
+    if (bucket->is_due) { /* the owner object may name a __remote_log_metadata that has been deleted since */
+        bucket_end_round(bucket, ERR_CANCELED, "");
+        return;
+    }
     bucket->claim.waiting_since_ns = 0;
     bucket_set_owner(bucket, TIERING_UNBLOCKED);
     bucket_heartbeat_start(bucket);

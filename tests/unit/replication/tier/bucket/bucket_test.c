@@ -3,6 +3,7 @@
 
 #include "core/tier/objects/backup.h"
 #include "net/broker/control.h"
+#include "replication/tier/bucket/internal.h"
 #include "tests/unit/replication/tier/segments/fixture.h"
 
 enum { MINUTE_MS = 60000, BACKUP_MS = 5 * MINUTE_MS + SETTLE_MS };
@@ -123,6 +124,47 @@ static void create_with_remote_records(int count)
     produce(count);
     pass(SETTLE_MS);
     assert_int_equal(status().local_start_offset, count);
+}
+
+static bool is_probing;
+
+static void note_probe(struct sim_store_watch *watch, struct sim_node *node, enum io_http_method method,
+                       const char *key)
+{
+    is_probing |= method == IO_HTTP_GET && strstr(key, "manifest") != NULL;
+}
+
+/* Beside a broker with another prefix, this one confirms its claim by reading the newest segment's manifest. */
+static void pass_until_claim_is_probed(struct shard *control)
+{
+    static struct image_supported_feature location = {.name = "ringmain.tier.00000000.00000000"};
+    static struct image_broker other = {.id = 2, .features = &location, .feature_count = 1};
+    static struct image image;
+    sim_store_set_watch(handler.host.sim, &(struct sim_store_watch){note_probe});
+    for (int waited_ms = 0; !is_probing; waited_ms += 100) {
+        assert_in_range(waited_ms, 0, BACKUP_MS);
+        image = *control->image;
+        image.brokers = &other;
+        bucket_apply(control->control->bucket, &image);
+        pass(100);
+    }
+    sim_store_set_watch(handler.host.sim, NULL);
+}
+
+static void a_claim_does_not_pass_to_a_recreated_metadata_topic(void **state)
+{
+    struct shard *control = broker_control(handler.host.broker);
+    struct sim_store_faults *faults = sim_store_faults(handler.host.sim);
+    create_with_remote_records(1);
+    faults->delay_min_ns = faults->delay_max_ns = 1000 * NS_PER_MS;
+    pass_until_claim_is_probed(control);
+    delete_topic();
+    topic = catalog_topic();
+    delete_topic();
+    create(SETTINGS(TIERED, SMALL));
+    pass(MINUTE_MS);
+    assert_true(slice_is_null(backup_object(BACKUP_METADATA, 0)));
+    assert_non_null(strstr(problem(), "an earlier cluster"));
 }
 
 static void expect_only_reads_of_three_remote_records(void)
@@ -295,6 +337,7 @@ int main(void)
         TIERING_TEST(a_backup_follows_changes_and_is_not_written_without_any),
         TIERING_TEST(the_backup_of_an_offset_has_its_metadata),
         TIERING_TEST(the_prefix_of_another_cluster_is_left_alone),
+        TIERING_TEST(a_claim_does_not_pass_to_a_recreated_metadata_topic),
         TIERING_TEST(a_read_only_broker_reads_the_prefix_of_another_cluster),
         TIERING_TEST(a_rehearsed_cluster_does_not_claim_a_prefix_without_an_owner),
         TIERING_TEST(a_broker_with_another_prefix_writes_nothing_until_it_is_corrected),
