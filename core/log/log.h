@@ -93,9 +93,9 @@ enum err log_write_topic_id(struct fs *fs, const char *directory, struct uuid to
 enum err log_open(struct io *io, struct fs *fs, const struct log_options *options, struct log **log) MUST_CHECK;
 /* Before log_open: ERR_CORRUPT when the aborted index of a segment cannot be what was written: everything has to be
  * replayed, then it is made anew. */
-enum err log_check_aborted(struct fs *fs, struct mem *mem, const char *directory) MUST_CHECK;
+enum err log_check_aborted(struct fs *fs, const char *directory) MUST_CHECK;
 /* The same after a crash. It first truncates a torn append; the replay restores those entries. */
-enum err log_recover_aborted(struct fs *fs, struct mem *mem, const char *directory, int64_t recovery_point) MUST_CHECK;
+enum err log_recover_aborted(struct fs *fs, const char *directory, int64_t recovery_point) MUST_CHECK;
 void log_close(struct log *log); /* no references, no operation in flight */
 /* Asserts the invariants above, between two turns. A few comparisons for each segment. */
 void log_check(const struct log *log);
@@ -252,14 +252,14 @@ bool log_read(struct log *log, struct log_read *read) MUST_CHECK;
 void log_ref_release(struct log_ref *ref);
 /* The end of a range that was read, as far as it has to be taken from memory instead of the file. On any shard. */
 struct slice log_ref_buffered(const struct log_ref *ref, int64_t pos, size_t length);
-/* Before log_read_aborted: what it needs is in memory. False: jobs read it first, then ready() is called. The read and
- * what it has found stay untouched until then. */
+/* log_read_aborted without waiting for the disk. False: jobs read the files, and then ready() is called. The read and
+ * `to` stay untouched until then. With capacity 0, it only brings what log_read_aborted needs into the page cache. */
 struct log_aborted_load {
     void (*ready)(struct log_aborted_load *load);
-    struct io_job _job;
-    struct log *_log;
+    struct log_aborted *to;
+    int capacity, count;
+    enum err err;
     const struct log_read *_read;
-    struct segment *_segment;
 };
 bool log_prepare_aborted(struct log *log, const struct log_read *read, struct log_aborted_load *load) MUST_CHECK;
 /* Aborted transactions that the answer of a read may hold records of, in order of their ends. *count may be above

@@ -1,88 +1,30 @@
 /* The aborted index: which transactions a reader of committed records has to leave out.
  *
- * Lines are in memory for the growing segment and for those lately read; .txnindex is written by a job, durably, before
- * the recovery point passes them (log_recovery_point), so that what a restart does not replay is on disk. A file that
- * cannot be is never guessed at: log_check_aborted says so at start, and everything is replayed.
- *
- * New entries are appended. They have no checksum, so an append has two steps with an fsync each: the first entry up to
- * its last offset, and then the rest. After a power cut the older entries are therefore followed by less than an entry,
- * or by one whose last offset is correct and not below the recovery point. That tells a torn append from corruption.
- * The file is replaced atomically when it is new, when entries were removed, and after a failed write. */
+ * Only the last entries of a segment are in memory, at least one if it has any; .txnindex is written by a job, durably,
+ * before the recovery point passes them (log_recovery_point), so that what a restart does not replay is on disk. A file
+ * that cannot be is never guessed at: log_check_aborted says so at start, and everything is replayed.
+ */
 #include "core/log/log_internal.h"
 
-#include <stdio.h>
-
-enum { FILE_MAX = 1 << 30 }; /* a segment has at most 2 GiB, and an entry is less than half as large as its marker */
-enum { VERSION = 0, OFFSET_DIGITS = 20, FIRST_STEP_BYTES = 26 };
+enum { OFFSET_DIGITS = 20 };
 
 /* ---- the file ---------------------------------------------------------------------------------------------------- */
-
-void log_put_aborted(uint8_t *to, const struct log_aborted *line)
-{
-    put_i16(to, VERSION);
-    put_i64(to + 2, line->producer_id);
-    put_i64(to + 10, line->first_offset);
-    put_i64(to + 18, line->last_offset);
-    put_i64(to + 26, line->last_stable_offset);
-}
-
-bool log_get_aborted(const uint8_t *from, int64_t base_offset, int64_t above, struct log_aborted *line)
-{
-    *line = (struct log_aborted){.producer_id = get_i64(from + 2),
-                                 .first_offset = get_i64(from + 10),
-                                 .last_offset = get_i64(from + 18),
-                                 .last_stable_offset = get_i64(from + 26)};
-    return get_i16(from) == VERSION && line->first_offset >= 0 && line->first_offset <= line->last_offset &&
-           line->last_offset >= base_offset && line->last_offset > above;
-}
-
-static enum err read_lines(struct fs *fs, struct mem *mem, const char *path, int64_t base_offset,
-                           struct log_aborted **lines, int32_t *count)
-{
-    void *bytes;
-    size_t length;
-    *lines = NULL;
-    *count = 0;
-    enum err err = fs_read_file(fs, mem, path, FILE_MAX, &bytes, &length);
-    if (err != ERR_OK)
-        return err == ERR_NOT_FOUND ? ERR_OK : err == ERR_LIMIT ? ERR_CORRUPT : err;
-    size_t number = length / LOG_ABORTED_BYTES;
-    int64_t above = -1;
-    if (length % LOG_ABORTED_BYTES != 0)
-        err = ERR_CORRUPT;
-    else if (number > 0 && (*lines = mem_alloc(mem, number * sizeof(**lines))) == NULL)
-        err = ERR_NO_MEMORY;
-    for (size_t i = 0; err == ERR_OK && i < number; i++) {
-        if (!log_get_aborted((uint8_t *)bytes + i * LOG_ABORTED_BYTES, base_offset, above, &(*lines)[i]))
-            err = ERR_CORRUPT;
-        above = (*lines)[i].last_offset;
-    }
-    mem_free(mem, bytes, length + 1);
-    if (err != ERR_OK) {
-        mem_free(mem, *lines, number * sizeof(**lines));
-        *lines = NULL;
-        return err;
-    }
-    *count = (int32_t)number;
-    return ERR_OK;
-}
 
 /* The entries that one save writes. */
 struct aborted_image {
     uint8_t *bytes;
     size_t size;
     int64_t pos;   /* 0: they replace the file */
-    int32_t count; /* in the file afterwards */
-    char path[SEGMENT_PATH_MAX];
+    int32_t count; /* of those in memory, in the file afterwards */
+    struct txn_file index;
 };
 
 static enum err aborted_image_make(struct log *log, const struct segment *segment, struct aborted_image *image)
 {
     int32_t first = segment->aborted_needs_rewrite ? 0 : segment->aborted_saved_count;
-    if (!segment_path(log->directory, segment->base_offset, ".txnindex", image->path))
-        return ERR_INVALID;
+    image->index = txn_file_of(log->directory, segment);
     image->count = segment->aborted_count;
-    image->pos = (int64_t)first * LOG_ABORTED_BYTES;
+    image->pos = first == 0 ? 0 : (int64_t)(segment->aborted_first + first) * LOG_ABORTED_BYTES;
     image->size = (size_t)(image->count - first) * LOG_ABORTED_BYTES;
     image->bytes = mem_alloc(log->mem, size_max(image->size, 1));
     if (image->bytes == NULL)
@@ -92,33 +34,38 @@ static enum err aborted_image_make(struct log *log, const struct segment *segmen
     return ERR_OK;
 }
 
-static enum err aborted_write_step(struct fs *fs, io_file file, const struct aborted_image *image, size_t from,
-                                   size_t to)
-{
-    enum err err = fs_write(fs, file, image->bytes + from, to - from, image->pos + (int64_t)from);
-    return err == ERR_OK ? fs_sync(fs, file) : err;
-}
-
 static enum err aborted_image_write(struct fs *fs, const struct aborted_image *image)
 {
-    io_file file;
-    struct fs_info info;
-    if (image->pos == 0)
-        return fs_write_file(fs, image->path, image->bytes, image->size);
-    if (image->size == 0)
-        return ERR_OK;
-    enum err err = fs_open(fs, image->path, FS_WRITE, &file);
-    if (err != ERR_OK)
-        return err;
-    err = fs_file_info(fs, file, &info);
-    if (err == ERR_OK && info.size != image->pos)
-        err = ERR_CORRUPT;
-    if (err == ERR_OK)
-        err = aborted_write_step(fs, file, image, 0, FIRST_STEP_BYTES);
-    if (err == ERR_OK)
-        err = aborted_write_step(fs, file, image, FIRST_STEP_BYTES, image->size);
-    fs_close(fs, file);
-    return err;
+    struct slice entries = slice_of(image->bytes, image->size);
+    return image->pos == 0 ? txn_file_replace(fs, &image->index, entries)
+                           : txn_file_append(fs, &image->index, image->pos, entries);
+}
+
+static enum err aborted_resize(struct log *log, struct segment *segment, int32_t capacity)
+{
+    void *moved = mem_resize(log->mem, segment->aborted, (size_t)segment->aborted_capacity * sizeof(*segment->aborted),
+                             (size_t)capacity * sizeof(*segment->aborted));
+    if (moved == NULL)
+        return ERR_NO_MEMORY;
+    segment->aborted = moved;
+    segment->aborted_capacity = capacity;
+    return ERR_OK;
+}
+
+/* Removes all but the last saved entries from memory. */
+static void aborted_trim(struct log *log, struct segment *segment)
+{
+    int32_t dropped = segment->aborted_saved_count - TXN_KEPT_ENTRIES;
+    if (dropped <= 0)
+        return;
+    segment->aborted_first += dropped;
+    segment->aborted_count -= dropped;
+    segment->aborted_saved_count -= dropped;
+    memmove(segment->aborted, segment->aborted + dropped, (size_t)segment->aborted_count * sizeof(*segment->aborted));
+    if (log->writing == NULL || segment != log_active(log)) { /* a write in flight has reserved capacity */
+        enum err ignored = aborted_resize(log, segment, segment->aborted_count);
+        MAYBE(ignored != ERR_OK); /* the larger array stays */
+    }
 }
 
 /* Frees the image. After a failure the recovery point stays below its entries. */
@@ -131,37 +78,65 @@ static void aborted_image_finish(struct log *log, struct segment *segment, struc
         return;
     }
     segment->aborted_saved_count = image->count < segment->aborted_count ? image->count : segment->aborted_count;
-    segment->aborted_is_stale = false;
+    segment->aborted_is_stale = segment->aborted_is_staged = false;
+    aborted_trim(log, segment);
 }
 
 /* ---- in memory --------------------------------------------------------------------------------------------------- */
 
+/* Changes nothing if it fails. */
+static enum err aborted_take_tail(struct log *log, struct segment *segment, const struct txn_tail *tail)
+{
+    if (segment->aborted_capacity < tail->count && aborted_resize(log, segment, tail->count) != ERR_OK)
+        return ERR_NO_MEMORY;
+    for (int32_t i = 0; i < tail->count; i++)
+        segment->aborted[i] = tail->entries[i];
+    segment->aborted_first = tail->first;
+    segment->aborted_count = segment->aborted_saved_count = tail->count;
+    segment->aborted_loaded = true;
+    return ERR_OK;
+}
+
+/* Notes the result of reading the whole file. */
+static void aborted_note_checked(struct log *log, struct segment *segment, enum err err)
+{
+    log->aborted.has_corrupt |= err == ERR_CORRUPT;
+    if (err == ERR_OK || err == ERR_CORRUPT)
+        segment->aborted_is_corrupt = err == ERR_CORRUPT;
+}
+
 enum err log_load_aborted(struct log *log, struct fs *fs, struct segment *segment)
 {
-    char path[SEGMENT_PATH_MAX];
+    struct txn_tail tail;
     segment->used_ns = io_now_ns(log->io);
     if (segment->aborted_loaded)
         return ERR_OK;
     if (log_is_stalled(log))
         return ERR_AGAIN;
-    if (!segment_path(log->directory, segment->base_offset, ".txnindex", path))
-        return ERR_INVALID;
-    enum err err = read_lines(fs, log->mem, path, segment->base_offset, &segment->aborted, &segment->aborted_count);
-    log->aborted.has_corrupt |= err == ERR_CORRUPT;
-    if (err == ERR_OK || err == ERR_CORRUPT)
-        segment->aborted_is_corrupt = err == ERR_CORRUPT;
-    if (err != ERR_OK)
-        return err;
-    segment->aborted_capacity = segment->aborted_saved_count = segment->aborted_count;
-    segment->aborted_loaded = true;
-    return ERR_OK;
+    struct txn_file index = txn_file_of(log->directory, segment);
+    enum err err = txn_file_load(fs, &index, &tail);
+    aborted_note_checked(log, segment, err);
+    return err == ERR_OK ? aborted_take_tail(log, segment, &tail) : err;
+}
+
+enum err log_each_aborted(struct log *log, struct segment *segment, txn_visit visit, void *context)
+{
+    ASSERT(segment->aborted_loaded);
+    struct txn_file index = txn_file_of(log->directory, segment);
+    if (index.count > 0 && log_is_stalled(log))
+        return ERR_AGAIN;
+    enum err err = txn_file_each(io_fs(log->io), &index, visit, context);
+    aborted_note_checked(log, segment, err);
+    for (int32_t i = 0; err == ERR_OK && i < segment->aborted_count; i++)
+        visit(context, index.count + i, &segment->aborted[i]);
+    return err;
 }
 
 void segment_drop_aborted(struct mem *mem, struct segment *segment)
 {
     mem_free(mem, segment->aborted, (size_t)segment->aborted_capacity * sizeof(*segment->aborted));
     segment->aborted = NULL;
-    segment->aborted_count = segment->aborted_capacity = segment->aborted_saved_count = 0;
+    segment->aborted_first = segment->aborted_count = segment->aborted_capacity = segment->aborted_saved_count = 0;
     segment->aborted_loaded = false;
 }
 
@@ -172,13 +147,7 @@ static enum err reserve(struct log *log, struct segment *segment, int32_t more)
     int32_t larger = segment->aborted_capacity == 0 ? 8 : segment->aborted_capacity;
     while (larger - segment->aborted_count < more)
         larger *= 2;
-    void *moved = mem_resize(log->mem, segment->aborted, (size_t)segment->aborted_capacity * sizeof(*segment->aborted),
-                             (size_t)larger * sizeof(*segment->aborted));
-    if (moved == NULL)
-        return ERR_NO_MEMORY;
-    segment->aborted = moved;
-    segment->aborted_capacity = larger;
-    return ERR_OK;
+    return aborted_resize(log, segment, larger);
 }
 
 enum err log_reserve_aborted(struct log *log, const struct log_piece *pieces, int count)
@@ -192,13 +161,39 @@ enum err log_reserve_aborted(struct log *log, const struct log_piece *pieces, in
     return err == ERR_OK ? reserve(log, log_active(log), more) : err;
 }
 
-void log_note_aborted(struct log *log, struct segment *segment, const struct log_aborted *line)
+/* True: enough unsaved entries have accumulated to write them. */
+static bool aborted_add(struct log *log, struct segment *segment, const struct log_aborted *line)
 {
     ASSERT(segment->aborted_loaded && segment->aborted_count < segment->aborted_capacity);
     ASSERT(segment->aborted_count == 0 || segment->aborted[segment->aborted_count - 1].last_offset < line->last_offset);
     segment->aborted[segment->aborted_count++] = *line;
     segment->aborted_dirty = true;
     log->aborted.is_dirty = true;
+    return (segment->aborted_count - segment->aborted_saved_count) % TXN_SAVE_ENTRIES == 0;
+}
+
+void log_note_aborted(struct log *log, struct segment *segment, const struct log_aborted *line)
+{
+    if (aborted_add(log, segment, line) && !log->retired && !log->is_renamed)
+        log_save_aborted(log);
+}
+
+/* Entries that cannot be written stay in memory. */
+static void aborted_stage(struct log *log, struct fs *fs, struct segment *segment)
+{
+    struct aborted_image image;
+    segment->aborted_needs_rewrite = true;
+    if (aborted_image_make(log, segment, &image) != ERR_OK)
+        return;
+    enum err err = txn_file_stage(fs, &image.index, slice_of(image.bytes, image.size));
+    mem_free(log->mem, image.bytes, image.size);
+    if (err != ERR_OK)
+        return;
+    if (!segment->aborted_is_staged)
+        segment->aborted_staged_offset = segment->aborted[segment->aborted_saved_count].last_offset;
+    segment->aborted_is_staged = true;
+    segment->aborted_saved_count = segment->aborted_count;
+    aborted_trim(log, segment);
 }
 
 enum err log_replay_aborted(struct log *log, struct fs *fs, struct segment *segment, const struct log_aborted *line)
@@ -210,15 +205,17 @@ enum err log_replay_aborted(struct log *log, struct fs *fs, struct segment *segm
     if (err == ERR_OK && segment->aborted_count > 0 &&
         segment->aborted[segment->aborted_count - 1].last_offset >= line->last_offset)
         return ERR_OK;
-    if (err == ERR_OK)
-        log_note_aborted(log, segment, line);
+    bool is_in_log = segment->ref.log != NULL; /* an export collects entries in a segment that has no files */
+    if (err == ERR_OK && aborted_add(log, segment, line) && is_in_log)
+        aborted_stage(log, fs, segment);
     return err;
 }
 
 /* The lines count as saved, so the recovery point does not move back: a start rebuilds a file that is still corrupt. */
 void log_replace_aborted(struct log *log, struct segment *segment, struct segment *rebuilt)
 {
-    ASSERT(!segment->aborted_loaded && segment->aborted == NULL);
+    ASSERT(rebuilt->aborted_first == 0 && (!segment->aborted_loaded || log->aborted.saves == 0));
+    segment_drop_aborted(log->mem, segment);
     segment->aborted = rebuilt->aborted;
     segment->aborted_capacity = rebuilt->aborted_capacity;
     segment->aborted_count = segment->aborted_saved_count = rebuilt->aborted_count;
@@ -230,15 +227,32 @@ void log_replace_aborted(struct log *log, struct segment *segment, struct segmen
     log_save_aborted(log);
 }
 
+/* No entry in memory stays, so earlier ones are read from the file. */
+static enum err aborted_cut_in_file(struct log *log, struct fs *fs, struct segment *segment, int64_t below_offset)
+{
+    struct txn_tail tail;
+    struct txn_file index = txn_file_of(log->directory, segment);
+    enum err err = txn_file_tail_below(fs, &index, below_offset, &tail);
+    log->aborted.has_corrupt |= err == ERR_CORRUPT;
+    if (err == ERR_OK)
+        err = aborted_take_tail(log, segment, &tail);
+    if (err == ERR_OK)
+        segment->aborted_needs_rewrite = segment->aborted_dirty = log->aborted.is_dirty = true;
+    return err;
+}
+
 enum err log_cut_aborted(struct log *log, struct fs *fs, struct segment *segment, int64_t below_offset)
 {
     enum err err = log_load_aborted(log, fs, segment);
     if (err == ERR_CORRUPT && below_offset <= segment->base_offset) { /* all of it is made anew */
+        segment->aborted_is_corrupt = false;
         segment->aborted_loaded = segment->aborted_dirty = log->aborted.is_dirty = true;
         return ERR_OK;
     }
     if (err != ERR_OK)
         return err;
+    if (segment->aborted_first > 0 && segment->aborted[0].last_offset >= below_offset)
+        return aborted_cut_in_file(log, fs, segment, below_offset);
     while (segment->aborted_count > 0 && segment->aborted[segment->aborted_count - 1].last_offset >= below_offset) {
         segment->aborted_count--;
         segment->aborted_dirty = log->aborted.is_dirty = true;
@@ -262,6 +276,8 @@ int64_t log_recovery_point(const struct log *log)
     LIST_EACH(link, &log->segments)
     {
         const struct segment *segment = SEGMENT_OF(link);
+        if (segment->aborted_is_staged && segment->aborted_staged_offset < point)
+            point = segment->aborted_staged_offset;
         if (segment->aborted_saved_count < segment->aborted_count &&
             segment->aborted[segment->aborted_saved_count].last_offset < point)
             return segment->aborted[segment->aborted_saved_count].last_offset;
@@ -359,7 +375,6 @@ enum err log_store_aborted(struct log *log, struct fs *fs, struct segment *segme
 
 struct check {
     struct fs *fs;
-    struct mem *mem;
     const char *directory;
     int64_t recovery_point;
     int64_t torn_from_offset; /* the base offset of the first segment whose file may have a torn append */
@@ -376,59 +391,17 @@ static bool aborted_parse_name(const char *name, const char *suffix, int64_t *ba
     return strcmp(name + OFFSET_DIGITS, suffix) == 0;
 }
 
-/* Where the entries below the recovery point end. -1: what follows them is not a torn append. */
-static int64_t aborted_torn_pos(struct slice file, int64_t base_offset, int64_t recovery_point)
-{
-    struct log_aborted entry;
-    int64_t above = -1;
-    size_t pos = 0;
-    if (file.length < LOG_ABORTED_BYTES) /* the first entry is never appended */
-        return -1;
-    for (; pos + LOG_ABORTED_BYTES <= file.length; pos += LOG_ABORTED_BYTES) {
-        if (!log_get_aborted(file.data + pos, base_offset, above, &entry))
-            return -1;
-        if (entry.last_offset >= recovery_point)
-            break;
-        above = entry.last_offset;
-    }
-    /* A partial entry from the second step must not be an old one. */
-    if (file.length - pos > FIRST_STEP_BYTES && file.length - pos < LOG_ABORTED_BYTES &&
-        get_i64(file.data + pos + FIRST_STEP_BYTES - 8) < recovery_point)
-        return -1;
-    /* A later entry below the recovery point shows that a corrupt offset ended the loop. Zeros are not an entry. */
-    for (size_t later = pos; later + LOG_ABORTED_BYTES <= file.length; later += LOG_ABORTED_BYTES)
-        if (log_get_aborted(file.data + later, base_offset, above, &entry) && entry.last_offset < recovery_point &&
-            entry.first_offset > 0 && entry.last_stable_offset > 0)
-            return -1;
-    return (int64_t)pos;
-}
-
-static enum err aborted_truncate_torn(const struct check *check, const char *path, int64_t base_offset)
-{
-    void *bytes;
-    size_t length;
-    io_file file;
-    enum err err = fs_read_file(check->fs, check->mem, path, FILE_MAX, &bytes, &length);
-    if (err != ERR_OK)
-        return err == ERR_LIMIT ? ERR_CORRUPT : err;
-    int64_t pos = aborted_torn_pos(slice_of(bytes, length), base_offset, check->recovery_point);
-    mem_free(check->mem, bytes, length + 1);
-    err = pos < 0 ? ERR_CORRUPT : fs_open(check->fs, path, FS_WRITE, &file);
-    if (err != ERR_OK)
-        return err;
-    err = fs_truncate(check->fs, file, pos);
-    if (err == ERR_OK)
-        err = fs_sync(check->fs, file);
-    fs_close(check->fs, file);
-    return err;
-}
-
 static bool check_one(void *context, const char *name, bool is_directory)
 {
     struct check *check = context;
     char path[SEGMENT_PATH_MAX];
     int64_t base_offset;
     struct fs_info info;
+    if (aborted_parse_name(name, TXN_STAGED_SUFFIX, &base_offset) &&
+        segment_path(check->directory, base_offset, TXN_STAGED_SUFFIX, path)) {
+        enum err ignored = fs_unlink(check->fs, path);
+        MAYBE(ignored != ERR_OK); /* the file is truncated before its next use */
+    }
     if (is_directory || !aborted_parse_name(name, ".txnindex", &base_offset))
         return true;
     if (!segment_path(check->directory, base_offset, ".log", path))
@@ -439,13 +412,11 @@ static bool check_one(void *context, const char *name, bool is_directory)
     if (err == ERR_NOT_FOUND) { /* of a segment that is gone: another one must not inherit it */
         err = fs_unlink(check->fs, path);
     } else if (err == ERR_OK) {
-        struct log_aborted *lines;
-        int32_t count;
-        err = read_lines(check->fs, check->mem, path, base_offset, &lines, &count);
-        if (err == ERR_OK)
-            mem_free(check->mem, lines, (size_t)count * sizeof(*lines));
+        struct txn_tail tail;
+        struct txn_file index = {.directory = check->directory, .base_offset = base_offset};
+        err = txn_file_load(check->fs, &index, &tail);
         if (err == ERR_CORRUPT && base_offset >= check->torn_from_offset)
-            err = aborted_truncate_torn(check, path, base_offset);
+            err = txn_file_truncate_torn(check->fs, &index, check->recovery_point);
     }
     check->err = err;
     return err == ERR_OK;
@@ -457,9 +428,9 @@ static enum err aborted_check_all(struct check *check)
     return err == ERR_OK ? check->err : err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-enum err log_check_aborted(struct fs *fs, struct mem *mem, const char *directory)
+enum err log_check_aborted(struct fs *fs, const char *directory)
 {
-    struct check check = {.fs = fs, .mem = mem, .directory = directory, .torn_from_offset = INT64_MAX};
+    struct check check = {.fs = fs, .directory = directory, .torn_from_offset = INT64_MAX};
     return aborted_check_all(&check);
 }
 
@@ -474,10 +445,10 @@ static bool aborted_note_segment(void *context, const char *name, bool is_direct
     return true;
 }
 
-enum err log_recover_aborted(struct fs *fs, struct mem *mem, const char *directory, int64_t recovery_point)
+enum err log_recover_aborted(struct fs *fs, const char *directory, int64_t recovery_point)
 {
-    struct check check = {.fs = fs, .mem = mem, .directory = directory, .recovery_point = recovery_point};
-    enum err err = log_check_aborted(fs, mem, directory);
+    struct check check = {.fs = fs, .directory = directory, .recovery_point = recovery_point};
+    enum err err = log_check_aborted(fs, directory);
     if (err != ERR_CORRUPT)
         return err;
     err = fs_list(fs, directory, aborted_note_segment, &check);
@@ -505,84 +476,162 @@ static struct segment *first_of_read(const struct log *log, const struct log_rea
     return read->_segment->remove_ms > 0 ? log_segment_of(log, read->offset) : read->_segment;
 }
 
-/* Of the segments that log_read_aborted goes through, the first whose lines are not in memory; NULL: none. */
-static struct segment *first_unloaded(struct log *log, const struct log_read *read)
+/* A search goes through the segments in order: first the entries that are only in the file, then those in memory. */
+struct aborted_search {
+    struct log *log;
+    struct segment *segment;
+    struct txn_query query;
+};
+
+static enum err aborted_search_begin(struct aborted_search *search, const struct log_read *read)
 {
-    int64_t end = end_of_read(read);
-    for (struct list *link = &first_of_read(log, read)->link; link != &log->segments; link = link->next) {
-        struct segment *segment = SEGMENT_OF(link);
-        if (!segment->aborted_loaded)
-            return segment;
-        for (int32_t i = 0; i < segment->aborted_count; i++)
-            if (segment->aborted[i].last_stable_offset >= end)
-                return NULL;
+    search->query.is_complete = read->ref == NULL;
+    if (read->ref == NULL)
+        return ERR_OK;
+    search->segment = first_of_read(search->log, read);
+    search->query.offset = read->offset;
+    search->query.end_offset = end_of_read(read);
+    /* Retention may have removed the segment, and its aborted transactions with it. */
+    return search->segment->base_offset > read->_segment->base_offset ? ERR_AGAIN : ERR_OK;
+}
+
+/* True: it is complete. False: it needs the file of search->segment. */
+static bool aborted_search_memory(struct aborted_search *search)
+{
+    struct txn_query *query = &search->query;
+    while (!query->is_complete) {
+        struct segment *segment = search->segment;
+        segment->used_ns = io_now_ns(search->log->io);
+        if (!segment->aborted_loaded || (segment->aborted_first > 0 && query->offset < segment->aborted[0].last_offset))
+            return false;
+        for (int32_t i = 0; i < segment->aborted_count && !query->is_complete; i++)
+            txn_query_add(query, &segment->aborted[i]);
+        if (segment == log_active(search->log))
+            break;
+        search->segment = SEGMENT_OF(segment->link.next);
     }
-    return NULL;
+    return true;
 }
 
-/* Into the page cache: the shard takes the lines from there. What is wrong with the file it finds, too. */
-static void warm_work(struct io_job *job, struct fs *fs)
+/* Otherwise a file may have another name, and would seem to have no entries. */
+static bool aborted_has_stable_paths(const struct log *log)
 {
-    struct log_aborted_load *load = CONTAINER_OF(job, struct log_aborted_load, _job);
-    char path[SEGMENT_PATH_MAX];
-    void *bytes;
-    size_t length;
-    if (!segment_path(load->_log->directory, load->_segment->base_offset, ".txnindex", path))
-        return;
-    if (fs_read_file(fs, io_job_mem(job), path, FILE_MAX, &bytes, &length) == ERR_OK)
-        mem_free(io_job_mem(job), bytes, length + 1);
+    return !log->retired && !log->is_renamed && log->truncation.running == NULL;
 }
 
-static void warm_done(struct io_job *job)
+/* Loads a segment's last entries, or searches the earlier ones. */
+struct aborted_job {
+    struct io_job job;
+    struct log_aborted_load *load;
+    struct aborted_search search;
+    struct txn_file index; /* count 0: it is loaded */
+    int64_t next_offset;   /* of the first entry in memory when the job began */
+    uint32_t truncations;
+    bool was_active;
+    enum err err;
+    struct txn_tail tail;
+};
+
+static void aborted_job_work(struct io_job *io_job, struct fs *fs)
 {
-    struct log_aborted_load *load = CONTAINER_OF(job, struct log_aborted_load, _job);
-    struct log *log = load->_log;
-    enum err err = log_load_aborted(log, io_fs(log->io), load->_segment);
-    log_ref_release(&load->_segment->ref);
+    struct aborted_job *job = CONTAINER_OF(io_job, struct aborted_job, job);
+    job->err = job->index.count == 0 ? txn_file_load(fs, &job->index, &job->tail)
+                                     : txn_file_search(fs, &job->index, &job->search.query);
+}
+
+static void aborted_job_done(struct io_job *io_job);
+
+static bool aborted_job_start(struct log_aborted_load *load, const struct aborted_search *search)
+{
+    struct log *log = search->log;
+    struct segment *segment = search->segment;
+    struct aborted_job *job = MEM_NEW(log->mem, struct aborted_job);
+    if (job == NULL)
+        return false;
+    job->load = load;
+    job->search = *search;
+    job->index = txn_file_of(log->directory, segment);
+    job->next_offset = job->index.count == 0 ? search->query.offset : segment->aborted[0].last_offset;
+    job->truncations = log->truncation.count;
+    job->was_active = segment == log_active(log);
+    job->job = (struct io_job){.work = aborted_job_work, .done = aborted_job_done};
+    log_hold(segment);
+    io_job_start(log->io, &job->job);
+    return true;
+}
+
+/* False: a job continues it. */
+static bool aborted_search_continue(struct log_aborted_load *load, struct aborted_search *search, enum err err)
+{
+    struct log *log = search->log;
+    while (err == ERR_OK && !aborted_search_memory(search)) {
+        struct txn_file index = txn_file_of(log->directory, search->segment);
+        err = ERR_AGAIN;
+        if (!aborted_has_stable_paths(log))
+            break;
+        if (index.count > 0)
+            err = txn_file_search_now(log, &index, &search->query);
+        if (err == ERR_OK)
+            search->query.offset = search->segment->aborted[0].last_offset;
+        else if (err == ERR_AGAIN && aborted_job_start(load, search))
+            return false;
+    }
+    log->aborted.has_corrupt |= err == ERR_CORRUPT;
+    load->err = err;
+    load->count = err == ERR_OK ? search->query.count : 0;
+    return true;
+}
+
+static void aborted_job_done(struct io_job *io_job)
+{
+    struct aborted_job *job = CONTAINER_OF(io_job, struct aborted_job, job);
+    struct log_aborted_load *load = job->load;
+    struct aborted_search search = job->search;
+    struct log *log = search.log;
+    struct segment *segment = search.segment;
+    enum err err = job->err;
+    /* After a roll, the segment may have got more entries and have been unloaded again. */
+    bool is_current = segment->remove_ms == 0 && job->truncations == log->truncation.count &&
+                      aborted_has_stable_paths(log) && job->was_active == (segment == log_active(log));
+    if (job->index.count == 0 && segment->aborted_loaded) {
+        err = ERR_OK;
+    } else if (job->index.count == 0 && is_current) {
+        aborted_note_checked(log, segment, err);
+        if (err == ERR_OK)
+            err = aborted_take_tail(log, segment, &job->tail);
+    }
+    search.query.offset = job->next_offset;
+    MEM_DELETE(log->mem, job);
+    log_ref_release(&segment->ref);
     log_close_removed(log);
-    if (err != ERR_OK || log_prepare_aborted(log, load->_read, load)) /* an error comes again in log_read_aborted */
+    if (is_current ? aborted_search_continue(load, &search, err) : log_prepare_aborted(log, load->_read, load))
         load->ready(load);
 }
 
 bool log_prepare_aborted(struct log *log, const struct log_read *read, struct log_aborted_load *load)
 {
-    struct segment *segment = read->ref == NULL ? NULL : first_unloaded(log, read);
-    if (segment == NULL)
-        return true;
-    load->_log = log;
+    struct aborted_search search = {.log = log, .query = {.to = load->to, .capacity = load->capacity}};
     load->_read = read;
-    load->_segment = segment;
-    log_hold(segment);
-    load->_job = (struct io_job){.work = warm_work, .done = warm_done};
-    io_job_start(log->io, &load->_job);
-    return false;
+    return aborted_search_continue(load, &search, aborted_search_begin(&search, read));
 }
 
 enum err log_read_aborted(struct log *log, const struct log_read *read, struct log_aborted *to, int capacity,
                           int *count)
 {
-    *count = 0;
-    if (read->ref == NULL)
-        return ERR_OK;
-    if (first_of_read(log, read)->base_offset > read->_segment->base_offset)
-        return ERR_AGAIN; /* retention has removed the segment, and its aborted transactions with it */
-    int64_t end = end_of_read(read);
-    for (struct list *link = &first_of_read(log, read)->link; link != &log->segments; link = link->next) {
-        struct segment *segment = SEGMENT_OF(link);
-        enum err err = log_load_aborted(log, io_fs(log->io), segment);
-        if (err != ERR_OK)
-            return err;
-        for (int32_t i = 0; i < segment->aborted_count; i++) {
-            const struct log_aborted *line = &segment->aborted[i];
-            if (line->last_offset >= read->offset && line->first_offset < end) {
-                if (*count < capacity)
-                    to[*count] = *line;
-                (*count)++;
-            }
-            /* Everything below it was decided when this line was written: no later one begins before the end. */
-            if (line->last_stable_offset >= end)
-                return ERR_OK;
+    struct aborted_search search = {.log = log, .query = {.to = to, .capacity = capacity}};
+    enum err err = aborted_search_begin(&search, read);
+    while (err == ERR_OK && !aborted_search_memory(&search)) {
+        struct txn_file index = txn_file_of(log->directory, search.segment);
+        if (!aborted_has_stable_paths(log) || log_is_stalled(log)) {
+            err = ERR_AGAIN;
+        } else if (index.count == 0) {
+            err = log_load_aborted(log, io_fs(log->io), search.segment);
+        } else {
+            err = txn_file_search(io_fs(log->io), &index, &search.query);
+            search.query.offset = search.segment->aborted[0].last_offset;
         }
     }
-    return ERR_OK;
+    log->aborted.has_corrupt |= err == ERR_CORRUPT;
+    *count = search.query.count;
+    return err;
 }

@@ -10,7 +10,6 @@ enum {
     EXPORT_STEP_BATCHES = 1024,
     EXPORT_STEP_MARKERS = 128,
     EXPORT_MARKER_BYTES = 128, /* a transaction marker has 78 */
-    EXPORT_TXN_INDEX_MAX = 256 << 20,
 };
 
 struct log_export_scan {
@@ -21,7 +20,7 @@ struct log_export_scan {
     size_t window_bytes; /* allocated; the walk's capacity is the part in use */
     uint32_t truncations;
     bool is_canceled;
-    char txn_index_path[SEGMENT_PATH_MAX]; /* empty: the index is in memory */
+    struct txn_file txn_index; /* no directory: the index is in memory */
     /* What the last job has read: */
     enum err err; /* ERR_NOT_FOUND: the end */
     struct log_damage corruption;
@@ -37,7 +36,7 @@ static void export_work_done(struct io_job *job);
 int64_t log_last_corrupt_txn_index(const struct log *log)
 {
     for (struct list *link = log->segments.prev; log->aborted.has_corrupt && link != &log->segments; link = link->prev)
-        if (SEGMENT_OF(link)->aborted_is_corrupt && !SEGMENT_OF(link)->aborted_loaded)
+        if (SEGMENT_OF(link)->aborted_is_corrupt)
             return SEGMENT_OF(link)->base_offset;
     return -1;
 }
@@ -67,9 +66,8 @@ enum err log_export_start(struct log *log, int64_t offset, struct log_export *ex
                                .below_offset = SEGMENT_OF(segment->link.next)->base_offset,
                                .crc = true};
     scan->truncations = log->truncation.count;
-    if (!segment->aborted_loaded &&
-        !segment_path(log->directory, segment->base_offset, ".txnindex", scan->txn_index_path))
-        scan->txn_index_path[0] = '\0';
+    if (!segment->aborted_loaded || segment->aborted_first > 0)
+        scan->txn_index = txn_file_of(log->directory, segment);
     log_hold(segment);
     export->_segment = segment;
     export->_scan = scan;
@@ -131,16 +129,6 @@ static void export_measure_corruption(struct log_export_scan *scan)
     scan->corruption.end_pos = err == ERR_OK ? walk->pos : walk->size;
 }
 
-/* Brings the transaction index into the page cache. The shard reads it right afterwards and sees any error then. */
-static void export_warm_txn_index(const struct log_export_scan *scan, struct fs *fs, struct mem *mem)
-{
-    void *bytes;
-    size_t length;
-    if (scan->txn_index_path[0] != '\0' &&
-        fs_read_file(fs, mem, scan->txn_index_path, EXPORT_TXN_INDEX_MAX, &bytes, &length) == ERR_OK)
-        mem_free(mem, bytes, length + 1);
-}
-
 static void export_work(struct io_job *job, struct fs *fs)
 {
     struct log_export_scan *scan = CONTAINER_OF(job, struct log_export_scan, job);
@@ -159,8 +147,8 @@ static void export_work(struct io_job *job, struct fs *fs)
     walk->capacity = scan->window_bytes;
     if (scan->err == ERR_CORRUPT)
         export_measure_corruption(scan);
-    if (scan->err == ERR_NOT_FOUND)
-        export_warm_txn_index(scan, fs, io_job_mem(job));
+    if (scan->err == ERR_NOT_FOUND && scan->txn_index.directory != NULL)
+        txn_file_warm(fs, &scan->txn_index); /* the shard reads it right afterwards */
     mem_free(io_job_mem(job), walk->bytes, scan->window_bytes);
 }
 
@@ -188,13 +176,19 @@ static enum err export_note_batches(struct log_export_scan *scan, struct log *lo
     return scan->is_canceled ? ERR_CANCELED : ERR_OK; /* by the observer */
 }
 
+static void export_put_aborted(void *bytes, int32_t number, const struct log_aborted *entry)
+{
+    log_put_aborted((uint8_t *)bytes + (size_t)number * LOG_ABORTED_BYTES, entry);
+}
+
 static enum err export_build_indexes(struct log_export_scan *scan, struct log *log)
 {
     struct log_export *export = scan->export;
     struct segment *segment = export->_segment;
     struct segment_image image;
     enum err err = log_load_aborted(log, io_fs(log->io), segment);
-    if (err == ERR_CORRUPT && export->repairs_txn_index) {
+    if (export->repairs_txn_index &&
+        (err == ERR_CORRUPT || (err == ERR_OK && segment->aborted_is_corrupt && log->aborted.saves == 0))) {
         log_replace_aborted(log, segment, &scan->shadow);
         err = ERR_OK;
     }
@@ -204,19 +198,18 @@ static enum err export_build_indexes(struct log_export_scan *scan, struct log *l
     if (err != ERR_OK)
         return err;
     size_t both_bytes = image.index_bytes + image.time_bytes;
-    size_t txn_bytes = (size_t)segment->aborted_count * LOG_ABORTED_BYTES;
+    size_t txn_bytes = (size_t)(segment->aborted_first + segment->aborted_count) * LOG_ABORTED_BYTES;
     uint8_t *bytes = arena_reserve(export->arena, both_bytes + txn_bytes + 1);
     if (bytes != NULL) {
         memcpy(bytes, image.bytes, both_bytes);
-        for (int32_t i = 0; i < segment->aborted_count; i++)
-            log_put_aborted(bytes + both_bytes + (size_t)i * LOG_ABORTED_BYTES, &segment->aborted[i]);
+        err = log_each_aborted(log, segment, export_put_aborted, bytes + both_bytes);
         export->offset_index = slice_of(bytes, image.index_bytes);
         export->time_index = slice_of(bytes + image.index_bytes, image.time_bytes);
         export->txn_index = slice_of(bytes + both_bytes, txn_bytes);
         export->max_timestamp = scan->shadow.max_timestamp;
     }
     mem_free(log->mem, image.bytes, image.size);
-    return bytes == NULL ? ERR_NO_MEMORY : ERR_OK;
+    return bytes == NULL ? ERR_NO_MEMORY : err;
 }
 
 static void export_report_corruption(const struct log_export_scan *scan, struct log *log)

@@ -116,20 +116,9 @@ struct log_index_load {
     struct time_entry times[LOAD_ENTRIES];
     struct list waiters;
     int32_t interval_bytes;
+    bool warms_aborted; /* an append or a truncation may load the transaction index next, on the event loop */
     enum err err; /* ERR_LIMIT: the files cannot be written, and the arrays are too small */
 };
-
-/* Whoever reads committed records asks for it next. */
-static void warm(struct fs *fs, struct mem *mem, const struct log_index_load *load)
-{
-    enum { ABORTED_MAX = 16 << 20 };
-    char path[SEGMENT_PATH_MAX];
-    void *bytes;
-    size_t length;
-    if (segment_path(load->log->directory, load->shadow.base_offset, ".txnindex", path) &&
-        fs_read_file(fs, mem, path, ABORTED_MAX, &bytes, &length) == ERR_OK)
-        mem_free(mem, bytes, length + 1);
-}
 
 static void load_work(struct io_job *job, struct fs *fs)
 {
@@ -147,7 +136,9 @@ static void load_work(struct io_job *job, struct fs *fs)
     for (int32_t i = 0; load->err == ERR_OK && i < shadow->time_count; i++)
         load->times[i] = shadow->times[i];
     segment_drop_index(mem, shadow);
-    warm(fs, mem, load);
+    struct txn_file aborted = txn_file_of(load->log->directory, shadow);
+    if (load->warms_aborted)
+        txn_file_warm(fs, &aborted);
 }
 
 static void load_done(struct io_job *job);
@@ -155,6 +146,8 @@ static void load_done(struct io_job *job);
 static void load_start(struct log_index_load *load)
 {
     load->shadow = load_shadow_of(load->segment);
+    load->warms_aborted = !load->segment->aborted_loaded &&
+ (load->segment == log_active(load->log) || load->log->truncation.running != NULL);
     load->job = (struct io_job){.work = load_work, .done = load_done};
     io_job_start(load->log->io, &load->job);
 }

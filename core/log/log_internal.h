@@ -20,6 +20,7 @@
 #include "core/log/log_state.h"
 #include "core/log/log_tiered.h"
 #include "core/log/append/write_buffer.h"
+#include "core/log/txn_file.h"
 
 enum {
     LOG_RECENT = 16,            /* last batches whose place is known without a look at the disk */
@@ -209,13 +210,15 @@ void log_read_surveyed(struct log_read *read, enum err err);
 /* log_aborted.c: lines of .txnindex. */
 void log_put_aborted(uint8_t *to, const struct log_aborted *line); /* LOG_ABORTED_BYTES */
 enum err log_load_aborted(struct log *log, struct fs *fs, struct segment *segment) MUST_CHECK;
+/* Visits all entries of a loaded segment. It blocks. */
+enum err log_each_aborted(struct log *log, struct segment *segment, txn_visit visit, void *context) MUST_CHECK;
 enum err log_reserve_aborted(struct log *log, const struct log_piece *pieces, int count) MUST_CHECK;
 void log_note_aborted(struct log *log, struct segment *segment, const struct log_aborted *line); /* room was reserved */
 enum err log_replay_aborted(struct log *log, struct fs *fs, struct segment *segment,
                             const struct log_aborted *line) MUST_CHECK;
 /* In place of a corrupt file, takes over the lines that a replay has collected in `rebuilt`. */
 void log_replace_aborted(struct log *log, struct segment *segment, struct segment *rebuilt);
-/* Forgets those that end at or behind an offset. */
+/* Forgets those that end at or behind an offset; none if it fails. */
 enum err log_cut_aborted(struct log *log, struct fs *fs, struct segment *segment, int64_t below_offset) MUST_CHECK;
 enum err log_store_aborted(struct log *log, struct fs *fs, struct segment *segment) MUST_CHECK; /* blocking: the stop */
 /* log_manifest.c: ERR_CORRUPT: the directory has to be looked at. */

@@ -63,10 +63,13 @@ struct segment {
     bool index_is_corrupt;           /* it is not used, and the next load rebuilds it */
     bool index_dirty;                  /* says more than its files */
     struct log_index_load *index_load; /* it is being read; NULL: not */
-    /* Aborted transactions whose marker is in here (log_aborted.c), in order of last offset. */
+    /* Aborted transactions whose marker is in here (log_aborted.c), in order of last offset: the last ones. */
     struct log_aborted *aborted;
     int32_t aborted_count, aborted_capacity;
-    int32_t aborted_saved_count; /* of them durable in .txnindex */
+    int32_t aborted_saved_count; /* of them durable in .txnindex, or staged */
+    int32_t aborted_first; /* entries before those in memory */
+    int64_t aborted_staged_offset; /* of the first entry that is staged and not durable */
+    bool aborted_is_staged; /* the saved entries are in the file that recovery has written (txn_file.h) */
     bool aborted_loaded, aborted_dirty;
     bool aborted_needs_rewrite; /* .txnindex may hold something other than exactly the saved entries */
     bool aborted_is_stale; /* .txnindex has lines of batches that were cut */

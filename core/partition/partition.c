@@ -165,7 +165,8 @@ static void take_over(struct partition_read *read)
     read->hot = found->hot;
     if (!wants_aborted(read))
         return;
-    enum err err = log_read_aborted(found->_log, found, read->aborted, read->aborted_capacity, &read->aborted_count);
+    enum err err = read->_aborted_load.err;
+    read->aborted_count = read->_aborted_load.count;
     if (err == ERR_OK)
         return;
     partition_release_read(read); /* without that list no record may be returned */
@@ -185,6 +186,8 @@ static void aborted_ready(struct log_aborted_load *load)
 static bool answer_read(struct partition_read *read)
 {
     read->_aborted_load.ready = aborted_ready;
+    read->_aborted_load.to = read->aborted;
+    read->_aborted_load.capacity = read->aborted_capacity;
     if (read->_log_read.err == ERR_OK && wants_aborted(read) &&
         !log_prepare_aborted(read->_log_read._log, &read->_log_read, &read->_aborted_load))
         return false;

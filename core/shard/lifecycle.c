@@ -169,8 +169,8 @@ static enum err open_log(struct shard_data *data, struct partition *partition, c
         if (described != ERR_CORRUPT)
             return described;
     }
-    enum err err = place->clean ? log_check_aborted(io_fs(data->io), data->mem, path)
-                                : log_recover_aborted(io_fs(data->io), data->mem, path, place->recovery_point);
+    enum err err = place->clean ? log_check_aborted(io_fs(data->io), path)
+                                : log_recover_aborted(io_fs(data->io), path, place->recovery_point);
     if (err != ERR_OK && err != ERR_CORRUPT)
         return err;
     if (!place->clean || err == ERR_CORRUPT)

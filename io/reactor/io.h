@@ -274,7 +274,7 @@ void io_stop(struct io *io);
  *                   (core/partition/write_queue.h); ! after an allocation failure
  *     write buffer  pwritev2 before a roll, and for readers other than Fetch (core/log/append/write_buffer.h)
  *     segment roll  open of the new file; ftruncate of the old one's preallocated blocks, also when a thread writes
- *     read          open of a closed segment or index; read of a transaction index
+ *     read          open of a closed segment or index; read of a .txnindex for tiering, or for the first abort
  *   on metadata of the file system, where a job would let the log and its files disagree in between
  *     new replica   ! log_open of the empty directory that a job has just created (core/shard/lifecycle.c, also for a
  *                   move between log directories)
@@ -284,7 +284,7 @@ void io_stop(struct io *io);
  *     catch-up      stat of a compacted follower's newest segment (core/partition/follower/refetch.c)
  *   rare, after a failure or a change of leader
  *     truncation    renames, a read of the producer snapshot and of the batches after the last index entry
- *                   (core/log/follower/log_truncate.c)
+ *                   and of the transaction index (core/log/follower/log_truncate.c)
  *     failed write  ! ftruncate of the partial batch
  *     corruption    ! creation and removal of the .damaged marker
  *     index         a rebuild of one that its job could not load

@@ -150,6 +150,11 @@ static size_t aborted_bytes(const struct log_clean *clean)
     return (size_t)clean->_aborted_count * sizeof(*clean->_aborted);
 }
 
+static void clean_take_aborted(void *to, int32_t number, const struct log_aborted *entry)
+{
+    ((struct clean_aborted *)to)[number] = (struct clean_aborted){*entry, -1};
+}
+
 /* All that the log knows: a transaction that began in here may have ended far behind. */
 static enum err collect_aborted(struct log *log, struct log_clean *clean)
 {
@@ -161,7 +166,7 @@ static enum err collect_aborted(struct log *log, struct log_clean *clean)
         enum err err = log_load_aborted(log, io_fs(log->io), SEGMENT_OF(link));
         if (err != ERR_OK)
             return err;
-        count += SEGMENT_OF(link)->aborted_count;
+        count += SEGMENT_OF(link)->aborted_first + SEGMENT_OF(link)->aborted_count;
     }
     if (count == 0)
         return ERR_OK;
@@ -170,11 +175,14 @@ static enum err collect_aborted(struct log *log, struct log_clean *clean)
     clean->_aborted = mem_alloc(log->mem, (size_t)count * sizeof(*clean->_aborted));
     if (clean->_aborted == NULL)
         return ERR_NO_MEMORY;
+    clean->_aborted_count = (int32_t)count;
+    struct clean_aborted *next = clean->_aborted;
     LIST_EACH(link, &log->segments)
     {
-        const struct segment *segment = SEGMENT_OF(link);
-        for (int32_t i = 0; i < segment->aborted_count; i++)
-            clean->_aborted[clean->_aborted_count++] = (struct clean_aborted){segment->aborted[i], -1};
+        enum err err = log_each_aborted(log, SEGMENT_OF(link), clean_take_aborted, next);
+        if (err != ERR_OK)
+            return err;
+        next += SEGMENT_OF(link)->aborted_first + SEGMENT_OF(link)->aborted_count;
     }
     qsort(clean->_aborted, (size_t)clean->_aborted_count, sizeof(*clean->_aborted), by_first_offset);
     return ERR_OK;
@@ -358,11 +366,14 @@ static enum err copy_kept_aborted(struct log_clean *clean, struct segment *made)
     made->aborted_loaded = true;
     if (count == 0)
         return ERR_OK;
+    int32_t first = clean->_txns.first_kept;
+    for (; count > TXN_KEPT_ENTRIES; count--, made->aborted_first++)
+        first = clean->_aborted[first].next_kept;
     made->aborted = mem_alloc(mem, (size_t)count * sizeof(*made->aborted));
     if (made->aborted == NULL)
         return ERR_NO_MEMORY;
     made->aborted_capacity = made->aborted_saved_count = count;
-    for (int32_t i = clean->_txns.first_kept; i >= 0; i = clean->_aborted[i].next_kept)
+    for (int32_t i = first; i >= 0; i = clean->_aborted[i].next_kept)
         made->aborted[made->aborted_count++] = clean->_aborted[i].line;
     return ERR_OK;
 }

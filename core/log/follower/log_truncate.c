@@ -410,16 +410,19 @@ static void truncate_segment(struct log *log, struct segment *segment, int64_t p
     log_forget_blocks(segment);
 }
 
-/* Removes the truncated records from the segment's indexes. */
-static enum err truncate_indexes(struct log *log, struct segment *segment)
+/* Removes the records from an offset on from the segment's indexes. Changes nothing if it fails. */
+static enum err truncate_indexes(struct log *log, struct segment *segment, int64_t end_offset)
 {
-    int32_t aborted = segment->aborted_count;
-    enum err err = log_cut_aborted(log, io_fs(log->io), segment, segment->end_offset);
-    segment->aborted_is_stale |= segment->aborted_count < aborted;
-    log->truncation.has_leftovers |= segment->aborted_is_stale;
+    enum err err = log_load_aborted(log, io_fs(log->io), segment);
+    int32_t aborted = segment->aborted_first + segment->aborted_count;
+    if (err == ERR_OK || err == ERR_CORRUPT)
+        err = log_cut_aborted(log, io_fs(log->io), segment, end_offset);
+    if (err != ERR_OK)
+        return err;
+    segment->aborted_is_stale |= segment->aborted_first + segment->aborted_count < aborted;
     log_unload_index(log, segment); /* the load at the end of the truncation drops the entries that are gone */
     segment->max_timestamp = -1;
-    return err == ERR_IO ? err : ERR_OK;
+    return ERR_OK;
 }
 
 static void truncate_offsets(struct log *log, int64_t end_offset)
@@ -459,6 +462,8 @@ static enum err truncate_apply_end(struct log_truncation *truncation)
     struct log *log = truncation->_log;
     struct segment *last = log_segment_of(log, truncation->_last_offset);
     enum err err = truncate_delete_after(log, last);
+    if (err == ERR_OK && last->size > truncation->_pos)
+        err = truncate_indexes(log, last, truncation->_end_offset);
     if (err == ERR_OK)
         truncate_corruption(log, last, truncation->_pos);
     if (err == ERR_OK && last->size > truncation->_pos) {
@@ -466,7 +471,6 @@ static enum err truncate_apply_end(struct log_truncation *truncation)
         last->has_tail = log->truncation.has_leftovers = true;
         truncate_segment(log, last, truncation->_pos, truncation->_end_offset);
         truncate_offsets(log, truncation->_end_offset);
-        err = truncate_indexes(log, last);
     }
     if (err != ERR_OK)
         return err;

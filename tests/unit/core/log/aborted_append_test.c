@@ -1,4 +1,5 @@
 /* Goal:   a save of .txnindex writes only the new entries, and no power cut or failed write makes the file corrupt.
+ *         Memory does not grow with the file, and reads find every entry.
  * Method: a log on a simulated disk in which every batch ends an aborted transaction. Before each disk operation of a
  *         save, images of a power cut are recovered and compared with the entries below the recovery point. */
 #include "core/log/log_internal.h"
@@ -6,7 +7,7 @@
 
 #define INDEX_PATH "/log/00000000000000000000.txnindex"
 
-enum { IMAGES_PER_OPERATION = 12 };
+enum { IMAGES_PER_OPERATION = 12, MANY = 10000 };
 
 static struct log *the_log;
 static struct sim_disk *disk;
@@ -77,8 +78,8 @@ static void recover_images(struct sim_disk_watch *watch, struct sim_disk *watche
     for (int i = 0; i < IMAGES_PER_OPERATION; i++) {
         struct sim_disk *image = sim_disk_after_cut(watched, sim_prng(sim));
         struct fs *fs = sim_disk_fs(image);
-        torn_count += log_check_aborted(fs, test_mem(), "/log") == ERR_CORRUPT;
-        assert_int_equal(log_recover_aborted(fs, test_mem(), "/log", recovery_point), ERR_OK);
+        torn_count += log_check_aborted(fs, "/log") == ERR_CORRUPT;
+        assert_int_equal(log_recover_aborted(fs, "/log", recovery_point), ERR_OK);
         expect_entries_below(fs, recovery_point);
         sim_disk_free(image);
     }
@@ -179,7 +180,7 @@ static void corruption_below_the_recovery_point_is_not_taken_for_a_torn_append(v
     const int64_t positions[] = {0, middle_offset_pos, last_version_pos};
     for (size_t i = 0; i < COUNT_OF(positions); i++) {
         assert_true(sim_disk_rot(disk, INDEX_PATH, positions[i], 1));
-        assert_int_equal(log_recover_aborted(fs, test_mem(), "/log", 10), ERR_CORRUPT);
+        assert_int_equal(log_recover_aborted(fs, "/log", 10), ERR_CORRUPT);
         assert_true(sim_disk_rot(disk, INDEX_PATH, positions[i], 1));
     }
     io_file file;
@@ -187,9 +188,153 @@ static void corruption_below_the_recovery_point_is_not_taken_for_a_torn_append(v
     assert_int_equal(fs_truncate(fs, file, last_version_pos + 5), ERR_OK);
     fs_close(fs, file);
     assert_int_equal(fs_write_file(fs, "/log/00000000000000000010.log", "", 0), ERR_OK);
-    assert_int_equal(log_recover_aborted(fs, test_mem(), "/log", 10), ERR_CORRUPT); /* its segment is not replayed */
-    assert_int_equal(log_recover_aborted(fs, test_mem(), "/log", 9), ERR_OK);
+    assert_int_equal(log_recover_aborted(fs, "/log", 10), ERR_CORRUPT); /* its segment is not replayed */
+    assert_int_equal(log_recover_aborted(fs, "/log", 9), ERR_OK);
     assert_int_equal(expect_entries_below(fs, 9), 9);
+}
+
+static void abort_many(void)
+{
+    config.segment_bytes = 16 << 20;
+    while (log_end_offset(the_log) < MANY)
+        abort_transactions(10);
+    settle_log(node, the_log);
+}
+
+static void expect_little_memory(void)
+{
+    assert_in_range(sim_node_memory_used(node) - idle_memory_bytes, 0, 128 << 10);
+}
+
+static void memory_does_not_grow_with_the_aborted_transactions(void **state)
+{
+    abort_many();
+    expect_little_memory();
+    save();
+    expect_all_saved();
+}
+
+static bool is_listed;
+
+static void listed(struct log_aborted_load *load)
+{
+    is_listed = true;
+}
+
+/* A read of the range gets exactly its transactions, or an error. `meanwhile` runs while a job reads the file. */
+static enum err list_range(int64_t offset, int64_t below, void (*meanwhile)(void))
+{
+    static struct log_aborted found[2 * MANY];
+    struct log_read read = {.done = read_done, .offset = offset, .below = below, .max_bytes = INT32_MAX};
+    struct log_aborted_load load = {.ready = listed, .to = found, .capacity = COUNT_OF(found)};
+    for (is_read = log_read(the_log, &read); !is_read;)
+        step(node);
+    is_listed = log_prepare_aborted(the_log, &read, &load);
+    if (meanwhile != NULL) {
+        assert_false(is_listed);
+        meanwhile();
+    }
+    while (!is_listed)
+        step(node);
+    int count;
+    assert_int_equal(log_read_aborted(the_log, &read, NULL, 0, &count), load.err);
+    log_ref_release(read.ref);
+    if (load.err != ERR_OK)
+        return load.err;
+    assert_true(load.count == below - offset && count == load.count);
+    for (int i = 0; i < count; i++) {
+        struct log_aborted expected = entry_at(offset + i);
+        assert_memory_equal(&found[i], &expected, sizeof expected);
+    }
+    return ERR_OK;
+}
+
+static void expect_all_listed(void)
+{
+    int64_t end = log_end_offset(the_log);
+    assert_int_equal(list_range(0, end, NULL), ERR_OK);
+    for (int64_t offset = 0; offset + 3 <= end; offset++)
+        assert_int_equal(list_range(offset, offset + 3, NULL), ERR_OK);
+    expect_little_memory();
+}
+
+static void store(void)
+{
+    assert_int_equal(log_store_aborted(the_log, io_fs(io), log_active(the_log)), ERR_OK);
+}
+
+static void reads_find_the_entries_in_the_page_cache_or_by_a_job(void **state)
+{
+    abort_many();
+    expect_all_listed();
+    sim_disk_faults(disk)->cold_ppm = 1000000;
+    assert_int_equal(list_range(0, MANY, store), ERR_OK); /* more entries leave memory during the job */
+    log_close(the_log);
+    the_log = open_on(node, MANY, NULL);
+    expect_all_listed();
+}
+
+static void a_truncation_reaches_entries_that_are_only_in_the_file(void **state)
+{
+    const int64_t offsets[] = {MANY - TXN_KEPT_ENTRIES, MANY / 2, 5};
+    abort_many();
+    save();
+    for (size_t i = 0; i < COUNT_OF(offsets); i++) {
+        assert_int_equal(cut(node, the_log, offsets[i], false), ERR_OK);
+        abort_transactions(3);
+        expect_all_listed();
+        save();
+        assert_int_equal(expect_entries_below(sim_disk_fs(disk), offsets[i] + 3), offsets[i] + 3);
+    }
+}
+
+static bool replay_batch(struct log_observer *observer, const struct batch_header *header, struct slice bytes,
+                         struct log_aborted *aborted)
+{
+    *aborted = entry_at(header->base_offset);
+    return true;
+}
+
+static void reopen_with_replay(int64_t offset)
+{
+    struct log_observer observer = {.batch = replay_batch};
+    struct log_options options = {.directory = "/log",
+                                  .topic_id = {{1}},
+                                  .recovery_point = MANY,
+                                  .config = &config,
+                                  .observer = &observer,
+                                  .replay_from = offset};
+    log_close(the_log);
+    assert_int_equal(log_open(io, io_fs(io), &options, &the_log), ERR_OK);
+}
+
+static void a_long_replay_needs_little_memory_and_leaves_the_file_complete(void **state)
+{
+    struct fs_info info;
+    abort_many();
+    save();
+    reopen_with_replay(1000);
+    expect_entries_below(sim_disk_fs(disk), MANY);
+    assert_int_equal(log_recovery_point(the_log), 1000);
+    expect_all_listed();
+    save();
+    expect_all_saved();
+    assert_int_equal(fs_info(sim_disk_fs(disk), INDEX_PATH ".staged", &info), ERR_NOT_FOUND);
+}
+
+static void a_large_file_that_was_removed_fails_reads_until_a_start_rebuilds_it(void **state)
+{
+    abort_many();
+    assert_int_equal(fs_unlink(sim_disk_fs(disk), INDEX_PATH), ERR_OK);
+    assert_int_equal(list_range(0, 10, NULL), ERR_CORRUPT);
+    assert_int_equal(log_stop(the_log, io_fs(io)), ERR_CORRUPT);
+    for (int start = 0; start < 2; start++) { /* the first one crashes before it saves */
+        assert_int_equal(log_recover_aborted(sim_disk_fs(disk), "/log", MANY), ERR_CORRUPT);
+        reopen_with_replay(0);
+    }
+    expect_all_listed();
+    save();
+    expect_all_saved();
 }
 
 int main(void)
@@ -202,6 +347,11 @@ int main(void)
         TEST(appends_continue_after_a_truncation),
         TEST(a_stop_replaces_a_file_that_was_removed),
         TEST(corruption_below_the_recovery_point_is_not_taken_for_a_torn_append),
+        TEST(memory_does_not_grow_with_the_aborted_transactions),
+        TEST(reads_find_the_entries_in_the_page_cache_or_by_a_job),
+        TEST(a_truncation_reaches_entries_that_are_only_in_the_file),
+        TEST(a_long_replay_needs_little_memory_and_leaves_the_file_complete),
+        TEST(a_large_file_that_was_removed_fails_reads_until_a_start_rebuilds_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

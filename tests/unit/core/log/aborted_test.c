@@ -152,7 +152,7 @@ static void lines_reach_over_segments_and_a_clean_restart(void **state)
     assert_int_equal(aborted_at(log, 0, stable, 1, again, 256) > 0, true);
     assert_int_equal(log_stop(log, io_fs(io)), ERR_OK);
     close_log(log);
-    assert_int_equal(log_check_aborted(io_fs(io), test_mem(), directory), ERR_OK);
+    assert_int_equal(log_check_aborted(io_fs(io), directory), ERR_OK);
     log = open_log(true, 0, NULL);
     assert_int_equal(all_lines(log, stable, again, 256), 16);
     assert_memory_equal(lines, again, 16 * sizeof(lines[0]));
@@ -349,18 +349,18 @@ static void a_file_that_cannot_be_is_said_to_be_one(void **state)
         assert_int_equal(fs_open(io_fs(io), path, FS_READ | FS_WRITE, &file), ERR_OK);
         assert_int_equal(fs_read(io_fs(io), file, was, 2, at, &got), ERR_OK);
         assert_int_equal(fs_write(io_fs(io), file, "\x01\x01", 2, at), ERR_OK);
-        assert_int_equal(log_check_aborted(io_fs(io), test_mem(), directory), ERR_CORRUPT);
+        assert_int_equal(log_check_aborted(io_fs(io), directory), ERR_CORRUPT);
         assert_int_equal(fs_write(io_fs(io), file, was, 2, at), ERR_OK);
         fs_close(io_fs(io), file);
-        assert_int_equal(log_check_aborted(io_fs(io), test_mem(), directory), ERR_OK);
+        assert_int_equal(log_check_aborted(io_fs(io), directory), ERR_OK);
     }
     assert_int_equal(fs_open(io_fs(io), path, FS_READ | FS_WRITE, &file), ERR_OK);
     assert_int_equal(fs_truncate(io_fs(io), file, 5 * LOG_ABORTED_BYTES - 1), ERR_OK);
     fs_close(io_fs(io), file);
-    assert_int_equal(log_check_aborted(io_fs(io), test_mem(), directory), ERR_CORRUPT);
+    assert_int_equal(log_check_aborted(io_fs(io), directory), ERR_CORRUPT);
     snprintf(path, sizeof(path), "%s/00000000000000000000.log", directory);
     assert_int_equal(fs_unlink(io_fs(io), path), ERR_OK); /* of a segment that is gone: it goes too */
-    assert_int_equal(log_check_aborted(io_fs(io), test_mem(), directory), ERR_OK);
+    assert_int_equal(log_check_aborted(io_fs(io), directory), ERR_OK);
     snprintf(path, sizeof(path), "%s/00000000000000000000.txnindex", directory);
     struct fs_info info;
     assert_int_equal(fs_info(io_fs(io), path, &info), ERR_NOT_FOUND);

@@ -1,0 +1,399 @@
+/* New entries are appended. They have no checksum, so an append has two steps with an fsync each: the first entry up to
+ * its last offset, and then the rest. After a power cut the older entries are therefore followed by less than an entry,
+ * or by one whose last offset is correct and not below the recovery point. That tells a torn append from corruption.
+ * The file is replaced atomically when it is new, when entries were removed, and after a failed write. */
+#include "core/log/txn_file.h"
+
+#include "core/log/log_internal.h"
+
+enum { FILE_MAX = 1 << 30 }; /* a segment has at most 2 GiB, and an entry is less than half as large as its marker */
+enum { VERSION = 0, FIRST_STEP_BYTES = 26, INLINE_READS_MAX = 128 };
+
+void log_put_aborted(uint8_t *to, const struct log_aborted *line)
+{
+    put_i16(to, VERSION);
+    put_i64(to + 2, line->producer_id);
+    put_i64(to + 10, line->first_offset);
+    put_i64(to + 18, line->last_offset);
+    put_i64(to + 26, line->last_stable_offset);
+}
+
+bool log_get_aborted(const uint8_t *from, int64_t base_offset, int64_t above, struct log_aborted *line)
+{
+    *line = (struct log_aborted){.producer_id = get_i64(from + 2),
+                                 .first_offset = get_i64(from + 10),
+                                 .last_offset = get_i64(from + 18),
+                                 .last_stable_offset = get_i64(from + 26)};
+    return get_i16(from) == VERSION && line->first_offset >= 0 && line->first_offset <= line->last_offset &&
+           line->last_offset >= base_offset && line->last_offset > above;
+}
+
+struct txn_file txn_file_of(const char *directory, const struct segment *segment)
+{
+    return (struct txn_file){.directory = directory,
+                             .base_offset = segment->base_offset,
+                             .count = segment->aborted_first,
+                             .swapping = segment->swapping,
+                             .is_staged = segment->aborted_is_staged};
+}
+
+/* ---- reading ---- */
+
+struct txn_reader {
+    struct fs *fs;
+    struct log *log; /* not NULL: on the event loop, from the page cache only */
+    const struct txn_file *index;
+    io_file file;
+    int32_t first, read_count;
+    size_t length;
+    uint8_t bytes[TXN_BLOCK_ENTRIES * LOG_ABORTED_BYTES];
+};
+
+static enum err txn_open_named(struct txn_reader *reader, const char *suffix, int flags)
+{
+    char path[SEGMENT_PATH_MAX];
+    if (!segment_path(reader->index->directory, reader->index->base_offset, suffix, path))
+        return ERR_INVALID;
+    return reader->log != NULL ? log_open_file(reader->log, path, flags, &reader->file)
+                               : fs_open(reader->fs, path, flags, &reader->file);
+}
+
+static enum err txn_open(struct txn_reader *reader)
+{
+    const struct txn_file *index = reader->index;
+    enum err err = ERR_NOT_FOUND;
+    if (index->swapping || index->is_staged)
+        err = txn_open_named(reader, index->swapping ? ".txnindex.swap" : TXN_STAGED_SUFFIX, FS_READ);
+    if (err == ERR_NOT_FOUND) /* it may just have got its final name */
+        err = txn_open_named(reader, ".txnindex", FS_READ);
+    return err == ERR_NOT_FOUND && index->count > 0 ? ERR_CORRUPT : err;
+}
+
+/* The first `length` bytes of an entry. */
+static enum err txn_read_bytes(struct txn_reader *reader, int32_t number, size_t length, const uint8_t **bytes)
+{
+    int32_t first = number - number % TXN_BLOCK_ENTRIES;
+    size_t at = (size_t)(number - first) * LOG_ABORTED_BYTES;
+    int64_t pos = (int64_t)first * LOG_ABORTED_BYTES;
+    enum err err = ERR_OK;
+    if (reader->length == 0 || reader->first != first) {
+        if (reader->log == NULL)
+            err = fs_read(reader->fs, reader->file, reader->bytes, sizeof(reader->bytes), pos, &reader->length);
+        else if (reader->read_count++ < INLINE_READS_MAX)
+            err =
+                io_read_now(reader->log->io, reader->file, reader->bytes, sizeof(reader->bytes), pos, &reader->length);
+        else
+            err = ERR_AGAIN;
+        reader->first = first;
+    }
+    *bytes = reader->bytes + at;
+    return err == ERR_OK && at + length > reader->length ? ERR_CORRUPT : err;
+}
+
+static enum err txn_read(struct txn_reader *reader, int32_t number, int64_t above, struct log_aborted *entry)
+{
+    const uint8_t *bytes;
+    enum err err = txn_read_bytes(reader, number, LOG_ABORTED_BYTES, &bytes);
+    return err == ERR_OK && !log_get_aborted(bytes, reader->index->base_offset, above, entry) ? ERR_CORRUPT : err;
+}
+
+/* Counts the entries that end below an offset. */
+static enum err txn_count_below(struct txn_reader *reader, int64_t offset, int32_t *count)
+{
+    int64_t above = -1;
+    *count = 0;
+    for (int32_t high = offset > reader->index->base_offset ? reader->index->count : 0; *count < high;) {
+        struct log_aborted entry;
+        int32_t middle = *count + (high - *count) / 2;
+        enum err err = txn_read(reader, middle, above, &entry);
+        if (err != ERR_OK)
+            return err;
+        if (entry.last_offset < offset) {
+            *count = middle + 1;
+            above = entry.last_offset;
+        } else {
+            high = middle;
+        }
+    }
+    return ERR_OK;
+}
+
+void txn_query_add(struct txn_query *query, const struct log_aborted *entry)
+{
+    if (entry->last_offset >= query->offset && entry->first_offset < query->end_offset) {
+        if (query->count < query->capacity)
+            query->to[query->count] = *entry;
+        query->count++;
+    }
+    /* Everything below it was decided when this entry was written, so no later one begins before the end. */
+    query->is_complete = entry->last_stable_offset >= query->end_offset;
+}
+
+static enum err txn_search(struct txn_reader *reader, struct txn_query *query)
+{
+    struct log_aborted entry = {.last_offset = -1};
+    struct txn_query result = *query;
+    int32_t below_count;
+    enum err err = txn_open(reader);
+    if (err != ERR_OK)
+        return err;
+    err = txn_count_below(reader, query->offset, &below_count);
+    /* The two entries before reveal an offset that is too low and has misled the bisection. */
+    for (int32_t i = below_count > 2 ? below_count - 2 : 0;
+         err == ERR_OK && i < reader->index->count && !result.is_complete; i++) {
+        err = txn_read(reader, i, entry.last_offset, &entry);
+        if (err == ERR_OK)
+            txn_query_add(&result, &entry);
+    }
+    if (reader->log != NULL)
+        io_close_now(reader->log->io, reader->file);
+    else
+        fs_close(reader->fs, reader->file);
+    if (err == ERR_OK)
+        *query = result;
+    return err;
+}
+
+enum err txn_file_search(struct fs *fs, const struct txn_file *index, struct txn_query *query)
+{
+    return txn_search(&(struct txn_reader){.fs = fs, .index = index}, query);
+}
+
+enum err txn_file_search_now(struct log *log, const struct txn_file *index, struct txn_query *query)
+{
+    enum err err = txn_search(&(struct txn_reader){.log = log, .index = index}, query);
+    return err == ERR_CORRUPT ? ERR_AGAIN : err; /* the job confirms it */
+}
+
+enum err txn_file_each(struct fs *fs, const struct txn_file *index, txn_visit visit, void *context)
+{
+    struct txn_reader reader = {.fs = fs, .index = index};
+    struct log_aborted entry = {.last_offset = -1};
+    if (index->count == 0)
+        return ERR_OK;
+    enum err err = txn_open(&reader);
+    if (err != ERR_OK)
+        return err;
+    for (int32_t i = 0; err == ERR_OK && i < index->count; i++) {
+        err = txn_read(&reader, i, entry.last_offset, &entry);
+        if (err == ERR_OK)
+            visit(context, i, &entry);
+    }
+    fs_close(fs, reader.file);
+    return err;
+}
+
+/* Checks the entries from `from` to `end`, and keeps the last ones. */
+static enum err txn_read_tail(struct txn_reader *reader, int32_t from, int32_t end, struct txn_tail *tail)
+{
+    struct log_aborted entry = {.last_offset = -1};
+    enum err err = ERR_OK;
+    tail->count = end < TXN_KEPT_ENTRIES ? end : TXN_KEPT_ENTRIES;
+    tail->first = end - tail->count;
+    for (int32_t i = from > 0 ? from : 0; err == ERR_OK && i < end; i++) {
+        err = txn_read(reader, i, entry.last_offset, &entry);
+        if (i >= tail->first)
+            tail->entries[i - tail->first] = entry;
+    }
+    return err;
+}
+
+enum err txn_file_load(struct fs *fs, const struct txn_file *index, struct txn_tail *tail)
+{
+    struct txn_reader reader = {.fs = fs, .index = index};
+    struct fs_info info;
+    tail->first = tail->count = 0;
+    enum err err = txn_open(&reader);
+    if (err != ERR_OK)
+        return err == ERR_NOT_FOUND ? ERR_OK : err;
+    err = fs_file_info(fs, reader.file, &info);
+    if (err == ERR_OK && (info.size > FILE_MAX || info.size % LOG_ABORTED_BYTES != 0))
+        err = ERR_CORRUPT;
+    if (err == ERR_OK)
+        err = txn_read_tail(&reader, 0, (int32_t)(info.size / LOG_ABORTED_BYTES), tail);
+    fs_close(fs, reader.file);
+    return err;
+}
+
+enum err txn_file_tail_below(struct fs *fs, const struct txn_file *index, int64_t offset, struct txn_tail *tail)
+{
+    struct txn_reader reader = {.fs = fs, .index = index};
+    int32_t end;
+    enum err err = txn_open(&reader);
+    if (err != ERR_OK)
+        return err;
+    err = txn_count_below(&reader, offset, &end);
+    if (err == ERR_OK)
+        err = txn_read_tail(&reader, end - TXN_KEPT_ENTRIES, end, tail);
+    fs_close(fs, reader.file);
+    return err;
+}
+
+void txn_file_warm(struct fs *fs, const struct txn_file *index)
+{
+    struct txn_tail tail;
+    enum err ignored = txn_file_load(fs, index, &tail);
+    MAYBE(ignored != ERR_OK); /* the next reader reports it */
+}
+
+/* ---- writing ---- */
+
+static enum err txn_write_durably(struct fs *fs, io_file file, const uint8_t *bytes, size_t length, int64_t pos)
+{
+    enum err err = length == 0 ? ERR_OK : fs_write(fs, file, bytes, length, pos);
+    return err == ERR_OK ? fs_sync(fs, file) : err;
+}
+
+enum err txn_file_append(struct fs *fs, const struct txn_file *index, int64_t pos, struct slice entries)
+{
+    char path[SEGMENT_PATH_MAX];
+    io_file file;
+    struct fs_info info;
+    if (entries.length == 0)
+        return ERR_OK;
+    if (!segment_path(index->directory, index->base_offset, ".txnindex", path))
+        return ERR_INVALID;
+    enum err err = fs_open(fs, path, FS_WRITE, &file);
+    if (err != ERR_OK)
+        return err;
+    err = fs_file_info(fs, file, &info);
+    if (err == ERR_OK && info.size != pos)
+        err = ERR_CORRUPT;
+    if (err == ERR_OK)
+        err = txn_write_durably(fs, file, entries.data, FIRST_STEP_BYTES, pos);
+    if (err == ERR_OK)
+        err = txn_write_durably(fs, file, entries.data + FIRST_STEP_BYTES, entries.length - FIRST_STEP_BYTES,
+                                pos + FIRST_STEP_BYTES);
+    fs_close(fs, file);
+    return err;
+}
+
+/* Copies the entries that are not in memory. */
+static enum err txn_copy(struct fs *fs, const struct txn_file *index, io_file to)
+{
+    struct txn_reader reader = {.fs = fs, .index = index};
+    if (index->count == 0)
+        return ERR_OK;
+    enum err err = txn_open(&reader);
+    if (err != ERR_OK)
+        return err;
+    for (int32_t i = 0; err == ERR_OK && i < index->count; i += TXN_BLOCK_ENTRIES) {
+        const uint8_t *bytes;
+        size_t length = size_min((size_t)(index->count - i), TXN_BLOCK_ENTRIES) * LOG_ABORTED_BYTES;
+        err = txn_read_bytes(&reader, i, length, &bytes);
+        if (err == ERR_OK)
+            err = fs_write(fs, to, bytes, length, (int64_t)i * LOG_ABORTED_BYTES);
+    }
+    fs_close(fs, reader.file);
+    return err;
+}
+
+static void txn_unlink(struct fs *fs, const struct txn_file *index, const char *suffix)
+{
+    char path[SEGMENT_PATH_MAX];
+    enum err ignored = segment_path(index->directory, index->base_offset, suffix, path) ? fs_unlink(fs, path) : ERR_OK;
+    MAYBE(ignored != ERR_OK); /* the file is truncated before its next use */
+}
+
+enum err txn_file_replace(struct fs *fs, const struct txn_file *index, struct slice entries)
+{
+    char path[SEGMENT_PATH_MAX], temporary[SEGMENT_PATH_MAX];
+    io_file file;
+    if (!segment_path(index->directory, index->base_offset, ".txnindex", path) ||
+        !segment_path(index->directory, index->base_offset, ".txnindex.tmp", temporary))
+        return ERR_INVALID;
+    enum err err = fs_open(fs, temporary, FS_WRITE | FS_CREATE | FS_TRUNCATE, &file);
+    if (err != ERR_OK)
+        return err;
+    err = txn_copy(fs, index, file);
+    if (err == ERR_OK)
+        err = txn_write_durably(fs, file, entries.data, entries.length, (int64_t)index->count * LOG_ABORTED_BYTES);
+    fs_close(fs, file);
+    if (err == ERR_CORRUPT) { /* A missing or shortened file looks valid. One byte makes the next start rebuild it. */
+        err = fs_write_file(fs, path, "", 1);
+        return err == ERR_OK ? ERR_CORRUPT : err;
+    }
+    if (err == ERR_OK)
+        err = fs_rename(fs, temporary, path);
+    if (err != ERR_OK) {
+        txn_unlink(fs, index, ".txnindex.tmp");
+        return err;
+    }
+    if (index->is_staged)
+        txn_unlink(fs, index, TXN_STAGED_SUFFIX);
+    return fs_sync_directory(fs, index->directory);
+}
+
+enum err txn_file_stage(struct fs *fs, const struct txn_file *index, struct slice entries)
+{
+    char path[SEGMENT_PATH_MAX];
+    io_file file;
+    if (!segment_path(index->directory, index->base_offset, TXN_STAGED_SUFFIX, path))
+        return ERR_INVALID;
+    enum err err = fs_open(fs, path, index->is_staged ? FS_WRITE : FS_WRITE | FS_CREATE | FS_TRUNCATE, &file);
+    if (err != ERR_OK)
+        return err;
+    if (!index->is_staged)
+        err = txn_copy(fs, index, file);
+    if (err == ERR_OK)
+        err = fs_write(fs, file, entries.data, entries.length, (int64_t)index->count * LOG_ABORTED_BYTES);
+    fs_close(fs, file);
+    if (err != ERR_OK && !index->is_staged)
+        txn_unlink(fs, index, TXN_STAGED_SUFFIX);
+    return err;
+}
+
+/* ---- after a power cut ---- */
+
+/* Counts the entries below the recovery point. */
+static enum err txn_find_torn(struct txn_reader *reader, int64_t size, int64_t recovery_point, int32_t *count)
+{
+    struct log_aborted entry;
+    const uint8_t *bytes;
+    int64_t above = -1;
+    if (size < LOG_ABORTED_BYTES || size > FILE_MAX) /* the first entry is never appended */
+        return ERR_CORRUPT;
+    int32_t whole_count = (int32_t)(size / LOG_ABORTED_BYTES);
+    for (*count = 0; *count < whole_count; (*count)++) {
+        enum err err = txn_read(reader, *count, above, &entry);
+        if (err != ERR_OK)
+            return err;
+        if (entry.last_offset >= recovery_point)
+            break;
+        above = entry.last_offset;
+    }
+    /* A partial entry from the second step must not be an old one. */
+    if (*count == whole_count && size % LOG_ABORTED_BYTES > FIRST_STEP_BYTES) {
+        enum err err = txn_read_bytes(reader, *count, FIRST_STEP_BYTES, &bytes);
+        return err == ERR_OK && get_i64(bytes + FIRST_STEP_BYTES - 8) < recovery_point ? ERR_CORRUPT : err;
+    }
+    /* A later entry below the recovery point shows that a corrupt offset ended the loop. Zeros are not an entry. */
+    for (int32_t later = *count; later < whole_count; later++) {
+        enum err err = txn_read(reader, later, above, &entry);
+        if (err != ERR_OK && err != ERR_CORRUPT)
+            return err;
+        if (err == ERR_OK && entry.last_offset < recovery_point && entry.first_offset > 0 &&
+            entry.last_stable_offset > 0)
+            return ERR_CORRUPT;
+    }
+    return ERR_OK;
+}
+
+enum err txn_file_truncate_torn(struct fs *fs, const struct txn_file *index, int64_t recovery_point)
+{
+    struct txn_reader reader = {.fs = fs, .index = index};
+    struct fs_info info;
+    int32_t count = 0;
+    enum err err = txn_open_named(&reader, ".txnindex", FS_READ | FS_WRITE);
+    if (err != ERR_OK)
+        return err;
+    err = fs_file_info(fs, reader.file, &info);
+    if (err == ERR_OK)
+        err = txn_find_torn(&reader, info.size, recovery_point, &count);
+    if (err == ERR_OK)
+        err = fs_truncate(fs, reader.file, (int64_t)count * LOG_ABORTED_BYTES);
+    if (err == ERR_OK)
+        err = fs_sync(fs, reader.file);
+    fs_close(fs, reader.file);
+    return err;
+}
