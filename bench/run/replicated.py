@@ -62,7 +62,7 @@ class LocalTarget(cluster_lines.Target):
 def start_cluster(bench: Any, stack: contextlib.ExitStack, name: str, binary: str | None) -> LocalTarget:
     """Without a binary it is Apache Kafka's."""
     cache = bench.caches.of(f"{name}-cluster") if binary else bench.caches.of_java(f"{name}-cluster")
-    settings = SETTINGS | (cache.settings() | nodes.LATE_FENCING if binary else {})
+    settings = SETTINGS | (cache.settings() | nodes.STABLE_LEADERS if binary else {})
     cluster = nodes.Cluster(binary or RINGMAIN, nodes.Plan.read("R,R,R" if binary else "A,A,A"), settings)
     stack.callback(cluster.__exit__, None, None, None)  # gigabytes of data are not kept after a failure either
     for node in cluster.nodes:
@@ -93,6 +93,16 @@ def measure_followers(topic: Topic, options: str, scale: Scale) -> dict[str, flo
     return {"share": 100 * sum(size for path, size in cached.items() if path.parent in followers) / sum(cached.values())}
 
 
+def read_backlog(topic: Topic, scale: Scale) -> dict[str, Any]:
+    """A smoke run is so short that one stall can cover it."""
+    try:
+        return topic.load("fetch", "--connections 3", max(1, scale.seconds))
+    except RuntimeError as error:
+        if not scale.is_smoke or "No record was read" not in str(error):
+            raise
+        return topic.load("fetch", "--connections 3", 10)
+
+
 def measure_backlog(topic: Topic, options: str, scale: Scale) -> dict[str, float]:
     """Producers alone, and beside a consumer that reads the topic from its start. The replicas together write half the drive's rate."""
     target = topic.target
@@ -113,7 +123,7 @@ def measure_backlog(topic: Topic, options: str, scale: Scale) -> dict[str, float
     alone = topic.produce(options, scale.seconds)
     evict()
     with ThreadPoolExecutor() as pool:
-        consumer = pool.submit(topic.load, "fetch", "--connections 3", max(1, scale.seconds))
+        consumer = pool.submit(read_backlog, topic, scale)
         beside = topic.produce(options, scale.seconds)
     rates = {"alone": alone, "beside": beside, "read": consumer.result()}
     return {"drive": bench.drive_rate} | {measure: group["bytes_per_s"] / 1e6 for measure, group in rates.items()}

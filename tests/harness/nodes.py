@@ -33,6 +33,14 @@ START_SECONDS = 180
 QUERY_SECONDS = 3
 # A broker that stalls for half a second is fenced and loses its leaderships. These settings allow it about three seconds.
 LATE_FENCING = {"ringmain.session.timeout.ms": "9000"}
+# An active controller that stalls is replaced and fenced regardless. With these no leader or ISR changes after a stall of five seconds.
+# They also delay cordons and changes of voters.
+STABLE_LEADERS = {
+    "ringmain.session.timeout.ms": "30000",
+    "broker.session.timeout.ms": "30000",
+    "controller.quorum.fetch.timeout.ms": "30000",
+    "ringmain.replica.stall.time.max.ms": "30000",
+}
 # The shards of a server with 64 CPUs. Small journals preallocate less, and so many threads on a few CPUs may stall.
 MANY_SHARDS = {"ringmain.shards": "52", "ringmain.journal.bytes": "262144", "ringmain.pin.threads": "false", **LATE_FENCING}
 CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGTRAP)
@@ -453,8 +461,20 @@ class Cluster:
             node.launch()
         for node in self.nodes:
             node.wait_until_ready()
-        if not wait_for(lambda: len(self.alive()) == len(self.brokers), START_SECONDS, 0.2):
+        if not self.wait_on_every_broker(lambda: len(self.alive()) == len(self.brokers), START_SECONDS):
             raise RuntimeError(f"only brokers {self.alive()} came together: {self.nodes[0].log_tail()}")
+
+    def wait_on_every_broker(self, condition: Callable[[], bool], seconds: float = 60) -> bool:
+        """With each broker in turn as `bootstrap`. A broker applies a change some time after the controller has acknowledged it."""
+        excluded = self.excluded
+        try:
+            for node in (node for node in self.brokers if node not in excluded):
+                self.excluded = [other for other in self.brokers if other is not node]
+                if not wait_for(condition, seconds, 0.1):
+                    return False
+            return True
+        finally:
+            self.excluded = excluded
 
     def active_controller(self) -> Node | None:
         """None if none is known within 30 s."""
