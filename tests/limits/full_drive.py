@@ -12,7 +12,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests.harness.broker import Broker
-from tests.harness.nodes import TOP, Cluster, Plan, wait_for
+from tests.harness.nodes import STABLE_LEADERS, TOP, Cluster, Plan, wait_for
 from tests.harness.results import Results
 
 DRIVE_BYTES = 96 << 20
@@ -172,7 +172,7 @@ def try_runbook(checks: Results, binary: str, drive: Drive, word: str, lacking: 
 def try_runbook_on_follower(checks: Results, binary: str) -> None:
     """A follower that cannot append must still learn the new log start offset. It is behind by less than the leader keeps."""
     settings = {"ringmain.shards": "1", "ringmain.journal.bytes": "0", "ringmain.disk.reserve.bytes": str(RESERVE_BYTES // 2)}
-    with Cluster(binary, Plan.read("Rbc,Rb"), settings) as cluster:
+    with Cluster(binary, Plan.read("Rbc,Rb"), settings | STABLE_LEADERS) as cluster:
         drive = Drive(cluster.node(2).data)
         try:
             cluster.start()

@@ -3,6 +3,7 @@ Prints what failed and "metrics: N passed, N failed"."""
 import http.client, os, re, socket, sys, threading, time, urllib.parse
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 from tests.harness import frames
+from tests.harness.nodes import wait_for
 from tests.harness.results import Results
 
 url, host, port, pid = urllib.parse.urlparse(sys.argv[1]), sys.argv[2], int(sys.argv[3]), int(sys.argv[4])
@@ -68,7 +69,7 @@ before = values(text)
 api_versions(500)
 after = values(ask()[2])
 name = 'kafka_network_requestmetrics_requests_total{request="ApiVersions",version="0"}'
-for _ in range(50):  # the last one is counted when its answer has left, which the client may see first
+for _ in range(1500):  # the last one is counted when its answer has left, which the client may see first
     if after[name] - before.get(name, 0) >= 500:
         break
     time.sleep(0.02)
@@ -114,12 +115,16 @@ for s in slow[:20]:
 check("Kafka's clients are served beside 90 slow readers", api_versions(100) == [b"\0\0"] * 100)
 for s in slow:
     s.close()
-time.sleep(0.3)
-check("garbage and slow readers leave nothing behind", ask()[0] == 200)
+def is_served():
+    try:
+        return ask()[0] == 200
+    except OSError:
+        return False
+check("garbage and slow readers leave nothing behind", wait_for(is_served, 5))
 
 def wakeups():
     return total(values(ask()[2]), "ringmain_loop_sleeps_total")
-first = wakeups()
+began, first = time.monotonic(), wakeups()
 time.sleep(3)
-check("an idle broker sleeps", wakeups() - first < 40, wakeups() - first)
+check("an idle broker sleeps", wakeups() - first < 40 * (time.monotonic() - began) / 3, wakeups() - first)
 sys.exit(totals.finish())

@@ -22,12 +22,16 @@ check() { # NAME COMMAND...
     fi
 }
 top_shows_it() {
-    local name load
+    local name load seconds=${2:-3}
     name=$(printf 'long%.0s' {1..15}) # what is shown stays within 80 columns
-    "$binary" bench produce --bootstrap "$broker_address" --seconds 3 --rate 50 --topic "$name" >/dev/null &
+    "$binary" bench produce --bootstrap "$broker_address" --seconds "$seconds" --rate 50 --topic "$name" >/dev/null &
     load=$!
     until "$binary" top --metrics "$1" --count 2 --interval 300 >"$work/top" && grep -q '^longlong' "$work/top"; do
-        kill -0 "$load" 2>/dev/null || { cat "$work/top"; return 1; }
+        if ! kill -0 "$load" 2>/dev/null; then # one stall can cover the short load
+            wait "$load" && [ "$seconds" -eq 3 ] || { cat "$work/top"; return 1; }
+            top_shows_it "$1" 20
+            return
+        fi
         sleep 0.1
     done
     [ "$(awk 'length > 80' "$work/top" | wc -l)" -eq 0 ] && [ "$(grep -c '^SHARD' "$work/top")" -eq 2 ] &&

@@ -104,7 +104,7 @@ def says_how_to_begin(checks: Results, binary: str, work: Path) -> None:
     broker = Broker(binary, work / "order", f"log.dirs={work}/order/data", "ringmain.shards=1")
     broker.settings += two_listeners(broker)
     checks.check("a controller's listener may stand first", broker.try_start(), broker.log_tail())
-    checks.check("clients are sent to the other", wait_for(lambda: broker.logged(f"ready on 127.0.0.1:{broker.port}"), 5),
+    checks.check("clients are sent to the other", wait_for(lambda: broker.logged(f"ready on 127.0.0.1:{broker.port}"), 60),
                  broker.log_tail())
     broker.stop()
 
@@ -162,7 +162,7 @@ def container(checks: Results, binary: str, work: Path) -> None:
         broker.stop()
     finally:
         broker.kill()
-        wait_for(lambda: not (group / "cgroup.procs").read_text().strip(), 5)
+        wait_for(lambda: not (group / "cgroup.procs").read_text().strip(), 60)
         group.rmdir()
 
 

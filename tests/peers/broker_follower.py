@@ -119,4 +119,4 @@ def follower_backs_off_from_a_leader_without_epochs(stage: Stage) -> None:
     codes = stage.data.codes("Fetch", ours.id, began)
     within(codes.count(Code.OFFSET_OUT_OF_RANGE), 1, int(time.monotonic() - began) + 1)  # at most one a second
     topic.write(theirs)
-    same(log_of(ours, topic.name)[-1], log_of(theirs, topic.name)[-1])
+    until(lambda: log_of(ours, topic.name)[-1:] == [log_of(theirs, topic.name)[-1]])

@@ -198,6 +198,6 @@ def our_command_line_changes_kafkas_voters(stage: Stage) -> None:
     led_by(stage, leader, other)
     until(lambda: command("upgrade-voters"))
     same(until(lambda: command("remove-voter", "2")), {"removed": 2})
-    same([node["role"] for node in command("voters")["nodes"]], ["leader", "observer"])
+    until(lambda: [node["role"] for node in command("voters")["nodes"]] == ["leader", "observer"])
     same(command("add-voter", "2", stage.taps[other.id, "CONTROLLER"].address), {"added": 2})
     same(members(leader), {node.id: directory_of(node) for node in stage.nodes})

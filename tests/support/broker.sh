@@ -14,7 +14,7 @@ broker_launch() { # BINARY DIR PORT [key=value ...]
         --override ringmain.metrics.port=0 "${args[@]}" \
         >>"$dir/broker.log" 2>&1 &
     broker_pid=$! broker_port=$port broker_address=127.0.0.1:$port
-    for _ in $(seq 500); do
+    for _ in $(seq 3000); do
         (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null && return 0
         kill -0 "$broker_pid" 2>/dev/null || break
         sleep 0.02

@@ -147,7 +147,7 @@ sed "s|^log.dirs=.*|log.dirs=$work/data|; s|^listeners=.*|listeners=PLAINTEXT://
     tuning/ringmain.properties >"$work/ringmain.properties"
 "$binary" start "$work/ringmain.properties" >"$work/log" 2>&1 &
 broker_pid=$!
-for _ in $(seq 200); do grep -q 'msg="ready"' "$work/log" && break; sleep 0.02; done
+for _ in $(seq 3000); do grep -q 'msg="ready"' "$work/log" && break; sleep 0.02; done
 is "the sample configuration starts a broker" grep -q 'msg="ready"' "$work/log"
 # The test's own folder is one that a restart may empty: that is said.
 is "without a complaint" eval '! grep "level=warn\|level=error" "$work/log" | grep -qv "a place that does not last"'

@@ -14,7 +14,7 @@ import urllib.parse
 from tests.harness import frames
 from tests.harness.browser import Browser
 from tests.harness.monitoring import MARKUP, PATIENCE_S, SMALL, commit_offset, get, open_metrics_ports, url_of
-from tests.harness.nodes import Cluster, Node, wait_for
+from tests.harness.nodes import STABLE_LEADERS, Cluster, Node, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 
 GROUP = f"a/b&c {MARKUP}"
@@ -95,7 +95,7 @@ def check_routes(node: Node) -> list[str]:
     return problems
 
 
-@scenario(Tier.CI, needs=[Need.CHROMIUM], nodes="Rc,Rb,Rb", start=False, settings=SMALL | {"ringmain.slow.request.ms": "1"})
+@scenario(Tier.CI, needs=[Need.CHROMIUM], nodes="Rc,Rb,Rb", start=False, settings=SMALL | STABLE_LEADERS | {"ringmain.slow.request.ms": "1"})
 def the_console_of_a_controller_shows_the_whole_cluster(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
     url = url_of(cluster.node(1))

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from tests.harness import frames
 from tests.harness.monitoring import PATIENCE_S, SMALL, commit_offset, get, metrics, open_metrics_ports
-from tests.harness.nodes import TOP, Cluster, Node, wait_for
+from tests.harness.nodes import STABLE_LEADERS, TOP, Cluster, Node, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 
 
@@ -97,6 +97,7 @@ def check_lag(cluster: Cluster) -> list[str]:
     cluster.run("topic", "create", "events", "--replica-assignment", "1,2")
     for partition, node in enumerate(cluster.nodes):
         with socket.create_connection((node.host, node.port)) as connection:
+            wait_for(lambda: frames.latest(connection, "events", [partition])[partition][0] == 0, PATIENCE_S)  # noqa: B023
             for age_s in (7200, 3600, 60):
                 wait_for(lambda: frames.produce(connection, "events", [partition], old_batch(age_s), -1) == [0], PATIENCE_S)  # noqa: B023
     commit_offset(cluster, "late", "events", 1)
@@ -179,13 +180,14 @@ def check_dashboard_names(cluster: Cluster) -> list[str]:
     return problems + [f"{name} is {second.get(name)}" for name in positive if not second.get(name)]
 
 
-@scenario(Tier.CI, nodes="Rbc,Rb", start=False, settings=SMALL | {"ringmain.session.timeout.ms": "60000", "ringmain.replica.stall.time.max.ms": "0"})
+@scenario(Tier.CI, nodes="Rbc,Rb", start=False, settings=SMALL | STABLE_LEADERS)
 def lag_and_slow_requests_are_reported(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
     cluster.nodes[0].settings["ringmain.metrics.names"] = "confluent"
     cluster.start()
-    problems = check_lag(cluster) + check_slow_request(cluster) + check_dashboard_names(cluster) + check_shipped_queries(cluster)
-    problems += check_reassignment(cluster)
+    problems = check_lag(cluster) + check_slow_request(cluster)
+    wait_for(lambda: not check_dashboard_names(cluster), PATIENCE_S, 0.2)
+    problems += check_dashboard_names(cluster) + check_shipped_queries(cluster) + check_reassignment(cluster)
     return problems + [f"node {node.id} did not stop cleanly" for node in reversed(cluster.nodes) if not node.stop()]
 
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 import json
 import re
 import subprocess
+from collections.abc import Callable
 from typing import Any
 
-from tests.harness.nodes import TOP, Cluster, wait_for
+from tests.harness.nodes import LATE_FENCING, TOP, Cluster, wait_for
 from tests.harness.scenario import Tier, scenario
 
 
@@ -16,7 +17,7 @@ class Page:
         self.cluster, self.binary, self.folder, self.net = cluster, cluster.binary, cluster.folder, cluster.net
         self.hosts = ",".join(node.host for node in cluster.nodes[:3])
         self.problems: list[str] = []
-        cluster.settings = {"ringmain.shards": "1"}
+        cluster.settings = {"ringmain.shards": "1"} | LATE_FENCING
 
     def start(self, number: int, *options: str) -> None:
         self.cluster.node(number).use_options(*options)
@@ -44,6 +45,10 @@ class Page:
         if not good:
             self.problems.append(f"not true: {what} {detail}")
 
+    def eventually(self, what: str, condition: Callable[[], bool], detail: object = "") -> None:
+        """Node 1 may apply a change after the command that made it has ended."""
+        self.check(what, wait_for(condition, 60, 0.1), detail)
+
     def replicas_of(self, broker: int) -> int:
         return next((b["replicas"] for b in self.state()["brokers"] if b["id"] == broker), -1)
 
@@ -66,7 +71,7 @@ def three_machines(page: Page) -> None:
     page.run("topic", "create", "notes", "--partitions", "8", "--replication-factor", "2")
     done = page.run("produce", "orders", text="".join(f"{i}\n" for i in range(5000)))
     page.check("a topic takes records", done.returncode == 0, done.stderr)
-    page.check("it has three replicas", page.run("topic", "describe", "orders").stdout.count(",") >= 32)
+    page.eventually("it has three replicas", lambda: page.run("topic", "describe", "orders").stdout.count(",") >= 32)
 
 
 def add_and_take_away(page: Page) -> None:
@@ -76,9 +81,9 @@ def add_and_take_away(page: Page) -> None:
     shown = page.run("cluster", "add", "4")
     page.check("a plan is shown", "--execute" in shown.stdout and page.replicas_of(4) == 0, shown)
     done = page.run("cluster", "add", "4", "--execute", "--throttle", "50")
-    page.check("it gets its share", done.returncode == 0 and page.replicas_of(4) >= 8, (done, page.replicas_of(4)))
+    page.eventually("it gets its share", lambda: done.returncode == 0 and page.replicas_of(4) >= 8, (done, page.replicas_of(4)))
     done = page.run("cluster", "drain", "4", "--execute")
-    page.check("it is emptied", done.returncode == 0 and page.replicas_of(4) == 0, (done, page.replicas_of(4)))
+    page.eventually("it is emptied", lambda: done.returncode == 0 and page.replicas_of(4) == 0, (done, page.replicas_of(4)))
     page.stop(4)
     page.check("it is fenced", wait_for(lambda: page.is_whole(3), 60), page.state())
     done = page.run("cluster", "remove", "4")
@@ -101,13 +106,18 @@ def replace_and_upgrade(page: Page) -> None:
 def make_voters_dynamic(page: Page) -> None:
     page.refuses("remove-voter 3", "upgrade-voters")
     page.check("voters become dynamic", wait_for(lambda: page.run("cluster", "upgrade-voters").returncode == 0, 20, 1))
+    page.eventually("all voters are up", lambda: sorted(page.voters()) == [1, 2, 3])
     old = page.voters().get(2)
     page.stop(2)
     page.cluster.node(2).lose_disk()
     wait_for(lambda: sorted(page.voters()) == [1, 3], 20, 0.3)
     page.refuses("remove-voter 3", "no majority")
-    top = page.run("top", "--metrics", f"{page.net}.1:9404", "--count", "1", "--interval", "100").stdout
-    page.check("top shows what is missing", "brokers 2, fenced 1" in top and bool(re.search("under-replicated [1-9]", top)), top)
+
+    def top() -> str:
+        return page.run("top", "--metrics", f"{page.net}.1:9404", "--count", "1", "--interval", "100").stdout
+
+    page.eventually("top shows what is missing",
+                    lambda: "brokers 2, fenced 1" in (shown := top()) and bool(re.search("under-replicated [1-9]", shown)), top())
     page.start(2, "--cluster", page.hosts)
     page.check("an empty disk is a new voter", wait_for(lambda: page.voters().get(2, old) != old and page.is_whole(3), 60, 0.3))
 
@@ -124,10 +134,10 @@ def add_and_remove_a_controller(page: Page) -> None:
     subprocess.run([page.binary, *words], check=True, stdout=subprocess.DEVNULL)
     page.start(5, str(path))
     wait_for(lambda: page.run("cluster", "add-voter", "5", f"{page.net}.5:9093").returncode == 0, 20, 1)
-    page.check("a controller is added", sorted(page.voters()) == [1, 2, 3, 5], page.voters())
+    page.eventually("a controller is added", lambda: sorted(page.voters()) == [1, 2, 3, 5], page.voters())
     page.stop(5)
     done = page.run("cluster", "remove-voter", "5")
-    page.check("it is removed", done.returncode == 0 and sorted(page.state()["quorum"]["voters"]) == [1, 2, 3], done)
+    page.eventually("it is removed", lambda: done.returncode == 0 and sorted((page.state().get("quorum") or {}).get("voters", [])) == [1, 2, 3], done)
     page.check("remove-voter warns of auto-join", "auto.join" in done.stderr, done)
 
 

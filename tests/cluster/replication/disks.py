@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 
 from tests.harness.load import Load
-from tests.harness.nodes import LATE_FENCING, Cluster, Node, wait_for
+from tests.harness.nodes import STABLE_LEADERS, Cluster, Node, wait_for
 from tests.harness.scenario import Need, Skip, Tier, scenario
 from tests.harness.topics import compare
 
@@ -96,7 +96,7 @@ def last_in_sync_replica_has_lost_its_directory(cluster: Cluster) -> list[str]:
     return problems + ([] if read == "kept\n" else [f"its record is {read!r}"]) + compare(cluster, "folder")
 
 
-@scenario(Tier.CI, settings=LATE_FENCING)
+@scenario(Tier.CI, settings=STABLE_LEADERS)
 def corrupt_replica_is_repaired_by_a_restart(cluster: Cluster) -> list[str]:
     """A reader meets the damage, in a segment that no start looks at."""
     node, other = cluster.brokers[:2]

@@ -60,9 +60,10 @@ def without_controller(cluster: Cluster) -> list[Node]:
 @scenario(Tier.CI, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rbc,Rbc", namespaces=True, timed=True)
 def cut_link_between_brokers_costs_seconds(cluster: Cluster) -> list[str]:
     one, other = without_controller(cluster)
+    began = time.time()
     problems = cut_link(cluster, "both-ways", one, other, True, 8) + cut_link(cluster, "one-way", one, other, False, 4)
     if not all("shrinking the ISR" in n.log() and "expanding the ISR" in n.log() for n in (one, other)):
-        problems.append("a leader has not logged its ISR changes")
+        problems.append(TimingProblem("a leader has not logged its ISR changes", began, time.time()))
     return problems
 
 

@@ -90,6 +90,7 @@ def an_unclean_election_takes_the_longest_log_and_the_rest_is_set_aside(cluster:
     problems = []
     if not wait_for(lambda: "waiting_for=4 logs=2:0/100,3:1/200" in cluster.node(1).log(), 30):
         problems.append("the controller does not log for whom it waits")
+    wait_for(lambda: "waits for broker 4" in cluster.run("cluster", "describe").stdout, 30, 0.1)
     described = cluster.run("cluster", "describe").stdout
     if "waits for broker 4" not in described or "cluster elect --unclean" not in described:
         problems.append(f"describe does not name the broker and the override: {described}")
@@ -158,7 +159,7 @@ def check_cordons(cluster: Cluster) -> list[str]:
     return problems
 
 
-@scenario(Tier.CI, nodes="Rbc,Rb,Rb", start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=LATE_FENCING, start=False)
 def cordoned_brokers_get_no_partitions(cluster: Cluster) -> list[str]:
     return check_cordons(cluster)
 

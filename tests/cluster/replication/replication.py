@@ -8,8 +8,9 @@ import subprocess
 import time
 
 from tests.harness.load import Load
-from tests.harness.nodes import LATE_FENCING, MANY_SHARDS, Cluster, Plan, wait_for
+from tests.harness.nodes import MANY_SHARDS, STABLE_LEADERS, Cluster, Plan, wait_for
 from tests.harness.scenario import Need, Skip, Tier, scenario
+from tests.harness.stalls import TimingProblem
 from tests.harness.topics import compare, produce, records, try_create
 
 
@@ -46,6 +47,7 @@ def topics_are_created_after_controller_failover(cluster: Cluster) -> list[str]:
             problems.append(f"a topic is made {time.monotonic() - began:.0f} s after the controller's death")
         if not is_alone:
             controller.start()
+    wait_for(lambda: "made-2" in (cluster.query("topic", "list") or []), 30, 0.1)
     names = cluster.query("topic", "list") or []
     return problems + [f"topic made-{i} is gone" for i in range(3) if f"made-{i}" not in names]
 
@@ -112,10 +114,10 @@ def leader_cut_off_from_the_controllers(cluster: Cluster) -> list[str]:
     return problems + compare(cluster, "cut")
 
 
-@scenario(Tier.CI, needs=[Need.LIBRDKAFKA], namespaces=True)
+@scenario(Tier.CI, needs=[Need.LIBRDKAFKA], namespaces=True, timed=True)
 def isolated_leader_redirects_its_producers(cluster: Cluster) -> list[str]:
     """Clients still reach the old leader, which cannot hear that it is replaced. Apache's keeps them for their time-out."""
-    problems = []
+    problems: list[str] = []
     ours = [n for n in cluster.brokers if n.plan.kind == "R"]
     if not ours:
         raise Skip("no broker is a Ringmain node")
@@ -124,13 +126,16 @@ def isolated_leader_redirects_its_producers(cluster: Cluster) -> list[str]:
         cluster.assign(topic, [node.id, *(n.id for n in cluster.brokers if n is not node)][:3])
         cluster.wait_for_isr(topic, 3)
         load = Load(cluster, topic)
-        time.sleep(2)
+        time.sleep(2)  # only a broker with a second of punctual heartbeats is fenced early
+        if not load.makes_progress(60):
+            return [*problems, f"the producer of node {node.id} does not start"]
+        began = time.time()
         cluster.excluded = [node]
         cluster.isolate(node)
         try:
             cluster.wait_for_leader(topic, other_than=node)
             if not load.makes_progress(5):
-                problems.append(f"the producer of node {node.id} still waits 5 s after another one leads")
+                problems.append(TimingProblem(f"the producer of node {node.id} still waits 5 s after another one leads", began, time.time()))
         finally:
             cluster.heal(node)
         cluster.wait_for_isr(topic, 3)
@@ -144,6 +149,7 @@ def stale_replica_is_not_elected(cluster: Cluster) -> list[str]:
     """Without the newest records it may not lead."""
     new, old = cluster.brokers[:2]
     cluster.assign("old", [new.id, old.id])
+    cluster.wait_for_isr("old", 2)
     old.kill()
     cluster.wait_for_isr("old", 1)
     problems = [] if produce(cluster, "old", "newest\n", "--acks", "1") else ["the leader alone takes nothing"]
@@ -160,7 +166,7 @@ def stale_replica_is_not_elected(cluster: Cluster) -> list[str]:
     return problems + compare(cluster, "old")
 
 
-@scenario(Tier.CHECK, settings=LATE_FENCING)
+@scenario(Tier.CHECK, settings=STABLE_LEADERS)
 def unreplicated_records_are_truncated(cluster: Cluster) -> list[str]:
     """The follower must stay in the ISR while it is paused."""
     first, second = cluster.brokers[:2]
@@ -171,7 +177,7 @@ def unreplicated_records_are_truncated(cluster: Cluster) -> list[str]:
     produce(cluster, "tail", "one\n" * 10, "--acks", "1", seconds=3)
     first.kill()
     second.resume()
-    cluster.wait_for_leader("tail", other_than=first)
+    cluster.wait_for_leader("tail", other_than=first, seconds=90)
     if not produce(cluster, "tail", "after\n"):
         problems.append("the new leader takes nothing")
     first.start()

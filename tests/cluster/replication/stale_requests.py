@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import socket
 import struct
-import time
 
 from tests.harness import frames
 from tests.harness.nodes import Cluster, wait_for
@@ -19,7 +18,6 @@ def a_paused_node_drops_the_request_of_a_client_that_has_gone(cluster: Cluster) 
     with socket.create_connection((node.host, node.port), timeout=30) as connection:
         frames.create_topic(connection, "wanted", 1)
         node.pause()
-        time.sleep(0.5)  # until the signal has stopped every thread
         connection.sendall(frames.request(frames.CREATE_TOPICS, 0, body))
     node.resume()
     problems = []

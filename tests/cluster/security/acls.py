@@ -27,10 +27,8 @@ def document(cluster: Cluster, *words: str, text: str | None = None) -> Any:
 
 def wait_on_every_broker(cluster: Cluster, count: int, *words: str) -> None:
     """Until each broker lists this many items."""
-    for node in cluster.brokers:
-        cluster.excluded = [other for other in cluster.brokers if other is not node]
-        assert wait_for(lambda: len(document(cluster, *words)) == count, PATIENCE_SECONDS), f"{words} on node {node.id}"
     cluster.excluded = []
+    assert cluster.wait_on_every_broker(lambda: len(document(cluster, *words)) == count), words
 
 
 def token_login(security: Security, token: dict[str, Any]) -> dict[str, str]:
@@ -51,7 +49,7 @@ def acls_apply_on_every_broker_and_survive_a_restart(cluster: Cluster) -> list[s
     assert "CLUSTER_AUTHORIZATION_FAILED" in security.run(bob, "acl", "add", *ALICE_READS).stderr
     assert "CLUSTER_AUTHORIZATION_FAILED" in security.run(bob, "user", "delete", "admin").stderr
     line = 'principal="User:bob" operation=ALTER resource=CLUSTER name="kafka-cluster" api=CreateAcls'
-    assert any(line in node.log() for node in cluster.nodes)
+    assert wait_for(lambda: any(line in node.log() for node in cluster.nodes), PATIENCE_SECONDS)
 
     document(cluster, "acl", "add", "--allow-principal", "User:bob", "--producer", "--topic", "ord", "--resource-pattern-type", "prefixed")
     for node in cluster.nodes:

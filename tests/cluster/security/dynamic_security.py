@@ -72,7 +72,7 @@ def a_dynamic_store_that_is_gone_admits_no_more_clients(cluster: Cluster) -> lis
         shutil.copy(second.certificate, trusted)
         broker.process.send_signal(signal.SIGHUP)
         site.check("bob stays out", wait_for(lambda: site.outcome("two", site.context(bob)) == "ok", PATIENCE))
-        site.check("the HTTP port stays closed", console_admits(site, port, site.context(bob)))
+        site.check("the HTTP port stays closed", wait_for(lambda: console_admits(site, port, site.context(bob)), PATIENCE))
         site.expect("alice with the trust store", site.outcome("two", site.context(site.alice)), "Error")
     return site.problems
 

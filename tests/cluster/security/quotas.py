@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from tests.harness import frames, wire
-from tests.harness.nodes import Cluster, Node, Plan, wait_for
+from tests.harness.nodes import STABLE_LEADERS, Cluster, Node, Plan, wait_for
 from tests.harness.ports import free_port
 from tests.harness.scenario import Need, Tier, scenario
 
@@ -228,7 +228,7 @@ def is_throttled_for_request_time(node: Node) -> bool:
     return False
 
 
-@scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rc,Rb,Rb", settings={"ringmain.shards": "1"})
+@scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rc,Rb,Rb", settings=STABLE_LEADERS | {"ringmain.shards": "1"})
 def default_quotas_throttle_clients_but_not_the_cluster(cluster: Cluster) -> list[str]:
     broker, problems = cluster.node(2), []
     cluster.create("data", replicas=2)

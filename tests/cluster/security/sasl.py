@@ -186,6 +186,7 @@ def kcat_logs_in_with_sasl(cluster: Cluster) -> list[str]:
         token = {"sasl_mechanism": "OAUTHBEARER", "enable_sasl_oauthbearer_unsecure_jwt": "true", "sasl_oauthbearer_config": "principal=x"}
         site.expect("an unsecured token", site.kcat("OPEN", token, "-L"), 'topic "events"')
         site.expect("no SASL", site.kcat_error("OPEN", {"security_protocol": "PLAINTEXT"}), "Disconnected")
+        wait_for(lambda: broker.logged("sent Metadata instead"), 60)
         site.expect("its log line", broker.log(), "sent Metadata instead of SaslHandshake; check its security.protocol")
         site.expect("the metrics", site.metrics(), "socket_server_metrics_failed_authentication_total [1-9]")
         site.check_secrets()
@@ -273,6 +274,7 @@ def tokens_are_verified_with_the_providers_keys(cluster: Cluster) -> list[str]:
             check_key_set_failures(site, provider, token)
         with site.configure("OAUTHBEARER", *settings, f"listener.name.open.oauthbearer.sasl.jaas.config={jaas('OAUTHBEARER')}") as broker:
             site.expect("a provider that is not trusted", site.presents(token), "closed")
+            wait_for(lambda: broker.logged("JWKS could not be fetched"), 60)
             site.expect("its log line", broker.log(), "JWKS could not be fetched.*certificate")
     return site.problems
 

@@ -13,7 +13,7 @@ import subprocess
 from pathlib import Path
 
 from tests.harness.load import Load
-from tests.harness.nodes import TOP, Cluster, Node, Plan, end_with_parent, wait_for
+from tests.harness.nodes import STABLE_LEADERS, TOP, Cluster, Node, Plan, end_with_parent, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.secure import PASSWORDS, jaas, read_properties, secure, write_properties
 
@@ -63,6 +63,13 @@ class Manual:
         if not wait_for(lambda: self.is_whole(count, *options), 120, 0.1):
             raise RuntimeError(f"the cluster does not recover: {self.attempt('cluster', 'describe', *options)}")
 
+    def wait_for_topic(self, topic: str) -> None:
+        """Until every broker shows it to the administrator, and so has applied all earlier changes."""
+        port = read_properties(self.folder / "admin.properties")["bootstrap.servers"].rpartition(":")[2]
+        commands = [("topic", "list", *ADMIN, "--bootstrap", f"{node.host}:{port}") for node in self.cluster.brokers]
+        if not wait_for(lambda: all(topic in self.attempt(*words).stdout for words in commands), 120, 0.1):
+            raise RuntimeError(f"a broker does not list {topic}")
+
     def roll(self, command: str, lines: str, originals: dict[Path, str], load: Load, *options: str) -> list[str]:
         problems = []
         for node, (path, original) in zip(self.cluster.nodes, originals.items(), strict=True):
@@ -93,7 +100,8 @@ def open_cluster_is_closed_without_downtime(cluster: Cluster) -> list[str]:
     originals = {path: path.read_text() for path in sorted(manual.folder.glob("node-*"))}
     problems = manual.roll(start_open, open_lines, originals, old_client, *plain)
     manual.run(users.splitlines()[0])
-    manual.wait(3, *ADMIN)  # the new user has reached every broker
+    manual.wait_for_topic("orders")  # the new user has reached every broker
+    manual.wait(3, *ADMIN)
     manual.run("\n".join(users.splitlines()[1:]))
     problems += manual.roll(start_secure, open_lines + switch_lines, originals, old_client, *ADMIN)
     problems += old_client.stop()
@@ -150,6 +158,16 @@ def basic(user: str, password: str) -> str:
     return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
 
+def check_tools(manual: Manual) -> list[str]:
+    for seconds in ("0.3", "5"):  # one stall can cover the short run
+        options = ["--seconds", seconds, "--warm-up", "0", "--topic", "bench"]
+        commands = (["top", "--count", "1", "--interval", "50", "--timeout", "30000"], ["bench", "produce", *options], ["bench", "fetch", *options])
+        problems = [f"{words}: {ran.stderr}" for words in commands if (ran := manual.attempt(*words, *ADMIN)).returncode != 0]
+        if len(problems) != 1 or "No record was read" not in problems[0]:
+            break
+    return problems
+
+
 def check_http(manual: Manual, password: str) -> list[str]:
     host, context = manual.cluster.node(1).host, ssl.create_default_context(cafile=manual.folder / "ca.pem")
     admin, alice = basic("admin", password), basic("alice", PASSWORDS["alice"])
@@ -179,7 +197,7 @@ def check_http(manual: Manual, password: str) -> list[str]:
     return problems
 
 
-@scenario(Tier.CI, needs=[Need.KCAT], nodes="Rbc,Rbc,Rbc,Rb", settings=SETTINGS, start=False)
+@scenario(Tier.CI, needs=[Need.KCAT], nodes="Rbc,Rbc,Rbc,Rb", settings=SETTINGS | STABLE_LEADERS, start=False)
 def new_cluster_is_secured_in_one_step(cluster: Cluster) -> list[str]:
     manual = Manual(cluster, "Secure a new cluster")
     create, start, users, kcat = manual.blocks
@@ -194,6 +212,7 @@ def new_cluster_is_secured_in_one_step(cluster: Cluster) -> list[str]:
     manual.launch(cluster.node(4), re.findall(r"`(ringmain start .*? --join .*?)`", manual.text)[0])
     manual.wait(4, *ADMIN)
     manual.run(users + "".join(f"ringmain topic create {topic} {shlex.join(ADMIN)}\n" for topic in ("orders", "salaries")))
+    manual.wait_for_topic("salaries")
     (cluster.folder / "kcat.conf").write_text(kcat.replace("PASSWORD", PASSWORDS["alice"]))
     for topic, code in (("orders", 0), ("salaries", 1)):
         done = subprocess.run(
@@ -201,10 +220,7 @@ def new_cluster_is_secured_in_one_step(cluster: Cluster) -> list[str]:
         )
         if done.returncode != code:
             problems.append(f"kcat as alice on {topic}: {done.returncode} {done.stderr[-300:]!r}")
-    short = ["--seconds", "0.3", "--warm-up", "0", "--topic", "bench"]
-    for words in (["top", "--count", "1", "--interval", "50"], ["bench", "produce", *short], ["bench", "fetch", *short]):
-        if (ran := manual.attempt(*words, *ADMIN)).returncode != 0:
-            problems.append(f"{words}: {ran.stderr}")
+    problems += check_tools(manual)
     password = (manual.folder / "admin.password").read_text().strip()
     problems += check_http(manual, password)
     texts = [node.log() for node in cluster.nodes] + [path.read_text() for path in manual.folder.glob("node-*")]

@@ -213,6 +213,7 @@ def sighup_replaces_tls_certificates_that_pass_the_checks(cluster: Cluster) -> l
         renewed.store.replace(site.own.store)
         broker.process.send_signal(signal.SIGHUP)
         site.check("the new certificate is not served", wait_for(lambda: site.served("one") == renewed.der(), PATIENCE))
+        wait_for(lambda: metric(broker, "ringmain_tls_certificate_expiry_timestamp_seconds") != expiry, PATIENCE)
         days = (metric(broker, "ringmain_tls_certificate_expiry_timestamp_seconds") - expiry) / 86400
         site.check(f"the expiry moved by {days} days", round(days) == 28)
         site.check("an open connection ended", frames.call(early, API_VERSIONS, 0, b""))

@@ -11,7 +11,7 @@ import threading
 from tests.harness.bucket import SETTINGS, TIERED, fill, numbers_of, status_of, wait_for_upload
 from tests.harness.checks import PATIENCE, differences, must, wait_until
 from tests.harness.minio import Minio
-from tests.harness.nodes import Cluster, Node
+from tests.harness.nodes import STABLE_LEADERS, Cluster, Node
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.tiered import first_segment
 
@@ -31,7 +31,7 @@ def restart_with(node: Node, settings: dict[str, str]) -> None:
     node.start()
 
 
-@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rb,Rb,Rbc", settings=FAST, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rb,Rb,Rbc", settings=FAST | STABLE_LEADERS, start=False)
 def the_first_uploader_writes_nothing_under_a_mistyped_prefix(cluster: Cluster) -> list[str]:
     wrong = cluster.node(1)
     with Minio(cluster.folder) as store:

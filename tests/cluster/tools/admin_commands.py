@@ -8,7 +8,7 @@ import subprocess
 import tarfile
 from typing import Any
 
-from tests.harness.nodes import Cluster, wait_for
+from tests.harness.nodes import STABLE_LEADERS, Cluster, wait_for
 from tests.harness.ports import free_port
 from tests.harness.scenario import Tier, scenario
 
@@ -94,7 +94,7 @@ def check_features(commands: Commands) -> None:
     commands.shows("features downgrade --feature metadata.version=4.0", "INVALID_UPDATE_VERSION", 1)
 
 
-@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL | STABLE_LEADERS, start=False)
 def administration_needs_no_kafka_scripts(cluster: Cluster) -> list[str]:
     for node in cluster.nodes:
         node.settings["log.dirs"] = f"{node.data},{node.folder / 'second'}"

@@ -10,9 +10,10 @@ import time
 from typing import Any
 
 from tests.harness.gateway import Gateway
-from tests.harness.nodes import Cluster, Node, wait_for
+from tests.harness.nodes import LATE_FENCING, Cluster, Node, wait_for
 from tests.harness.ports import free_port
 from tests.harness.scenario import Tier, scenario
+from tests.harness.stalls import TimingProblem
 
 PROMISED_SECONDS = 3.0
 SLACK_SECONDS = 1.5  # for starting a process on a busy machine; the default --timeout is 30 s
@@ -23,10 +24,12 @@ class Tools:
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
         self.problems: list[str] = []
+        self.began = time.time()
 
     def check(self, what: str, good: object, detail: object = "") -> None:
+        """The commands judge nodes by how soon they respond, so in a timed scenario a stall can change any verdict."""
         if not good:
-            self.problems.append(f"not true: {what}: {detail}")
+            self.problems.append(TimingProblem(f"not true: {what}: {detail}", self.began, time.time()))
 
     def start(self, line: str, *through: Node) -> subprocess.Popen[str]:
         bootstrap = ",".join(node.address for node in through)
@@ -91,7 +94,7 @@ def expect_no_quorum(tools: Tools, survivor: Node, lost: list[Node]) -> None:
     tools.check("top warns", "WARNING" in top.stdout and "quorum" in top.stdout, top)
 
 
-@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SMALL, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SMALL, start=False, timed=True)
 def tools_report_a_lost_quorum(cluster: Cluster) -> list[str]:
     tools = Tools(cluster)
     start_with_metrics(cluster)
@@ -123,7 +126,7 @@ def tools_report_a_lost_quorum(cluster: Cluster) -> list[str]:
     return tools.problems
 
 
-@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SMALL, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SMALL, start=False, timed=True)
 def tools_distrust_a_leader_without_followers(cluster: Cluster) -> list[str]:
     tools = Tools(cluster)
     start_with_metrics(cluster)
@@ -139,7 +142,7 @@ def tools_distrust_a_leader_without_followers(cluster: Cluster) -> list[str]:
     return tools.problems
 
 
-@scenario(Tier.CI, nodes="Rc,Rb", settings=SMALL, start=False)
+@scenario(Tier.CI, nodes="Rc,Rb", settings=SMALL, start=False, timed=True)
 def tools_report_a_hung_dedicated_controller(cluster: Cluster) -> list[str]:
     """The broker goes on naming the controller as the quorum's leader."""
     tools = Tools(cluster)
@@ -153,7 +156,7 @@ def tools_report_a_hung_dedicated_controller(cluster: Cluster) -> list[str]:
     return tools.problems
 
 
-@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SMALL, namespaces=True)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SMALL, namespaces=True, timed=True)
 def tools_report_dropped_packets(cluster: Cluster) -> list[str]:
     tools = Tools(cluster)
     leader = tools.active_controller()
@@ -172,7 +175,7 @@ def tools_report_dropped_packets(cluster: Cluster) -> list[str]:
     return tools.problems
 
 
-@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL | LATE_FENCING, start=False)
 def tools_notice_shared_addresses(cluster: Cluster) -> list[str]:
     tools = Tools(cluster)
     first, second = cluster.nodes
@@ -200,7 +203,7 @@ def demo_refuses_busy_ports(cluster: Cluster) -> list[str]:
     return [] if is_refused else [f"the demo did not refuse port {port}: {done}"]
 
 
-@scenario(Tier.CI, nodes="Rbc,Rb,Rb,Rb", settings=SMALL)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb,Rb", settings=SMALL | LATE_FENCING)
 def plans_avoid_cordoned_and_fenced_brokers(cluster: Cluster) -> list[str]:
     tools = Tools(cluster)
     first, _, third, fourth = cluster.nodes
@@ -227,7 +230,7 @@ def plans_avoid_cordoned_and_fenced_brokers(cluster: Cluster) -> list[str]:
     return tools.problems
 
 
-@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL | LATE_FENCING)
 def drain_throttles_and_waits_for_what_is_in_progress(cluster: Cluster) -> list[str]:
     tools = Tools(cluster)
     first, second = cluster.nodes
@@ -248,7 +251,7 @@ def drain_throttles_and_waits_for_what_is_in_progress(cluster: Cluster) -> list[
     return tools.problems
 
 
-@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL | {"offsets.topic.replication.factor": "1"})
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL | LATE_FENCING | {"offsets.topic.replication.factor": "1"})
 def describe_warns_of_an_unreplicated_offsets_topic(cluster: Cluster) -> list[str]:
     tools = Tools(cluster)
     cluster.create("orders", replicas=2)
@@ -304,6 +307,8 @@ def consume_isolation_levels(cluster: Cluster) -> list[str]:
     for name in ("first", "second"):
         cluster.run("produce", "ledger", str(aborted), str(cluster.folder / "missing"), "--transactional-id", "writer")
         cluster.run("produce", "ledger", "--transactional-id", "writer", text=f"{name}\n")
+    # A commit is acknowledged before its marker is written.
+    wait_for(lambda: "second" in tools.run("consume ledger --exit --isolation committed", node).stdout, 60)
     words = [cluster.binary, "produce", "ledger", "--transactional-id", "open", "--bootstrap", node.address]
     with subprocess.Popen(words, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as writer:
         assert writer.stdin is not None

@@ -7,7 +7,7 @@ import signal
 import subprocess
 
 from tests.harness.gateway import Gateway
-from tests.harness.nodes import Cluster, Node, end_with_parent, wait_for
+from tests.harness.nodes import Cluster, Node, end_with_parent, pause_process, wait_for
 from tests.harness.numbered_topic import await_isr, create, numbers, write
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.sql import PATIENCE_SECONDS, Checks, Running
@@ -78,7 +78,7 @@ def clients_skip_nothing_after_an_unclean_election(cluster: Cluster) -> list[str
 
         clients = (gateway.process, tail.process, consumer)
         for client in clients:
-            client.send_signal(signal.SIGSTOP)
+            pause_process(client)
         elect(cluster, short, whole)
         for client in clients:
             client.send_signal(signal.SIGCONT)
