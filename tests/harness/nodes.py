@@ -234,7 +234,7 @@ class Node:
             command = [self.binary or self.cluster.binary, "format", *words]
         else:
             command = [*JAVA, "kafka.tools.StorageTool", "format", *words]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=60, env=os.environ | self.environment)
+        done = subprocess.run(command, capture_output=True, text=True, timeout=START_SECONDS, env=os.environ | self.environment)
         if done.returncode != 0:
             raise RuntimeError(f"node {self.id} was not formatted: {done.stderr[-400:]}")
 
