@@ -12,7 +12,7 @@ from typing import TypeVar
 
 from tap import Tap, Traffic, hang_up, lose
 
-from tests.harness.nodes import Cluster, Node, Plan, process_of
+from tests.harness.nodes import START_SECONDS, Cluster, Node, Plan, process_of
 from tests.harness.runner import Tier
 
 T = TypeVar("T")
@@ -66,6 +66,7 @@ class Stage(Cluster):
     def __init__(self, binary: str, tested: str) -> None:
         """`tested` is the kind of the nodes that are written R: with A, Apache Kafka shows that a test wants the right thing."""
         super().__init__(binary, [], {"ringmain.session.timeout.ms": "6000"})  # taps are slow on a busy machine
+        self.settings["initial.broker.registration.timeout.ms"] = str(START_SECONDS * 1000)  # so is the start of a JVM
         self.tested = tested
         self.control, self.data = Traffic(), Traffic()  # to controllers, to brokers
         self.taps: dict[tuple[int, str], Tap] = {}
