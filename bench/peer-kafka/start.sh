@@ -1,5 +1,5 @@
 #!/bin/bash
-# Apache Kafka 4.3.1 from Maven Central as the other broker of `make bench`: one KRaft node on loopback, with the
+# Apache Kafka from Maven Central as the other broker of `make bench`: one KRaft node on loopback, with the
 # settings that its own documentation and performance tests use. usage: start.sh DIR; prints HOST:PORT:PID and leaves it
 # running. HEAP (1g), CPUS (for taskset), SETTINGS (key=value ...) and TLS_ADDRESS (of an SSL listener) may be given.
 #

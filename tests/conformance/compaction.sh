@@ -1,5 +1,5 @@
 #!/bin/bash
-# The same batches to Apache Kafka 4.3.1 and to Ringmain, compacted by both: what is read and what DumpLogSegments sees of
+# The same batches to Apache Kafka and to Ringmain, compacted by both: what is read and what DumpLogSegments sees of
 # the files is the same. usage: compaction.sh BINARY [SEED]
 set -u
 cd "$(dirname "$0")/../.."

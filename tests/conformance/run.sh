@@ -1,5 +1,5 @@
 #!/bin/bash
-# The same requests to Apache Kafka 4.3.1 and to Ringmain, answers compared. usage: run.sh BINARY [SEED]
+# The same requests to Apache Kafka and to Ringmain, answers compared. usage: run.sh BINARY [SEED]
 set -u
 cd "$(dirname "$0")/../.."
 binary=$(realpath "$1") seed=${2:-1}

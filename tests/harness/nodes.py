@@ -9,6 +9,7 @@ import ctypes
 import json
 import os
 import random
+import re
 import shutil
 import signal
 import socket
@@ -27,6 +28,8 @@ from tests.harness.ports import free_port
 from tests.harness.results import Skip
 
 TOP = Path(__file__).resolve().parents[2]
+KAFKA_VERSION: str = re.findall("<kafka>(.*)</kafka>", (TOP / "tests/support/kafka-pom.xml").read_text())[0]
+PREVIOUS_KAFKA, OLDEST_KAFKA = "4.3.1", "3.9.2"  # mixed clusters and the migration are also tested with these
 KAFKA = TOP / "build/kafka/libs"
 JAVA = ["java", "-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{KAFKA}/*"]
 START_SECONDS = 180
@@ -44,6 +47,15 @@ STABLE_LEADERS = {
 # The shards of a server with 64 CPUs. Small journals preallocate less, and so many threads on a few CPUs may stall.
 MANY_SHARDS = {"ringmain.shards": "52", "ringmain.journal.bytes": "262144", "ringmain.pin.threads": "false", **LATE_FENCING}
 CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGTRAP)
+
+
+def kafka_libs(version: str) -> Path:
+    """Where programs.install_kafka puts that version's jars."""
+    return KAFKA if version == KAFKA_VERSION else KAFKA.with_name(version)
+
+
+def java_with(version: str) -> list[str]:
+    return [*JAVA[:-1], f"{kafka_libs(version)}/*"]
 
 
 def end_with_parent() -> None:
@@ -231,9 +243,11 @@ class Node:
         path = self.write_properties()
         words = ["-t", self.cluster.id, "-c", str(path), *self.cluster.format_options, *options]
         if self.plan.kind == "R":
+            if self.cluster.kafka_version != KAFKA_VERSION and "--release-version" not in words:
+                words += ["--release-version", self.cluster.kafka_version.rpartition(".")[0]]
             command = [self.binary or self.cluster.binary, "format", *words]
         else:
-            command = [*JAVA, "kafka.tools.StorageTool", "format", *words]
+            command = [*java_with(self.cluster.kafka_version), "kafka.tools.StorageTool", "format", *words]
         done = subprocess.run(command, capture_output=True, text=True, timeout=START_SECONDS, env=os.environ | self.environment)
         if done.returncode != 0:
             raise RuntimeError(f"node {self.id} was not formatted: {done.stderr[-400:]}")
@@ -247,7 +261,7 @@ class Node:
 
     def command(self) -> list[str]:
         if self.plan.kind == "A":
-            return [*JAVA, "kafka.Kafka", str(self.write_properties())]
+            return [*java_with(self.cluster.kafka_version), "kafka.Kafka", str(self.write_properties())]
         start = [self.binary or self.cluster.binary, "start"]
         if self.options is None:
             return [*start, str(self.write_properties())]
@@ -362,6 +376,7 @@ class Cluster:
             **(settings or {}),
         }
         self.id = "AAAAAAAAAAAAAAAAAAAAAg"
+        self.kafka_version = KAFKA_VERSION  # of the Apache Kafka nodes and the feature levels; not of Java clients and tools
         self.format_options: list[str] = []
         self.client_options: list[str] = []  # of every command; Kafka's tools get the first two, --command-config FILE
         self.client_settings: dict[str, str] = {}  # of librdkafka, for a Load

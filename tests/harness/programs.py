@@ -10,7 +10,7 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.harness.nodes import KAFKA, TOP, Cluster
+from tests.harness.nodes import KAFKA, TOP, Cluster, kafka_libs
 
 PREVIOUS_RELEASE = "722165f"
 
@@ -72,6 +72,12 @@ def python_with(name: str, *packages: str) -> Path:
             _run(target / "bin/pip", "install", "--quiet", "--no-compile", "--disable-pip-version-check", *packages)
             installed.write_text(" ".join(packages))
     return target
+
+
+def install_kafka(version: str) -> Path:
+    """The folder with the jars of that version of Apache Kafka."""
+    _run(TOP / "tests/support/kafka_jars.sh", version)
+    return kafka_libs(version)
 
 
 def maven_file(coordinate: str) -> Path:

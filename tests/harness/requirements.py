@@ -10,7 +10,7 @@ import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
-from tests.harness.nodes import KAFKA, TOP
+from tests.harness.nodes import TOP
 from tests.harness.programs import PREVIOUS_RELEASE
 
 
@@ -38,7 +38,7 @@ def succeeds(*command: str, text: str = "") -> bool:
 def is_met(need: Need) -> bool:
     match need:
         case Need.KAFKA:
-            return succeeds("java", "-version") and ((KAFKA / ".complete").exists() or succeeds(str(TOP / "tests/support/kafka_jars.sh")))
+            return succeeds("java", "-version") and succeeds(str(TOP / "tests/support/kafka_jars.sh"))
         case Need.MINIO:
             return succeeds(str(TOP / "tests/support/minio.sh"))
         case Need.KERBEROS:

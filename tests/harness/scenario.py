@@ -16,7 +16,8 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from tests.harness.network import Network, enter_private_loopback
-from tests.harness.nodes import Cluster, Plan
+from tests.harness.nodes import KAFKA_VERSION, Cluster, Plan
+from tests.harness.programs import install_kafka
 from tests.harness.requirements import Need, is_met
 from tests.harness.results import Skip
 from tests.harness.runner import Case, Tier, name_of
@@ -41,8 +42,11 @@ class Scenario:
     seconds: int
     prepare: Callable[[], object] | None
     timed: bool
+    kafka: str
 
     def run(self, binary: str) -> list[str]:
+        if self.kafka != KAFKA_VERSION:
+            install_kafka(self.kafka)
         if self.prepare is not None:
             self.prepare()
         attempt = 1
@@ -60,6 +64,7 @@ class Scenario:
         plans = Plan.read(DEFAULT_NODES if self.nodes is None else self.nodes)
         monitor = StallMonitor() if may_repeat else contextlib.nullcontext()
         with monitor as stalls, Cluster(binary, plans, dict(self.settings), network) as cluster:
+            cluster.kafka_version = self.kafka
             if self.proxies:
                 cluster.add_proxies()
             if self.start and plans:
@@ -73,7 +78,7 @@ class Scenario:
 
     def case(self, binary: str) -> Case:
         needs = self.needs + (Need.KAFKA,) * ("A" in (self.nodes or "")) + (Need.NAMESPACES,) * self.namespaces
-        name = name_of(self.function) + (f"[{self.nodes}]" if self.nodes else "")
+        name = name_of(self.function) + (f"[{self.nodes}]" if self.nodes else "") + f"[{self.kafka}]" * (self.kafka != KAFKA_VERSION)
         return Case(name, self.tier, needs, self.seconds, lambda: self.run(binary))
 
 
@@ -92,6 +97,7 @@ def scenario(
     seconds: int = 400,
     prepare: Callable[[], object] | None = None,
     timed: bool = False,
+    kafka: str = KAFKA_VERSION,
 ) -> Callable[[Function], Function]:
     """
     needs       what the scenario itself uses; Apache Kafka nodes and namespaces add their own requirements
@@ -102,17 +108,20 @@ def scenario(
     namespaces  each node has a network namespace, for Cluster.isolate and Cluster.unplug
     prepare     runs first, while packages can still be downloaded; the scenario itself has only a loopback interface
     timed       it is repeated, within `seconds`, if stalls of the machine explain its problems (stalls.py)
+    kafka       the version of the Apache Kafka nodes; Ringmain nodes are formatted with its feature levels
     """
 
     def register(function: Function) -> Function:
         _SCENARIOS.append(
-            Scenario(function, tier, tuple(needs), nodes, settings or {}, start, proxies, namespaces, seconds, prepare, timed))
+            Scenario(function, tier, tuple(needs), nodes, settings or {}, start, proxies, namespaces, seconds, prepare, timed, kafka))
         return function
 
     return register
 
 
-def cases(binary: str, nodes: str | None = None) -> list[Case]:
-    """With `nodes`: the scenarios that do not name their own nodes, on these."""
+def cases(binary: str, nodes: str | None = None, kafka: str | None = None) -> list[Case]:
+    """With `nodes`: the scenarios that do not name their own nodes, on these. Likewise with `kafka`."""
     chosen = _SCENARIOS if nodes is None else [dataclasses.replace(each, nodes=nodes) for each in _SCENARIOS if each.nodes is None]
+    if kafka is not None:
+        chosen = [dataclasses.replace(each, kafka=kafka) for each in chosen if each.kafka == KAFKA_VERSION]
     return [each.case(binary) for each in chosen]

@@ -15,10 +15,11 @@ sys.path[0] = str(HERE.parents[1])
 
 from tests.harness import network
 from tests.harness.nodes import Cluster, Plan
+from tests.harness.programs import install_kafka
 from tests.harness.requirements import Need, missing
 from tests.harness.results import Results
 from tests.suites import packages
-from tests.suites.suites import SUITES, Suite
+from tests.suites.suites import KAFKA_VERSION, SUITES, Suite
 
 
 def reason_not_applicable(suite: str, test: str) -> str:
@@ -47,9 +48,13 @@ def start_nodes(cluster: Cluster, suite: Suite) -> None:
 def run(suite: Suite, arguments: argparse.Namespace, results: Results) -> None:
     packages.FOLDER.mkdir(parents=True, exist_ok=True)
     suite.prepare()
+    if arguments.oracle:
+        install_kafka(KAFKA_VERSION)
     suite.log.write_text("")
     network.enter_private_loopback()
     with Cluster(arguments.binary, [Plan("A" if arguments.oracle else "R", "bc")] * suite.nodes) as cluster:
+        if arguments.oracle:
+            cluster.kafka_version = KAFKA_VERSION
         start_nodes(cluster, suite)
         for test, outcome in suite.run(cluster, arguments.tests):
             if outcome == "skipped":

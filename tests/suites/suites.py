@@ -11,7 +11,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from tests.harness.nodes import JAVA, KAFKA, TOP, Cluster, Node, end_with_parent, wait_for
+from tests.harness.nodes import JAVA, TOP, Cluster, Node, end_with_parent, kafka_libs, wait_for
+from tests.harness.programs import install_kafka
 from tests.suites import packages
 
 KAFKA_VERSION = "4.3.1"
@@ -71,7 +72,7 @@ def write_script(path: Path, text: str) -> None:
 
 
 def java_command() -> str:
-    return " ".join(JAVA[:-1]) + f' "{KAFKA}/*:$CLASSPATH"'
+    return " ".join(JAVA[:-1]) + f' "{kafka_libs(KAFKA_VERSION)}/*:$CLASSPATH"'
 
 
 class GoSuite(Suite):
@@ -220,7 +221,7 @@ class Librdkafka(Suite):
 
     def prepare(self) -> None:
         self.folder = packages.npm_package("@confluentinc/kafka-javascript", "1.10.1") / "deps/librdkafka"
-        packages.run(TOP / "tests/support/kafka_jars.sh")
+        install_kafka(KAFKA_VERSION)
         if not (self.folder / "Makefile.config").exists():
             packages.run("./configure", "--no-download", "--disable-optimization", "--disable-curl", "--disable-gssapi", cwd=self.folder)
         packages.run("make", f"-j{os.cpu_count()}", "libs", cwd=self.folder)

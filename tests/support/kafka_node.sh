@@ -1,4 +1,4 @@
-# Sourced by test scripts: one Apache Kafka 4.3.1 KRaft node (broker and controller) on loopback, the oracle.
+# Sourced by test scripts: one Apache Kafka KRaft node (broker and controller) on loopback, the oracle.
 #   kafka_start DIR [key=value ...]   sets kafka_pid, kafka_address, kafka_controller; needs build/kafka/libs (kafka_jars.sh)
 #   kafka_stop
 kafka_start() {
