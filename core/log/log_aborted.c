@@ -125,7 +125,7 @@ enum err log_each_aborted(struct log *log, struct segment *segment, txn_visit vi
     struct txn_file index = txn_file_of(log->directory, segment);
     if (index.count > 0 && log_is_stalled(log))
         return ERR_AGAIN;
-    enum err err = txn_file_each(io_fs(log->io), &index, visit, context);
+    enum err err = txn_file_each(log_fs(log), &index, visit, context);
     aborted_note_checked(log, segment, err);
     for (int32_t i = 0; err == ERR_OK && i < segment->aborted_count; i++)
         visit(context, index.count + i, &segment->aborted[i]);
@@ -157,7 +157,7 @@ enum err log_reserve_aborted(struct log *log, const struct log_piece *pieces, in
         more += pieces[i].ends_aborted;
     if (more == 0)
         return ERR_OK;
-    enum err err = log_load_aborted(log, io_fs(log->io), log_active(log));
+    enum err err = log_load_aborted(log, log_fs(log), log_active(log));
     return err == ERR_OK ? reserve(log, log_active(log), more) : err;
 }
 
@@ -625,9 +625,9 @@ enum err log_read_aborted(struct log *log, const struct log_read *read, struct l
         if (!aborted_has_stable_paths(log) || log_is_stalled(log)) {
             err = ERR_AGAIN;
         } else if (index.count == 0) {
-            err = log_load_aborted(log, io_fs(log->io), search.segment);
+            err = log_load_aborted(log, log_fs(log), search.segment);
         } else {
-            err = txn_file_search(io_fs(log->io), &index, &search.query);
+            err = txn_file_search(log_fs(log), &index, &search.query);
             search.query.offset = search.segment->aborted[0].last_offset;
         }
     }

@@ -169,7 +169,7 @@ static enum err export_note_batches(struct log_export_scan *scan, struct log *lo
         if (header->attributes & BATCH_CONTROL)
             bytes = slice_of(scan->markers[marker++], size_min(header->size, EXPORT_MARKER_BYTES));
         if (export->observer->batch(export->observer, header, bytes, &aborted) && export->repairs_txn_index &&
-            log_replay_aborted(log, io_fs(log->io), &scan->shadow, &aborted) != ERR_OK)
+            log_replay_aborted(log, log_fs(log), &scan->shadow, &aborted) != ERR_OK)
             return ERR_NO_MEMORY;
         pos += (int64_t)header->size;
     }
@@ -186,7 +186,7 @@ static enum err export_build_indexes(struct log_export_scan *scan, struct log *l
     struct log_export *export = scan->export;
     struct segment *segment = export->_segment;
     struct segment_image image;
-    enum err err = log_load_aborted(log, io_fs(log->io), segment);
+    enum err err = log_load_aborted(log, log_fs(log), segment);
     if (export->repairs_txn_index &&
         (err == ERR_CORRUPT || (err == ERR_OK && segment->aborted_is_corrupt && log->aborted.saves == 0))) {
         log_replace_aborted(log, segment, &scan->shadow);

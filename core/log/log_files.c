@@ -1,4 +1,5 @@
 /* Opens, closes and deletes the files of segments. */
+#include "core/log/follower/log_follow.h"
 #include "core/log/log_internal.h"
 #include "io/base/duration.h"
 #include "io/base/interval.h"
@@ -33,21 +34,12 @@ static void clamp_to_file_size(struct log *log, struct segment *segment)
         segment->settled_pos = segment->size;
 }
 
-void log_watch_stall(struct log *log, const _Atomic(bool) *is_stalled)
-{
-    log->is_stalled = is_stalled;
-}
-
-bool log_is_stalled(const struct log *log)
-{
-    return log->is_stalled != NULL && *log->is_stalled;
-}
-
 enum err log_open_file(struct log *log, const char *path, int flags, io_file *file)
 {
     if (log_is_stalled(log))
         return ERR_AGAIN;
-    enum err err = io_open_now(log->io, path, flags, file);
+    enum err err =
+        log->drive != NULL ? fs_open(log_fs(log), path, flags, file) : io_open_now(log->io, path, flags, file);
     if (err == ERR_NO_DESCRIPTOR && log->budget != NULL) {
         log->budget->lacked_ns = io_now_ns(log->io);
         log->budget->lacks_descriptors = true;
@@ -94,8 +86,8 @@ enum err log_rename_deleted(struct log *log, const struct segment *segment)
     for (size_t i = 0; i < COUNT_OF(suffixes); i++) {
         if (!segment_path(log->directory, segment->base_offset, suffixes[i], path) || !deleted_path(path, deleted))
             continue;
-        enum err err = fs_rename(io_fs(log->io), path, deleted);
-        if (i > 0 || err == ERR_NOT_FOUND) /* another program may have deleted it already */
+        enum err err = fs_rename(log_fs(log), path, deleted);
+        if ((i > 0 && err != ERR_AGAIN) || err == ERR_NOT_FOUND) /* an overdue call or another program has done it */
             continue;
         renamed = err;
         if (err != ERR_OK)
@@ -220,6 +212,8 @@ void log_tick(struct log *log, int64_t now_ms)
     enum { IDLE_NS = 60 * NS_PER_SECOND };
     bool is_idle = true;
     log_drop_tails(log);
+    if (log->corruption.unmarked_offset >= 0)
+        (void)log_mark_for_repair(log, log->corruption.unmarked_offset);
     if (log->deletion.is_deferred)
         log_drop_waiting(log);
     LIST_EACH(link, &log->deletion.segments)

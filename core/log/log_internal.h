@@ -85,7 +85,7 @@ struct log {
     struct log_listener *listener;
     struct log_budget *budget;
     struct journal *journal;         /* NULL: none */
-    const _Atomic(bool) *is_stalled; /* log_stall.h; NULL: never */
+    struct log_drive *drive;         /* log_stall.h; may be NULL */
     struct list segments;            /* by base offset; the last one grows */
     int32_t segment_count;
     int32_t surveys; /* jobs in flight that look for damage */
@@ -129,6 +129,9 @@ enum err log_segment_file(struct log *log, struct segment *segment); /* that, an
 enum err log_roll(struct log *log) MUST_CHECK;                         /* a new segment at the end */
 enum err log_add_segment(struct log *log, int64_t base_offset) MUST_CHECK; /* the same, at any offset behind it */
 enum err log_mend_tail(struct log *log) MUST_CHECK;                    /* before anything is written behind the end */
+void log_write_continue(struct log_write *write); /* the overdue call that it has waited for has ended */
+enum err log_write_inline(struct log *log, const struct slice *pieces, int count, int64_t pos,
+                          int64_t *written) MUST_CHECK; /* to the open active segment */
 void log_draw_jitter(struct log *log);
 /* log_allocate.c; the first two are for the open active segment. */
 void log_allocate_ahead(struct log *log, size_t bytes); /* before an inline write of that size; 0: before another */

@@ -361,7 +361,7 @@ enum err log_open(struct io *io, struct fs *fs, const struct log_options *option
     log->budget = options->budget;
     list_init(&log->segments);
     list_init(&log->deletion.segments);
-    log->recovery.missing_front_offset = log->corruption.repair_offset = -1;
+    log->recovery.missing_front_offset = log->corruption.repair_offset = log->corruption.unmarked_offset = -1;
     log_draw_jitter(log);
     enum err err = ERR_NO_MEMORY;
     log->directory = mem_copy_string(mem, options->directory, strlen(options->directory));
@@ -380,7 +380,8 @@ static void close_segments(struct log *log, struct list *segments)
 {
     for (struct list *link; (link = list_pop_front(segments)) != NULL;) {
         struct segment *segment = SEGMENT_OF(link);
-        log_give_back_blocks(log, segment);
+        if (log->drive == NULL) /* a call must not outlive its log; a shutdown has no time limits */
+            log_give_back_blocks(log, segment);
         if (segment->file != IO_NONE)
             io_close_now(log->io, segment->file);
         segment->file = IO_NONE;

@@ -32,9 +32,10 @@ static enum err drop_below_start(struct log *log)
         err = log_rename_deleted(log, oldest);
         if (err == ERR_OK)
             log_take_out(log, oldest);
+        log->deletion.is_deferred = err == ERR_AGAIN;
     }
     log_trim_epochs(log);
-    return err;
+    return log->deletion.is_deferred ? ERR_OK : err;
 }
 
 void log_drop_waiting(struct log *log)
@@ -66,7 +67,7 @@ static int64_t newest_ms(struct log *log, struct segment *segment)
     if (segment->max_timestamp >= 0)
         return segment->max_timestamp;
     if (!segment_path(log->directory, segment->base_offset, ".log", path) ||
-        fs_info(io_fs(log->io), path, &info) != ERR_OK)
+        fs_info(log_fs(log), path, &info) != ERR_OK)
         return INT64_MAX;
     return info.modified_ms;
 }
@@ -80,7 +81,7 @@ int64_t log_last_written_ms(struct log *log)
         segment = SEGMENT_OF(segment->link.prev);
     if ((segment->max_timestamp < 0 && !segment->index_loaded) ||
         !segment_path(log->directory, segment->base_offset, ".log", path) ||
-        fs_info(io_fs(log->io), path, &info) != ERR_OK)
+        fs_info(log_fs(log), path, &info) != ERR_OK)
         return -1;
     bool is_older = segment->max_timestamp >= 0 && segment->max_timestamp < info.modified_ms;
     return is_older ? segment->max_timestamp : info.modified_ms;

@@ -45,7 +45,7 @@ static int64_t sealed_newest_ms(struct log *log, struct segment *segment, int64_
     if (segment->max_timestamp >= 0 && segment->max_timestamp <= now_ms)
         return segment->max_timestamp;
     bool is_known = !log_is_stalled(log) && segment_path(log->directory, segment->base_offset, ".log", path) &&
-                    fs_info(io_fs(log->io), path, &info) == ERR_OK;
+                    fs_info(log_fs(log), path, &info) == ERR_OK;
     return is_known ? info.modified_ms : INT64_MAX;
 }
 

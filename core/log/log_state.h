@@ -46,7 +46,8 @@ struct log_truncation_state {       /* log_truncate.c */
 struct log_corruption {        /* log_damage.c */
     struct log_damage *ranges; /* by offset */
     int32_t count, capacity;
-    int64_t repair_offset; /* log_repair.c; -1: not marked for repair */
+    int64_t repair_offset;   /* log_repair.c; -1: not marked for repair */
+    int64_t unmarked_offset; /* is to be marked when the drive responds; -1: none */
 };
 
 struct log_deletion_state { /* log_retain.c, log_files.c */

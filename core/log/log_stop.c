@@ -31,6 +31,9 @@ static enum err stop_failed(struct log *log, enum err err)
 
 static enum err stop_complete_files(struct log *log, struct fs *fs)
 {
+    if (log_has_overdue_call(log))
+        return ERR_AGAIN;
+    log_set_drive(log, NULL);
     if (log->sealed)
         return ERR_SEALED;
     struct write_buffer_range range = write_buffer_begin_write(log);

@@ -451,19 +451,33 @@ static void thread_write_done(struct log_write *log_write)
             answer(write->group.appends[i], error);
     }
     write_copy_fini(&write->copy, context->mem);
-    MEM_DELETE(context->mem, write);
+    partition_free_spare_write(context);
+    context->writes.spare = write;
     if (partition->_snapshots.awaits_write)
         partition->_context->listener->write_ended(partition);
     if (!list_empty(&partition->_appends.queued))
         partition_run_later(partition);
 }
 
-/* False: no memory; then it is written inline all the same. */
-static bool write_by_thread(struct partition *partition, struct append_group *group)
+/* An inline write that becomes overdue has to continue as a write by a thread, so the memory for that is kept ready. */
+static bool has_spare_write(struct partition_context *context)
 {
-    struct partition_write *write = mem_alloc(partition->_context->mem, sizeof(*write));
-    if (write == NULL)
-        return false;
+    if (context->writes.spare == NULL)
+        context->writes.spare = mem_alloc(context->mem, sizeof(*context->writes.spare));
+    return context->writes.spare != NULL;
+}
+
+void partition_free_spare_write(struct partition_context *context)
+{
+    if (context->writes.spare != NULL)
+        MEM_DELETE(context->mem, context->writes.spare);
+}
+
+/* is_overdue: the kernel may still read the requests, so a copy would not allow an early response. */
+static void write_by_thread(struct partition *partition, struct append_group *group, bool is_overdue, int appended)
+{
+    struct partition_write *write = partition->_context->writes.spare;
+    partition->_context->writes.spare = NULL;
     write->partition = partition;
     write->group = *group;
     write->write = (struct log_write){.done = thread_write_done,
@@ -471,13 +485,12 @@ static bool write_by_thread(struct partition *partition, struct append_group *gr
                                       .count = group->count,
                                       .leader_epoch = partition->leader_epoch};
     write->copy = (struct write_copy){0};
-    if (log_dirs_count(partition->_context->dirs) > 1)
+    if (log_dirs_count(partition->_context->dirs) > 1 && !is_overdue)
         write_copy_init(&write->copy, partition->_context->mem, group->appends, write->group.pieces, group->count);
     group->count = 0;
     partition->_appends.write = write;
     write_queue_begin(partition);
-    log_write(partition->log, &write->write);
-    return true;
+    log_resume_write(partition->log, &write->write, appended);
 }
 
 /* The error says that the batch may still reach the log. A coordinator keeps waiting until the broker shuts down: after
@@ -499,14 +512,23 @@ static void write_group(struct partition *partition, struct append_group *group)
     int appended = 0;
     if (group->count == 0)
         return;
-    if (group->path == WRITE_BY_THREAD && !log_can_buffer(partition->log, group->pieces, group->count) &&
-        write_by_thread(partition, group))
+    if (write_queue_drive(partition) != NULL && !has_spare_write(partition->_context)) {
+        finish_group(partition, group, 0, ERR_NO_MEMORY);
         return;
+    }
+    if (group->path == WRITE_BY_THREAD && !log_can_buffer(partition->log, group->pieces, group->count) &&
+        has_spare_write(partition->_context)) {
+        write_by_thread(partition, group, false, 0);
+        return;
+    }
     struct io *io = partition->_context->io;
     int64_t begin_ns = io_recent_ns(io);
     enum err err = partition_write_inline(partition, group->pieces, group->count, partition->leader_epoch, &appended);
     metrics_time(partition->_context->metrics, METRIC_TIME_APPEND, io_measure_ns(io) - begin_ns);
-    finish_group(partition, group, appended, err);
+    if (err == ERR_AGAIN && log_has_overdue_call(partition->log))
+        write_by_thread(partition, group, true, appended);
+    else
+        finish_group(partition, group, appended, err);
 }
 
 static void index_ready(struct log_index_waiter *waiter, enum err err)

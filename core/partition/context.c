@@ -8,7 +8,6 @@ enum err partition_context_init(struct partition_context *context)
 {
     wait_waker_init(&context->waker, context->io);
     list_init(&context->appends.queued);
-    write_queues_init(&context->writes);
     list_init(&context->flush.unflushed);
     list_init(&context->flush.short_interval);
     list_init(&context->flush.flushing);
@@ -19,14 +18,15 @@ enum err partition_context_init(struct partition_context *context)
     list_init(&context->idle.by_use);
     stalled_followers_init(context);
     context->appends.group = mem_alloc(context->mem, partition_group_bytes());
-    return context->appends.group == NULL ? ERR_NO_MEMORY : ERR_OK;
+    return context->appends.group == NULL ? ERR_NO_MEMORY : write_queues_init(context);
 }
 
 void partition_context_fini(struct partition_context *context)
 {
     io_timer_stop(context->io, &context->flush.timer);
     io_timer_stop(context->io, &context->stalls.timer);
-    io_timer_stop(context->io, &context->writes.timer);
+    write_queues_fini(context);
+    partition_free_spare_write(context);
     io_hook_stop(&context->appends.hook);
     if (context->follows.scratch != NULL)
         mem_free(context->mem, context->follows.scratch, follow_scratch_bytes());

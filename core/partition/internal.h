@@ -18,6 +18,7 @@ void partition_free(struct partition *partition); /* its log is closed */
 bool partition_may_be_elected(const struct partition *partition);
 
 /* append.c */
+void partition_free_spare_write(struct partition_context *context);
 size_t partition_group_bytes(void);
 void partition_run_later(struct partition *partition);        /* writes its queue at the end of this iteration */
 void partition_complete_appends(struct partition *partition); /* completes the appends that acks=all now allows */

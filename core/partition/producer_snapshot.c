@@ -109,7 +109,8 @@ static enum err snapshot_read_into(const struct partition *partition, const char
     if (!snapshot_path(directory, offset, path))
         return ERR_INVALID;
     /* It needs no limit: the shard has held these bytes beside the same state when it wrote them. */
-    enum err err = fs_read_file(io_fs(context->io), context->mem, path, SIZE_MAX, &bytes, &length);
+    struct fs *fs = partition->log != NULL ? log_fs(partition->log) : io_fs(context->io);
+    enum err err = fs_read_file(fs, context->mem, path, SIZE_MAX, &bytes, &length);
     if (err != ERR_OK)
         return err;
     err = producer_snapshot_read(state, slice_of(bytes, length));

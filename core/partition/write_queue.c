@@ -8,7 +8,6 @@ enum {
     /* A load is heavy from 40 MB/s or 2,500 writes per second. Below that, threads cost a few percent of a core. */
     HEAVY_COST = 4 << 20,
     COST_OF_WRITE = 16 << 10,
-    SLOW_NS = 100000000,
     CHECK_NS = 250000000,
     BLOCKED_NS = 2000000000,
 };
@@ -48,13 +47,15 @@ void write_queue_count(struct partition_context *context, uint64_t bytes)
     queues->is_heavy |= queues->window_cost >= HEAVY_COST;
 }
 
-static bool write_queue_allows_inline(struct partition_context *context, int dir)
+static bool write_queue_allows_inline(const struct partition *partition)
 {
+    struct partition_context *context = partition->_context;
     if (!has_several_dirs(context))
         return true;
     write_queue_advance_window(&context->writes, io_now_ns(context->io));
-    return context->writes.is_heavy && write_queue_blocked_ns(context, dir) < SLOW_NS &&
-           !log_dirs_is_stalled(context->dirs, dir);
+    /* A write that becomes overdue counts as the directory's write by a thread. */
+    return context->writes.is_heavy && context->writes.dirs[partition->_dir].running == 0 &&
+           !log_is_stalled(partition->log);
 }
 
 enum write_path write_queue_choose(struct partition *partition)
@@ -63,7 +64,7 @@ enum write_path write_queue_choose(struct partition *partition)
     struct write_queue *queue = &context->writes.dirs[partition->_dir];
     if (queue->is_blocked)
         return WRITE_REJECTED;
-    if (!log_is_over_budget(partition->log) && write_queue_allows_inline(context, partition->_dir))
+    if (!log_is_over_budget(partition->log) && write_queue_allows_inline(partition))
         return WRITE_INLINE;
     if (has_free_thread(context, queue))
         return WRITE_BY_THREAD;
@@ -143,9 +144,56 @@ static void write_queue_check(struct io_timer *timer)
     }
 }
 
-void write_queues_init(struct write_queues *queues)
+/* ---- drives ------------------------------------------------------------------------------------------------------ */
+
+struct write_drive {
+    struct log_drive drive;
+    struct log_dirs *dirs;
+    int dir;
+};
+
+static void write_queue_overdue_changed(struct log_drive *base, bool is_overdue)
 {
+    const struct write_drive *drive = CONTAINER_OF(base, struct write_drive, drive);
+    if (is_overdue)
+        log_dirs_begin_io(drive->dirs, drive->dir);
+    else
+        log_dirs_end_io(drive->dirs, drive->dir);
+}
+
+struct log_drive *write_queue_drive(const struct partition *partition)
+{
+    struct write_drive *drives = partition->_context->writes.drives;
+    return drives == NULL ? NULL : &drives[partition->_dir].drive;
+}
+
+enum err write_queues_init(struct partition_context *context)
+{
+    struct write_queues *queues = &context->writes;
     for (int dir = 0; dir < LOG_DIRS_MAX; dir++)
         list_init(&queues->dirs[dir].waiting);
     queues->timer.fire = write_queue_check;
+    if (!has_several_dirs(context))
+        return ERR_OK;
+    queues->drive_count = log_dirs_count(context->dirs);
+    queues->drives = mem_alloc_zero(context->mem, (size_t)queues->drive_count * sizeof(*queues->drives));
+    enum err err = queues->drives == NULL ? ERR_NO_MEMORY : ERR_OK;
+    for (int dir = 0; err == ERR_OK && dir < queues->drive_count; dir++) {
+        const struct log_drive drive = {.is_stalled = log_dirs_blocked_flag(context->dirs, dir),
+                                        .overdue_changed = write_queue_overdue_changed};
+        queues->drives[dir] = (struct write_drive){drive, context->dirs, dir};
+        err = log_drive_init(&queues->drives[dir].drive, context->io);
+    }
+    return err;
+}
+
+void write_queues_fini(struct partition_context *context)
+{
+    struct write_queues *queues = &context->writes;
+    io_timer_stop(context->io, &queues->timer);
+    if (queues->drives == NULL)
+        return;
+    for (int dir = 0; dir < queues->drive_count; dir++)
+        log_drive_fini(&queues->drives[dir].drive);
+    mem_free(context->mem, queues->drives, (size_t)queues->drive_count * sizeof(*queues->drives));
 }

@@ -3,17 +3,18 @@
  * A write on the event loop is the cheapest, but it blocks the shard if its file system waits for a hung drive or the
  * kernel throttles it. So a thread writes while the shard is over its budget of dirty bytes. On a broker with several
  * log directories it also does unless the shard's load is heavy, and always for a directory that is known to be slow.
+ * Under a heavy load the shard waits for the write, but only for a second (core/log/log_stall.h).
  * Each directory has a few threads at most; further partitions wait in its queue, in order of arrival.
  *
  * Invariant: a queue is empty unless all of its directory's threads are writing.
  * Core:      the owning shard.
- * Memory:    embedded in the partition context.
+ * Memory:    embedded in the partition context, except for the drives.
  */
 #ifndef RINGMAIN_CORE_PARTITION_WRITE_QUEUE_H
 #define RINGMAIN_CORE_PARTITION_WRITE_QUEUE_H
 
 #include "core/dirs/log_dirs.h"
-#include "io/reactor/io.h"
+#include "core/log/log_stall.h"
 
 struct partition;
 struct partition_context;
@@ -29,6 +30,9 @@ struct write_queue {
 };
 
 struct write_queues {
+    struct write_drive *drives; /* for each directory; NULL if there is only one */
+    int drive_count;
+    struct partition_write *spare; /* for a leader's next write by a thread; may be NULL */
     struct write_queue dirs[LOG_DIRS_MAX];
     struct io_timer timer;
     int64_t window_ns, window_cost;
@@ -42,7 +46,9 @@ enum write_path {
     WRITE_REJECTED,  /* the directory is blocked */
 };
 
-void write_queues_init(struct write_queues *queues);
+enum err write_queues_init(struct partition_context *context) MUST_CHECK;
+void write_queues_fini(struct partition_context *context);
+struct log_drive *write_queue_drive(const struct partition *partition); /* NULL if there is only one directory */
 enum write_path write_queue_choose(struct partition *partition) MUST_CHECK;
 void write_queue_begin(struct partition *partition);
 /* Runs the partitions that wait for the directory. Returns how long the directory's newest write has taken. */

@@ -226,7 +226,7 @@ static void come_online(struct partition *partition, struct shard_data_apply *ap
     }
     partition->_listener = (struct log_listener){.moved = partition_log_moved, .damaged = partition_log_corrupt};
     log_listen(partition->log, &partition->_listener);
-    log_watch_stall(partition->log, log_dirs_blocked_flag(partition->_context->dirs, partition->_dir));
+    log_set_drive(partition->log, write_queue_drive(partition));
     startup_check_log(partition);
     partition->high_watermark = first_watermark(partition);
     partition->state = PARTITION_ONLINE;

@@ -193,7 +193,7 @@ static enum err open_copy(struct partition_move *move)
         return err;
     copy->_listener = (struct log_listener){.moved = partition_log_moved, .damaged = partition_log_corrupt};
     log_listen(copy->log, &copy->_listener);
-    log_watch_stall(copy->log, log_dirs_blocked_flag(data->context.dirs, copy->_dir));
+    log_set_drive(copy->log, write_queue_drive(copy));
     copy->_snapshots.are_known = true;
     copy->state = PARTITION_ONLINE;
     return ERR_OK;

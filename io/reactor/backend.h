@@ -36,7 +36,11 @@ struct io_backend {
     void (*print)(struct io *io, const char *line, size_t length);     /* a whole line of diag; NULL: nobody reads */
     void (*post)(struct io *io, int target_shard, struct io_msg *msg); /* never the own shard */
     void (*job_start)(struct io *io, struct io_job *job);
+    /* For timed_fs.h. Waits for work(), which gets no memory. False: it is overdue; only then is done() called. */
+    bool (*job_run)(struct io *io, struct io_job *job);
 
+    enum err (*write_in_job)(struct io *io, io_file file, const struct slice *pieces, int count, int64_t pos,
+                             int64_t *written); /* write_now for another thread */
     enum err (*write_now)(struct io *io, io_file file, const struct slice *pieces, int count, int64_t pos,
                           int64_t *written);
     enum err (*read_now)(struct io *io, io_file file, void *buffer, size_t length, int64_t pos, size_t *got);

@@ -266,12 +266,12 @@ void io_stop(struct io *io);
 /* ---- blocking calls on the event loop ---------------------------------------------------------------------------- */
 
 /* A call that may wait for a disk belongs in a job. Apart from startup and shutdown, these are the exceptions. A new
- * one must be added here. A disk that hangs blocks the shard in any of them (replication/cluster/watchdog.h). Once a
- * log directory is known to be stalled (core/log/log_stall.h), only those marked with ! are still begun in it.
+ * one must be added here. On a broker with several log directories they have a time limit (core/log/log_stall.h),
+ * except for those marked with !. Without one, a disk that hangs blocks the shard (replication/cluster/watchdog.h).
  *
  *   on the data path, served from the page cache (the inline calls)
  *     append        pwritev2, and fallocate ahead of large writes, unless a thread writes
- *                   (core/partition/write_queue.h); ! after an allocation failure
+ *                   (core/partition/write_queue.h)
  *     write buffer  pwritev2 before a roll, and for readers other than Fetch (core/log/append/write_buffer.h)
  *     segment roll  open of the new file; ftruncate of the old one's preallocated blocks, also when a thread writes
  *     read          open of a closed segment or index; read of a .txnindex for tiering, or for the first abort
@@ -283,12 +283,11 @@ void io_stop(struct io *io);
  *     compaction    read of a segment's first header and transaction index; open of the cleaned segment
  *     catch-up      stat of a compacted follower's newest segment (core/partition/follower/refetch.c)
  *   rare, after a failure or a change of leader
- *     truncation    renames, a read of the producer snapshot and of the batches after the last index entry
- *                   and of the transaction index (core/log/follower/log_truncate.c)
- *     failed write  ! ftruncate of the partial batch
- *     corruption    ! creation and removal of the .damaged marker
- *     index         a rebuild of one that its job could not load
- *     offset gap    ! one fsync when a leader's log skips more than 2^31 offsets (core/log/append/log_append.c)
+ *     truncation    renames, a new empty segment, a read of the .txnindex (core/log/follower/log_truncate.c)
+ *     failed write  ftruncate of the partial batch
+ *     corruption    creation and removal of the .damaged marker
+ *     index         ! a rebuild of one that its job could not load
+ *     offset gap    one fsync when a leader's log skips more than 2^31 offsets (core/log/append/log_append.c)
  *     metadata log  ! log_open of the empty log that replaces a failed one (replication/quorum/quorum.c)
  *     upload        a read of the local producer snapshot if the remote one is lost or a transaction index is corrupt
  *                   (core/partition/local_start.h)

@@ -5,7 +5,7 @@
  * gives the same run. A blocked job frees its worker, as the real slow lane starts another thread.
  *
  * Calls of an event loop return at once, as if the page cache served them. Those that name a path, and blocking reads,
- * fsyncs and truncations, are reported to the harness. Inline appends and io_read_now are not.
+ * writes, fsyncs and truncations, are reported to the harness. A timed call (io/reactor/timed_fs.h) becomes overdue.
  *
  * Core: between events. The hang ends when the node is switched off.
  */

@@ -262,6 +262,21 @@ static void job_start(struct io *io, struct io_job *job)
     start_jobs(node);
 }
 
+/* The second that a real shard waits does not pass. */
+static bool job_run(struct io *io, struct io_job *job)
+{
+    struct sim_node *node = sim_shard_of(io)->node;
+    struct sim_thread *thread = NULL;
+    if (sim_drive_run_job(node->disk, job, &thread))
+        return true;
+    struct job_event *work = sim_new(sizeof(*work));
+    *work = (struct job_event){.event = {.node = node, .run = run_job, .drop = drop_job}, .job = job, .thread = thread};
+    job->_started_ns = io->now_ns;
+    io->stats.jobs++;
+    sim_event_at(node->sim, &work->event, sim_delay(node->sim, 0, HUNG_AGAIN_NS));
+    return false;
+}
+
 /* ---- files ----------------------------------------------------------------------------------------------------------
  */
 
@@ -273,6 +288,7 @@ static struct sim_disk *disk_of(struct io *io)
 static enum err write_now(struct io *io, io_file file, const struct slice *pieces, int count, int64_t pos,
                           int64_t *written)
 {
+    sim_drive_enter_file(disk_of(io), "pwritev2", file);
     for (int i = 0; i < count; i++) {
         size_t part = 0;
         enum err err = sim_disk_write(disk_of(io), file, pieces[i].data, pieces[i].length, pos + *written, &part);
@@ -429,6 +445,8 @@ static const struct io_backend sim_backend = {
     .random = random_u64,
     .post = post,
     .job_start = job_start,
+    .job_run = job_run,
+    .write_in_job = write_now,
     .write_now = write_now,
     .read_now = read_now,
     .allocate_now = allocate_now,

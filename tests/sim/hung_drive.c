@@ -1,6 +1,6 @@
 /* One log directory of a large machine hangs, but not the one with the metadata log. Topics must still be created,
- * checkpointed and deleted in the others, and no event loop may make a blocking call on the drive once the broker knows
- * that it is stalled. The hang ends by itself, during a shutdown, or with a power cut after the shutdown has begun. */
+ * checkpointed and deleted in the others, and no event loop may make a blocking call on the drive.
+ * The hang ends by itself, during a shutdown, or with a power cut after the shutdown has begun. */
 #include "core/dirs/log_dirs.h"
 #include "io/sim/sim_drive.h"
 #include "tests/sim/world.h"
@@ -25,8 +25,10 @@ static bool hung_drive_is_known(const struct hung_drive *hung)
 static void hung_drive_called_inline(struct sim_hang *hang, const char *call, const char *path)
 {
     struct hung_drive *hung = CONTAINER_OF(hang, struct hung_drive, hang);
-    if (hung_drive_is_known(hung))
-        world_fail(hung->world, "an event loop calls %s in a directory that is known to be stalled: %s", call, path);
+    /* A shutdown, and the opening of a replica that a job has just created, have no time limit (io/reactor/io.h). */
+    bool changes = strcmp(call, "open") != 0 && strcmp(call, "stat") != 0 && strcmp(call, "getdents") != 0;
+    if (hung_drive_is_known(hung) || (hung->world->host.state == HOST_READY && changes))
+        world_fail(hung->world, "an event loop calls %s on the hung drive: %s", call, path);
 }
 
 static struct fs *hung_drive_fs(const struct hung_drive *hung)

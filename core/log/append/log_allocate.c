@@ -42,7 +42,7 @@ static void log_preallocate_done(struct io_job *job)
         segment->allocation_retry_pos = end_pos;
     else if (!blocks->is_outdated && end_pos > segment->reserved_pos)
         segment->reserved_pos = end_pos;
-    if (segment != log_active(log) && !log_is_stalled(log)) /* it was rolled before the blocks were allocated */
+    if (segment != log_active(log) && segment->remove_ms == 0 && !log_is_stalled(log)) /* it was rolled meanwhile */
         log_give_back_blocks(log, segment);
     MEM_DELETE(log->mem, blocks);
     log_ref_release(&segment->ref);
@@ -78,7 +78,8 @@ void log_allocate_ahead(struct log *log, size_t bytes)
         return;
     int64_t chunk = segment->size / 2 < ALLOCATE_CHUNK ? segment->size / 2 : ALLOCATE_CHUNK;
     segment->allocated_pos = segment->size + chunk;
-    enum err ignored = io_allocate_now(log->io, segment->file, segment->size, chunk);
+    enum err ignored = log->drive != NULL ? fs_allocate(log_fs(log), segment->file, segment->size, chunk)
+                                          : io_allocate_now(log->io, segment->file, segment->size, chunk);
     MAYBE(ignored == ERR_OK);
 }
 
@@ -95,6 +96,6 @@ void log_give_back_blocks(struct log *log, struct segment *segment)
     if (segment->file == IO_NONE || segment->allocated_pos <= segment->size || segment->has_tail)
         return;
     log_forget_blocks(segment);
-    enum err ignored = fs_truncate(io_fs(log->io), segment->file, segment->size);
+    enum err ignored = fs_truncate(log_fs(log), segment->file, segment->size);
     MAYBE(ignored == ERR_OK); /* they stay until the segment is deleted */
 }

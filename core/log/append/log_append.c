@@ -75,7 +75,7 @@ enum err log_mend_tail(struct log *log)
     log_forget_blocks(segment);
     enum err err = log_segment_file(log, segment);
     if (err == ERR_OK)
-        err = fs_truncate(io_fs(log->io), segment->file, segment->size);
+        err = fs_truncate(log_fs(log), segment->file, segment->size);
     log->torn = err_is_shortage(err);
     if (err != ERR_OK && !log->torn)
         log->sealed = true;
@@ -159,7 +159,7 @@ static enum err roll_for(struct log *log, const struct log_piece *piece)
         return log_roll(log);
     enum err err = log_segment_file(log, log_active(log));
     if (err == ERR_OK)
-        err = fs_sync(io_fs(log->io), log_active(log)->file);
+        err = fs_sync(log_fs(log), log_active(log)->file);
     if (err == ERR_OK)
         err = log_add_segment(log, offset);
     else if (err == ERR_IO)
@@ -242,6 +242,8 @@ static enum err may_append(struct log *log, const struct log_piece *pieces, int 
     ASSERT(log->writing == NULL && log->truncation.running == NULL);
     if (log->sealed)
         return ERR_SEALED;
+    if (log_has_overdue_call(log))
+        return ERR_AGAIN;
     if (log->recent_next >= log->recent_count && log->recent_count < LOG_RECENT)
         make_recent(log);
     enum err err = log_mend_tail(log);
@@ -252,8 +254,9 @@ static enum err may_append(struct log *log, const struct log_piece *pieces, int 
 
 bool log_can_buffer(struct log *log, const struct log_piece *pieces, int count)
 {
-    return !log->torn && !log_is_over_budget(log) && log_can_append(log) && log_active(log)->file != IO_NONE &&
-           run_length(log, pieces, count, io_wall_ms(log->io)) == count && write_buffer_prepare(log, pieces, count);
+    return !log->torn && !log_has_overdue_call(log) && !log_is_over_budget(log) && log_can_append(log) &&
+           log_active(log)->file != IO_NONE && run_length(log, pieces, count, io_wall_ms(log->io)) == count &&
+           write_buffer_prepare(log, pieces, count);
 }
 
 enum err log_append(struct log *log, struct log_piece *pieces, int count, int32_t leader_epoch, int *appended)
@@ -292,6 +295,10 @@ bool log_is_writing(const struct log *log)
 static void write_end(struct log_write *write)
 {
     struct log *log = write->_log;
+    if (write->err == ERR_AGAIN && log_has_overdue_call(log)) {
+        log->drive->_waiting = write;
+        return;
+    }
     mem_free(log->mem, write->_joined, LOG_JOIN_BYTES);
     write->_joined = NULL;
     log->writing = NULL;
@@ -343,6 +350,8 @@ static void write_buffered(struct log_write *write)
 static enum err write_next(struct log_write *write)
 {
     struct log *log = write->_log;
+    if (log_has_overdue_call(log))
+        return ERR_AGAIN;
     if (log_has_buffered_bytes(log)) {
         write_buffered(write);
         return ERR_OK;
@@ -404,18 +413,32 @@ static void write_done(struct io_op *op)
         write_end(write);
 }
 
-void log_write(struct log *log, struct log_write *write)
+void log_write_continue(struct log_write *write)
 {
-    ASSERT(write->count > 0);
-    write->_log = log;
-    write->appended = 0;
-    write->_joined = NULL;
-    write->err = may_append(log, write->pieces, write->count, write->leader_epoch);
+    struct log *log = write->_log;
+    log->writing = NULL;
+    write->err = may_append(log, write->pieces + write->appended, write->count - write->appended, write->leader_epoch);
     if (write->err == ERR_OK)
-        write->err = write_next(write);
+        write->err = log->retired ? ERR_AGAIN : write_next(write);
     log->writing = write;
-    if (write->err != ERR_OK) {
+    if (write->err == ERR_AGAIN && log_has_overdue_call(log)) {
+        log->drive->_waiting = write;
+    } else if (write->err != ERR_OK) {
         write->_hook = (struct io_hook){.run = write_end_hook};
         io_at_turn_end(log->io, &write->_hook);
     }
+}
+
+void log_resume_write(struct log *log, struct log_write *write, int appended)
+{
+    ASSERT(appended < write->count && log->writing == NULL);
+    write->_log = log;
+    write->appended = appended;
+    write->_joined = NULL;
+    log_write_continue(write);
+}
+
+void log_write(struct log *log, struct log_write *write)
+{
+    log_resume_write(log, write, 0);
 }

@@ -235,7 +235,7 @@ static enum err write_buffer_write_through(struct log *log, const struct log_pie
         left -= slices[slice_count++].length;
     }
     int64_t pos = write_buffer_written_pos(segment), written = 0;
-    enum err err = io_write_now(log->io, segment->file, slices, slice_count, pos, &written);
+    enum err err = log_write_inline(log, slices, slice_count, pos, &written);
     *is_torn = err != ERR_OK && pos + written > segment->size;
     if (log->buffer != NULL && pos + written >= segment->size)
         log->buffer->written_pos = segment->size;
@@ -314,7 +314,7 @@ enum err write_buffer_write(struct log *log)
         return log->sealed ? ERR_SEALED : ERR_AGAIN;
     int64_t written = 0;
     struct write_buffer_range range = write_buffer_begin_write(log);
-    enum err err = io_write_now(log->io, range.file, &range.bytes, 1, range.pos, &written);
+    enum err err = log_write_inline(log, &range.bytes, 1, range.pos, &written);
     write_buffer_end_write(&range, err);
     return err;
 }

@@ -38,7 +38,7 @@ static bool first_timestamp(struct log *log, struct segment *segment, int64_t *t
     *timestamp = 0;
     if (segment->first_timestamp < 0 && segment->size > 0) {
         if (log_segment_file(log, segment) != ERR_OK ||
-            fs_read(io_fs(log->io), segment->file, bytes, sizeof(bytes), 0, &got) != ERR_OK ||
+            fs_read(log_fs(log), segment->file, bytes, sizeof(bytes), 0, &got) != ERR_OK ||
             batch_read_stored(bytes, got, &header) != ERR_OK)
             return false;
         segment->first_timestamp = header.max_timestamp;
@@ -163,7 +163,7 @@ static enum err collect_aborted(struct log *log, struct log_clean *clean)
     clean->_aborted_count = 0;
     LIST_EACH(link, &log->segments)
     {
-        enum err err = log_load_aborted(log, io_fs(log->io), SEGMENT_OF(link));
+        enum err err = log_load_aborted(log, log_fs(log), SEGMENT_OF(link));
         if (err != ERR_OK)
             return err;
         count += SEGMENT_OF(link)->aborted_first + SEGMENT_OF(link)->aborted_count;

@@ -63,6 +63,6 @@ enum err log_set_aside_segment(struct log *log, const struct segment *segment, i
     if (!segment_path(log->directory, segment->base_offset, ".log", from) ||
         !set_aside_path(log->directory, segment, time_ms, to))
         return ERR_INVALID;
-    enum err err = fs_rename(io_fs(log->io), from, to);
+    enum err err = fs_rename(log_fs(log), from, to);
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }

@@ -199,7 +199,7 @@ static void truncate_drain(struct log_truncation *truncation)
             return;
     }
     if (err == ERR_OK)
-        err = log_load_aborted(log, io_fs(log->io), segment);
+        err = log_load_aborted(log, log_fs(log), segment);
     if (err != ERR_OK) {
         truncate_finish(truncation, err);
         return;
@@ -413,10 +413,10 @@ static void truncate_segment(struct log *log, struct segment *segment, int64_t p
 /* Removes the records from an offset on from the segment's indexes. Changes nothing if it fails. */
 static enum err truncate_indexes(struct log *log, struct segment *segment, int64_t end_offset)
 {
-    enum err err = log_load_aborted(log, io_fs(log->io), segment);
+    enum err err = log_load_aborted(log, log_fs(log), segment);
     int32_t aborted = segment->aborted_first + segment->aborted_count;
     if (err == ERR_OK || err == ERR_CORRUPT)
-        err = log_cut_aborted(log, io_fs(log->io), segment, end_offset);
+        err = log_cut_aborted(log, log_fs(log), segment, end_offset);
     if (err != ERR_OK)
         return err;
     segment->aborted_is_stale |= segment->aborted_first + segment->aborted_count < aborted;
@@ -486,7 +486,7 @@ static enum err truncate_apply_end(struct log_truncation *truncation)
 static enum err truncate_create_empty(struct log_truncation *truncation)
 {
     struct log *log = truncation->_log;
-    struct fs *fs = io_fs(log->io);
+    struct fs *fs = log_fs(log);
     char path[SEGMENT_PATH_MAX], temporary[SEGMENT_PATH_MAX];
     io_file file;
     if (truncation->_empty != NULL)
@@ -507,16 +507,17 @@ static enum err truncate_create_empty(struct log_truncation *truncation)
     return ERR_OK;
 }
 
-static void truncate_unlink_indexes(struct log *log, int64_t base_offset)
+static enum err truncate_unlink_indexes(struct log *log, int64_t base_offset)
 {
     char path[SEGMENT_PATH_MAX];
     for (int i = 0; i < LOG_SEGMENT_FILES; i++) {
         if (strcmp(log_segment_files[i], ".log") == 0 ||
             !segment_path(log->directory, base_offset, log_segment_files[i], path))
             continue;
-        enum err ignored = fs_unlink(io_fs(log->io), path);
-        MAYBE(ignored == ERR_OK);
+        if (fs_unlink(log_fs(log), path) == ERR_AGAIN)
+            return ERR_AGAIN;
     }
+    return ERR_OK;
 }
 
 static enum err truncate_apply_restart(struct log_truncation *truncation)
@@ -534,14 +535,15 @@ static enum err truncate_apply_restart(struct log_truncation *truncation)
         return ERR_INVALID;
     /* Readers of the old segment have it open, so the rename does not affect them. */
     if (!truncation->_is_renamed)
-        err = fs_rename(io_fs(log->io), temporary, path);
+        err = fs_rename(log_fs(log), temporary, path);
+    if (err == ERR_NOT_FOUND) /* an overdue call may have renamed it */
+        err = fs_info(log_fs(log), path, &(struct fs_info){0});
     truncation->_is_renamed = err == ERR_OK;
-    if (err == ERR_OK && first->base_offset != truncation->offset)
-        err = log_rename_deleted(log, first);
+    if (err == ERR_OK)
+        err = first->base_offset != truncation->offset ? log_rename_deleted(log, first)
+                                                       : truncate_unlink_indexes(log, truncation->offset);
     if (err != ERR_OK)
         return err;
-    if (first->base_offset == truncation->offset)
-        truncate_unlink_indexes(log, truncation->offset);
     first->replaced = true;
     log_take_out(log, first);
     list_push_back(&log->segments, &truncation->_empty->link);

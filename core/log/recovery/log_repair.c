@@ -33,14 +33,20 @@ bool log_mark_for_repair(struct log *log, int64_t offset)
     int64_t before = log->corruption.repair_offset;
     if (log->sealed || log->retired || log->is_renamed || log->truncation.running != NULL)
         return false;
-    return log_mark_damaged(log, io_fs(log->io), offset) == ERR_OK && log->corruption.repair_offset != before;
+    if (log->corruption.unmarked_offset >= 0 && log->corruption.unmarked_offset < offset)
+        offset = log->corruption.unmarked_offset;
+    enum err err = log_mark_damaged(log, log_fs(log), offset);
+    log->corruption.unmarked_offset = err == ERR_AGAIN ? offset : -1;
+    return err == ERR_AGAIN || log->corruption.repair_offset != before;
 }
 
 void log_unmark_behind(struct log *log, int64_t offset)
 {
+    if (log->corruption.unmarked_offset >= offset)
+        log->corruption.unmarked_offset = -1;
     if (log->corruption.repair_offset < offset)
         return;
-    remove_mark(log, io_fs(log->io));
+    remove_mark(log, log_fs(log));
     log->corruption.repair_offset = -1;
 }
 

@@ -423,7 +423,10 @@ static void follow_append_step(struct partition_follow *follow)
     if (!follow_may_append(follow))
         return;
     if (refetch_is_needed(partition, follow)) {
-        follow_refetch(follow);
+        if (log_is_stalled(partition->log)) /* the log's age could not be read */
+            follow_finish(follow, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+        else
+            follow_refetch(follow);
         return;
     }
     struct log_batches *batches = &follow->_scratch->batches;
@@ -449,13 +452,15 @@ static void follow_append_step(struct partition_follow *follow)
         int count = follow_update_producers(follow);
         if (count == 0)
             break;
-        if (path == WRITE_BY_THREAD && !log_can_buffer(partition->log, batches->pieces, count)) {
+        bool is_inline = path == WRITE_INLINE || log_can_buffer(partition->log, batches->pieces, count);
+        if (is_inline)
+            err = partition_write_inline(partition, batches->pieces, count, -1, &appended);
+        if (!is_inline || (err == ERR_AGAIN && log_has_overdue_call(partition->log))) {
             follow->_write = (struct log_write){.done = follow_write_done, .pieces = batches->pieces, .count = count};
             write_queue_begin(partition);
-            log_write(partition->log, &follow->_write);
+            log_resume_write(partition->log, &follow->_write, appended);
             return;
         }
-        err = partition_write_inline(partition, batches->pieces, count, -1, &appended);
         if (!follow_written(follow, count, appended, err))
             break;
     }

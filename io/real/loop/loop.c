@@ -1,6 +1,7 @@
 /* The event loop of one shard, whichever backend it has: set-up, waking, one turn. */
 #include "io/real/loop/loop.h"
 
+#include "io/real/loop/call_thread.h"
 #include "io/real/loop/epoll_loop.h"
 #include "io/real/fs_posix.h"
 #include "io/real/http/http_lane.h"
@@ -46,6 +47,7 @@ enum err loop_open(struct loop *loop, const struct uring_features *features, cha
 
 void loop_close(struct loop *loop)
 {
+    call_thread_close(loop->call_thread);
     uring_close(loop);
     epoll_loop_close(loop);
     if (loop->wake_fd >= 0)
@@ -347,6 +349,8 @@ const struct io_backend loop_backend = {
     .random = random_u64,
     .post = post,
     .job_start = job_start,
+    .job_run = call_thread_run,
+    .write_in_job = loop_write_in_job,
     .write_now = loop_write_now,
     .read_now = loop_read_now,
     .allocate_now = loop_allocate_now,

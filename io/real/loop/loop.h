@@ -76,7 +76,8 @@ struct loop {
     struct mailbox *mailbox;
     struct slow_lane *slow_lane;
     struct write_lane write_lane;
-    struct http_lanes *http_lanes; /* NULL until the first HTTP request */
+    struct call_thread *call_thread; /* NULL until it is needed */
+    struct http_lanes *http_lanes;   /* NULL until the first HTTP request */
 
     struct {                      /* loop_workers.c */
         unsigned limit, file_ops; /* of threads; in flight */
@@ -154,6 +155,8 @@ enum err loop_open_pipe(struct loop *loop, char why[512]) MUST_CHECK;
 void loop_close_splice(struct loop *loop);
 
 /* loop_socket.c, loop_file.c, loop_send.c: the table's entries */
+enum err loop_write_in_job(struct io *io, io_file file, const struct slice *pieces, int count, int64_t pos,
+                           int64_t *written);
 enum err loop_write_now(struct io *io, io_file file, const struct slice *pieces, int count, int64_t pos,
                         int64_t *written);
 enum err loop_read_now(struct io *io, io_file file, void *buffer, size_t length, int64_t pos, size_t *got);

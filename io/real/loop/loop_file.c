@@ -22,8 +22,8 @@ static int gather(const struct slice *pieces, int count, int piece, size_t skip,
     return n;
 }
 
-enum err loop_write_now(struct io *io, io_file file, const struct slice *pieces, int count, int64_t pos,
-                        int64_t *written)
+enum err loop_write_in_job(struct io *io, io_file file, const struct slice *pieces, int count, int64_t pos,
+                           int64_t *written)
 {
     struct iovec vectors[PIECES_PER_CALL];
     int piece = 0;
@@ -36,9 +36,7 @@ enum err loop_write_now(struct io *io, io_file file, const struct slice *pieces,
         if (piece == count)
             return ERR_OK;
         int n = gather(pieces, count, piece, skip, vectors);
-        cutoff_count_write(&loop_of(io)->cutoff_table);
         ssize_t result = pwritev2(file, vectors, n, pos + *written, 0);
-        cutoff_count_write(&loop_of(io)->cutoff_table);
         if (result < 0 && errno == EINTR)
             continue;
         if (result < 0)
@@ -56,6 +54,15 @@ enum err loop_write_now(struct io *io, io_file file, const struct slice *pieces,
             }
         }
     }
+}
+
+enum err loop_write_now(struct io *io, io_file file, const struct slice *pieces, int count, int64_t pos,
+                        int64_t *written)
+{
+    cutoff_count_write(&loop_of(io)->cutoff_table);
+    enum err err = loop_write_in_job(io, file, pieces, count, pos, written);
+    cutoff_count_write(&loop_of(io)->cutoff_table);
+    return err;
 }
 
 /* In Linux 5.9 and 5.10, a read with RWF_NOWAIT may return 0 before the end of the file (readv(2), BUGS). */

@@ -101,9 +101,40 @@ def blocked_appends_do_not_stop_the_other_drive(cluster: Cluster) -> list[str]:
     return one_drive_hangs(cluster, bad, hang, {"ringmain.dirty.bytes": "0"})
 
 
+@contextlib.contextmanager
+def blocked_open(file: Path) -> Iterator[None]:
+    """A lease makes the broker's open of the file wait."""
+    file.touch()
+    with file.open() as leased:
+        fcntl.fcntl(leased, fcntl.F_SETSIG, signal.SIGURG)  # which is ignored, unlike SIGIO
+        fcntl.fcntl(leased, fcntl.F_SETLEASE, fcntl.F_RDLCK)
+        yield
+
+
+@scenario(Tier.CI, nodes="Rb,Rbc", settings=LATE_FENCING, start=False)
+def a_blocked_segment_roll_does_not_stop_the_other_drive(cluster: Cluster) -> list[str]:
+    node = cluster.node(1)
+    bad = node.folder / "bad"
+    node.settings |= {"log.dirs": f"{node.data},{bad}", "ringmain.shards": "1"}
+    cluster.start()
+    create_in(cluster, bad, node.data, {"followed": ([2, 1], ("--config", "segment.ms=1", *MIN_ISR), 1)})
+    cluster.query("config", "alter", "broker", "1", "--set", f"cordoned.log.dirs={bad}")
+    if not produce(cluster, "followed", "a\n"):
+        return ["the first record is not acknowledged"]
+    time.sleep(0.01)  # segment.ms
+    with blocked_open(bad / "followed-0" / f"{1:020}.log"):
+        if not produce(cluster, "followed", "b\n", "--acks", "1") or not wait_for(lambda: "a log directory is stalled" in node.log(), 20):
+            return ["the log does not name the directory"]
+        cluster.assign("created", [1])
+        if not produce(cluster, "created", "a\n"):
+            return ["a new topic on the other drive accepts no records"]
+    wait_for(lambda: produce(cluster, "followed", "c\n"), 60)
+    return compare(cluster, "followed")
+
+
 @scenario(Tier.CI, nodes="Rb,Rbc,Rb", settings=LATE_FENCING, start=False)
 def a_shard_that_only_follows_and_blocks_in_a_segment_roll_gets_its_broker_fenced(cluster: Cluster) -> list[str]:
-    """A lease on the next segment's file blocks its open."""
+    """The broker has one log directory, so its calls have no time limit."""
     node = cluster.node(1)
     node.settings |= {"ringmain.shards": "1", "broker.session.timeout.ms": "1500", "broker.heartbeat.interval.ms": "100"}
     cluster.start()
@@ -111,12 +142,8 @@ def a_shard_that_only_follows_and_blocks_in_a_segment_roll_gets_its_broker_fence
     if not produce(cluster, "followed", "a\n"):
         return ["the first record is not acknowledged"]
     time.sleep(0.2)  # the shard's first poll
-    segment = node.data / "followed-0" / f"{1:020}.log"
-    segment.touch()
     cluster.excluded = [node]
-    with segment.open() as leased:
-        fcntl.fcntl(leased, fcntl.F_SETSIG, signal.SIGURG)  # which is ignored, unlike SIGIO
-        fcntl.fcntl(leased, fcntl.F_SETLEASE, fcntl.F_RDLCK)
+    with blocked_open(node.data / "followed-0" / f"{1:020}.log"):
         if not produce(cluster, "followed", "b\n", "--acks", "1"):
             return ["the second record is not acknowledged"]
         if not wait_for(lambda: "the event loop of a data shard is blocked" in node.log(), 20):

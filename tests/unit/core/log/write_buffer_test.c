@@ -2,6 +2,7 @@
  * Its journal delays only concurrent appends, and a follower leaves the page cache to the leaders. */
 #include "core/log/log_internal.h"
 #include "io/reactor/backend.h"
+#include "io/sim/sim_drive.h"
 #include "tests/unit/core/log/room.h"
 
 enum { CHUNK = 256 << 10, SMALL = 16000, MODEL_BYTES = 8 << 20, BATCHES_MAX = 4096, MS = 1000000 };
@@ -293,11 +294,43 @@ static void buffer_find_refused(struct log_find *find)
     assert_int_equal(find->err, ERR_AGAIN);
 }
 
+static _Atomic(bool) is_stalled;
+static int overdue_count;
+
+static void buffer_overdue_changed(struct log_drive *drive, bool is_overdue)
+{
+    overdue_count += is_overdue ? 1 : -1;
+}
+
+static void buffer_called_inline(struct sim_hang *hang, const char *call, const char *path)
+{
+    fail_msg("%s of %s blocks the event loop", call, path);
+}
+
+static void buffer_hang_drive(bool is_known)
+{
+    static struct sim_hang hang = {"/log", buffer_called_inline};
+    static struct log_drive drive;
+    drive = (struct log_drive){.is_stalled = &is_stalled, .overdue_changed = buffer_overdue_changed};
+    is_stalled = is_known;
+    assert_int_equal(log_drive_init(&drive, io), ERR_OK);
+    log_set_drive(tested, &drive);
+    sim_drive_hang(sim_node_disk(node), &hang);
+}
+
+static void buffer_end_hang(void)
+{
+    buffer_run_for(INT64_C(2000) * MS);
+    assert_true(overdue_count == 1 && log_is_busy(tested) && log_is_stalled(tested));
+    sim_drive_hang(sim_node_disk(node), NULL);
+    buffer_run_for(INT64_C(2000) * MS);
+    assert_true(overdue_count == 0 && !log_is_stalled(tested) && !log_is_sealed(tested));
+}
+
 static void a_search_by_timestamp_does_not_write_to_a_stalled_directory(void **state)
 {
-    static const _Atomic(bool) is_stalled = true;
     buffer_fill();
-    log_watch_stall(tested, &is_stalled);
+    buffer_hang_drive(true);
     struct log_find find = {.done = buffer_find_refused, .at = LOG_AT_MAX, .below = log_end_offset(tested)};
     log_find(tested, &find);
     buffer_run_for(INT64_C(10) * MS);
@@ -307,6 +340,71 @@ static void a_search_by_timestamp_does_not_write_to_a_stalled_directory(void **s
 static void buffer_write_done(struct log_write *write)
 {
     assert_int_equal(write->err, ERR_OK);
+}
+
+static void buffer_append_across_hang(void)
+{
+    int64_t end_offset = log_end_offset(tested);
+    struct log_piece piece = buffer_next_piece(CHUNK - 1000);
+    struct log_write write = {.done = buffer_write_done, .pieces = &piece, .count = 1};
+    buffer_hang_drive(false);
+    assert_int_equal(buffer_append(piece), ERR_AGAIN);
+    assert_true(log_has_overdue_call(tested));
+    log_resume_write(tested, &write, 0);
+    assert_int_equal(log_end_offset(tested), end_offset);
+    buffer_end_hang();
+    assert_true(write.appended == 1 && log_end_offset(tested) == end_offset + 1 && !log_is_writing(tested));
+}
+
+static void an_overdue_append_is_stored_once_when_the_drive_responds(void **state)
+{
+    buffer_fill();
+    buffer_append_across_hang();
+    buffer_expect_in_file(41);
+    assert_int_equal(buffer_file_size(), positions[41]);
+}
+
+static void an_append_waits_for_its_overdue_segment_roll(void **state)
+{
+    buffer_fill();
+    assert_int_equal(write_buffer_close(tested), ERR_OK);
+    config.segment_bytes = (int32_t)positions[40];
+    buffer_append_across_hang();
+    assert_true(log_segment_count(tested) == 2 && log_active(tested)->base_offset == 40);
+}
+
+static void an_overdue_roll_that_is_not_repeated_leaves_no_file(void **state)
+{
+    struct fs_info info;
+    buffer_produce(1);
+    buffer_hang_drive(false);
+    assert_int_equal(log_roll(tested), ERR_AGAIN);
+    buffer_end_hang();
+    assert_int_equal(fs_info(io_fs(io), "/log/00000000000000000001.log", &info), ERR_NOT_FOUND);
+}
+
+static void an_overdue_deletion_is_completed_when_the_drive_responds(void **state)
+{
+    buffer_produce(1);
+    assert_int_equal(log_roll(tested), ERR_OK);
+    buffer_produce(1);
+    flush(node, tested);
+    buffer_hang_drive(false);
+    assert_int_equal(log_advance_start(tested, 1), ERR_OK);
+    assert_int_equal(log_segment_count(tested), 2);
+    buffer_end_hang();
+    assert_int_equal(log_segment_count(tested), 1);
+}
+
+static void a_repair_mark_is_written_when_the_drive_responds(void **state)
+{
+    struct fs_info info;
+    buffer_produce(2);
+    buffer_hang_drive(false);
+    assert_true(log_mark_for_repair(tested, 1));
+    buffer_end_hang();
+    log_tick(tested, io_wall_ms(io));
+    assert_int_equal(fs_info(io_fs(io), "/log/00000000000000000001.damaged", &info), ERR_OK);
 }
 
 static void buffer_random_append(struct prng *prng)
@@ -458,6 +556,11 @@ int main(void)
         BUFFER_TEST(a_copy_that_ends_inside_a_batch_and_continues_later_has_a_hole),
         BUFFER_TEST(zeroed_blocks_are_corruption_and_not_a_hole),
         BUFFER_TEST(a_search_by_timestamp_does_not_write_to_a_stalled_directory),
+        BUFFER_TEST(an_overdue_append_is_stored_once_when_the_drive_responds),
+        BUFFER_TEST(an_append_waits_for_its_overdue_segment_roll),
+        BUFFER_TEST(an_overdue_roll_that_is_not_repeated_leaves_no_file),
+        BUFFER_TEST(an_overdue_deletion_is_completed_when_the_drive_responds),
+        BUFFER_TEST(a_repair_mark_is_written_when_the_drive_responds),
         cmocka_unit_test(random_operations_keep_every_read_and_every_durable_record_intact),
         BUFFER_TEST(concurrent_appends_share_journal_writes_and_a_lone_one_is_not_delayed),
         BUFFER_TEST(only_a_follower_without_readers_is_evicted_from_the_page_cache),

@@ -10,7 +10,7 @@
 
 static void set_stalled(bool is_stalled)
 {
-    dirs->dirs[0].stall.is_blocked = is_stalled;
+    dirs->dirs[first()->_dir].stall.is_blocked = is_stalled;
 }
 
 /* Three segments with one batch each, all of them closed. */
@@ -170,6 +170,7 @@ static int tear_down_responsive(void **state)
 
 int main(void)
 {
+    directory_count = 2; /* a broker's only directory is never stalled */
     const struct CMUnitTest tests[] = {
         MAY_STALL(retention_waits),
         MAY_STALL(the_log_start_offset_advances_and_its_segments_are_deleted_later),
