@@ -1,7 +1,7 @@
 #include "replication/cluster/lifecycle.h"
 
 #include "core/controller/node_ids.h"
-#include "core/dirs/log_dirs_cordon.h"
+#include "core/config/cordons.h"
 #include "core/wire/error.h"
 #include "io/base/duration.h"
 #include "io/reactor/diag.h"
@@ -235,12 +235,13 @@ static void lifecycle_build_heartbeat(struct lifecycle *lifecycle)
         if (log_dirs_is_offline(dirs, i) && !uuid_is_zero(log_dirs_id(dirs, i)))
             lifecycle->_offline[beat->offline_log_dirs.count++] = log_dirs_id(dirs, i);
     }
-    log_dirs_set_cordons(lifecycle->channel->node->dirs, lifecycle_config(lifecycle)->cordoned_log_dirs);
+    const char *cordons = lifecycle_config(lifecycle)->cordoned_log_dirs;
     if (lifecycle->state != LIFECYCLE_CATCHING_UP) { /* until then the dynamic setting is not known */
         beat->cordoned_log_dirs.items = lifecycle->_cordoned;
         beat->cordoned_log_dirs.count = 0;
         for (int i = 0; i < log_dirs_count(dirs); i++)
-            if (log_dirs_is_cordoned(dirs, i) && !uuid_is_zero(log_dirs_id(dirs, i)))
+            if (cordons_include(cordons, slice_from_string(log_dirs_path(dirs, i))) &&
+                !uuid_is_zero(log_dirs_id(dirs, i)))
                 lifecycle->_cordoned[beat->cordoned_log_dirs.count++] = log_dirs_id(dirs, i);
     }
     /* The metadata cannot record the loss of the last directory, because an empty list means no change. So this broker
