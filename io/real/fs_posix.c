@@ -93,12 +93,24 @@ int fs_posix_flags(int flags)
            ((flags & FS_TRUNCATE) != 0 ? O_TRUNC : 0) | ((flags & FS_DIRECT) != 0 ? O_DIRECT : 0);
 }
 
+/* Even with relatime, each read after a write updates the inode's access time. That waits for the file system's
+ * journal, also with RWF_NOWAIT, and so for the drive. Only a file's owner may use O_NOATIME (open(2), EPERM). */
+static int open_without_atime(const char *path, int flags)
+{
+    for (int extra = O_NOATIME;;) {
+        int fd = open(path, flags | extra, 0644);
+        if (fd < 0 && errno == EPERM && extra != 0)
+            extra = 0;
+        else if (fd >= 0 || errno != EINTR)
+            return fd;
+    }
+}
+
 static enum err posix_open(struct fs *fs, const char *path, int flags, io_file *file)
 {
-    int fd;
-    do
-        fd = open(path, fs_posix_flags(flags), 0644);
-    while (fd < 0 && errno == EINTR);
+    /* A refused O_NOATIME may already have created the file, so an exclusive creation could not be repeated. */
+    int fd = flags & FS_EXCLUSIVE ? (int)TEMP_FAILURE_RETRY(open(path, fs_posix_flags(flags), 0644))
+                                  : open_without_atime(path, fs_posix_flags(flags));
     if (fd < 0 && errno == EINVAL && (flags & FS_DIRECT) != 0)
         return ERR_UNSUPPORTED;
     if (fd < 0)
@@ -290,9 +302,14 @@ static bool entry_is_directory(DIR *directory, const struct dirent *entry)
 
 static enum err posix_list(struct fs *fs, const char *path, fs_visit visit, void *context)
 {
-    DIR *directory = opendir(path);
-    if (directory == NULL)
+    int fd = open_without_atime(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
         return last_error();
+    DIR *directory = fdopendir(fd);
+    if (directory == NULL) {
+        close(fd);
+        return ERR_NO_MEMORY;
+    }
     enum err err = ERR_OK;
     for (bool more = true; more;) {
         errno = 0;
