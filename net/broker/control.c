@@ -2,6 +2,7 @@
 
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns.h"
+#include "core/dirs/log_dirs_cordon.h"
 #include "core/meta/acl_index.h"
 #include "io/reactor/diag.h"
 #include "net/broker/node_tls.h"
@@ -100,6 +101,7 @@ static void control_publish(struct metadata_publisher *publisher, struct metadat
     struct control *control = CONTAINER_OF(publisher, struct control, publisher);
     ASSERT(control->publishing == NULL);
     control->publishing = image;
+    log_dirs_set_cordons(control->shard->broker->dirs, image->config->cordoned_log_dirs); /* for its new replicas */
     if (!shard_map_apply(control->shard->broker->shard_map, image))
         DIAG(control->shard->io, DIAG_WARN,
              "no memory to spread new partitions evenly over the shards; a restart spreads them", "offset=%lld",

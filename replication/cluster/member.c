@@ -1,6 +1,5 @@
 #include "replication/cluster/member.h"
 
-#include "core/dirs/log_dirs_cordon.h"
 #include "replication/cluster/event_log.h"
 
 #include <stdio.h>
@@ -24,7 +23,6 @@ void cluster_member_apply(struct cluster_member *member, const struct image *ima
     const struct image *before = metadata_current(member->node.metadata);
     if (before != NULL && metadata_is_active(member->node.metadata))
         event_log_write(member->node.io, before, image);
-    log_dirs_set_cordons(member->node.dirs, image->config->cordoned_log_dirs);
     leader_recovery_apply(&member->active.recovery);
     active_controller_track_brokers(&member->active);
     liveness_apply(&member->liveness, image);
