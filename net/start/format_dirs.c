@@ -152,6 +152,7 @@ static const struct {
     {"3.6-IV1", 13}, {"3.6-IV2", 14}, {"3.7-IV0", 15}, {"3.7-IV1", 16}, {"3.7-IV2", 17}, {"3.7-IV3", 18},
     {"3.7-IV4", 19}, {"3.8-IV0", 20}, {"3.9-IV0", 21}, {"4.0-IV0", 22}, {"4.0-IV1", 23}, {"4.0-IV2", 24},
     {"4.0-IV3", 25}, {"4.1-IV0", 26}, {"4.1-IV1", 27}, {"4.2-IV0", 28}, {"4.2-IV1", 29}, {"4.3-IV0", 30},
+    {"4.4-IV0", 31}, {"4.4-IV1", 32}, {"4.4-IV2", 33},
 };
 
 int16_t format_release(const char *name)
@@ -173,24 +174,25 @@ const char *format_release_name(int16_t version)
     return "?";
 }
 
-/* From which metadata.version on a new cluster has the feature (Kafka's bootstrapMetadataVersion). */
-static int16_t first_version(const char *feature)
+/* The level with which a new cluster of that metadata.version starts (Kafka's bootstrapMetadataVersion). */
+static int16_t format_default_level(const struct feature *feature, int16_t version)
 {
     static const struct {
         const char *name;
-        int16_t version;
-    } firsts[] = {{"group.version", 22},
-                  {"transaction.version", 24},
-                  {"eligible.leader.replicas.version", 26},
-                  {"share.version", 28},
-                  {"streams.version", 29}};
-    for (size_t i = 0; i < COUNT_OF(firsts); i++)
-        if (strcmp(firsts[i].name, feature) == 0)
-            return firsts[i].version;
-    return 0;
+        int16_t level, since;
+    } defaults[] = {
+        {"group.version", 1, 22}, {"transaction.version", 2, 24}, {"eligible.leader.replicas.version", 1, 26},
+        {"share.version", 1, 28}, {"streams.version", 1, 29},     {"share.version", 2, 31},
+    };
+    int16_t level = 0;
+    for (size_t i = 0; i < COUNT_OF(defaults); i++)
+        if (strcmp(defaults[i].name, feature->name) == 0 && version >= defaults[i].since &&
+            defaults[i].level <= feature->fresh)
+            level = defaults[i].level;
+    return level;
 }
 
-/* ---- 1: the feature is not listed; -2: its level is not a number. ------------------------------------------------ */
+/* -1: the feature is not listed; -2: its level is not a number. */
 static long wanted_level(const char *feature, const char *const *wanted, int count)
 {
     size_t length = strlen(feature);
@@ -234,7 +236,7 @@ bool format_levels(int16_t version, const char *const *wanted, int count, struct
         version = is_metadata && version == 0 ? known[i].fresh : version;
         long level = wanted_level(known[i].name, wanted, count);
         if (level == -1)
-            level = is_metadata ? version : version >= first_version(known[i].name) ? known[i].fresh : 0;
+            level = is_metadata ? version : format_default_level(&known[i], version);
         if (level < known[i].min || level > known[i].max) {
             snprintf(why, 512, "%s must be between %d and %d in this release", known[i].name, known[i].min,
                      known[i].max);

@@ -42,7 +42,7 @@ func register(id int32, life byte, change func(r *kmsg.BrokerRegistrationRequest
 		for _, name := range []string{"metadata.version", "group.version", "transaction.version", "eligible.leader.replicas.version",
 			"share.version", "streams.version", "kraft.version"} {
 			f := kmsg.NewBrokerRegistrationRequestFeature()
-			f.Name, f.MaxSupportedVersion = name, 30
+			f.Name, f.MaxSupportedVersion = name, 33
 			r.Features = append(r.Features, f)
 		}
 		if change != nil {

@@ -40,9 +40,9 @@ static void expect_levels_from(const char *path)
     char why[512] = "";
     sim_broker_open(&host, 1, settings, COUNT_OF(settings));
     sim_broker_stop(&host);
-    format(&host, path, 31);
+    format(&host, path, 99);
     assert_int_equal(sim_broker_try_boot(&host, why), ERR_UNSUPPORTED);
-    assert_non_null(strstr(why, "/a is formatted for metadata.version 31"));
+    assert_non_null(strstr(why, "/a is formatted for metadata.version 99"));
     format(&host, path, 30); /* of Kafka 4.3 */
     assert_int_equal(sim_broker_try_boot(&host, why), ERR_OK);
     while (!host.ready)

@@ -83,10 +83,10 @@ static void wait_ms(int64_t ms)
 static struct broker_registration_response enter(int32_t id, uint64_t incarnation)
 {
     static const struct register_broker_record_broker_feature features[] = {
-        {.name = SLICE_LITERAL("metadata.version"), .min_supported_version = 7, .max_supported_version = 29},
+        {.name = SLICE_LITERAL("metadata.version"), .min_supported_version = 7, .max_supported_version = 33},
         {.name = SLICE_LITERAL("transaction.version"), .max_supported_version = 2},
         {.name = SLICE_LITERAL("group.version"), .max_supported_version = 1},
-        {.name = SLICE_LITERAL("share.version"), .max_supported_version = 1},
+        {.name = SLICE_LITERAL("share.version"), .max_supported_version = 2},
         {.name = SLICE_LITERAL("streams.version"), .max_supported_version = 1},
         {.name = SLICE_LITERAL(CONTROLLER_ELR_FEATURE), .max_supported_version = 1}};
     struct register_broker_record_broker_endpoint listener = {
