@@ -17,6 +17,8 @@ static const struct default_setting group_settings[] = {
     {"consumer.assignment.interval.ms", "group.consumer.assignment.interval.ms", NULL, CONFIG_INT},
     {"consumer.heartbeat.interval.ms", "group.consumer.heartbeat.interval.ms", NULL, CONFIG_INT},
     {"consumer.session.timeout.ms", "group.consumer.session.timeout.ms", NULL, CONFIG_INT},
+    {"errors.deadletterqueue.copy.record.enable", NULL, "false", CONFIG_BOOL},
+    {"errors.deadletterqueue.topic.name", NULL, "", CONFIG_STRING},
     {"share.assignment.interval.ms", "group.share.assignment.interval.ms", NULL, CONFIG_INT},
     {"share.auto.offset.reset", NULL, "latest", CONFIG_STRING},
     {"share.delivery.count.limit", "group.share.delivery.count.limit", NULL, CONFIG_INT},

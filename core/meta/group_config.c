@@ -162,6 +162,17 @@ static bool group_config_set(const struct broker_config *broker, struct group_co
                  value < number.min ? "greater" : "less", *number.value);
         return *number.value == value;
     }
+    if (strcmp(setting->name, "errors.deadletterqueue.topic.name") == 0) {
+        bool is_reserved = text.length >= 2 && memcmp(text.data, "__", 2) == 0;
+        group->dead_letter_topic = is_reserved ? SLICE_NULL : text;
+        snprintf(why, CONFIG_WHY_SIZE, "%s: DLQ topic name must not start with '__'", setting->name);
+        return !is_reserved;
+    }
+    if (strcmp(setting->name, "errors.deadletterqueue.copy.record.enable") == 0) {
+        group->dead_letters_have_copies = words_equal(text, "true");
+        return group->dead_letters_have_copies || words_equal(text, "false") ||
+               group_config_refuse(setting, "Expected value to be either true or false", why);
+    }
     if (strcmp(setting->name, "share.auto.offset.reset") == 0)
         return group_parse_offset_reset(text, group) ||
                group_config_refuse(setting, "It must be earliest, latest or by_duration:PnDTnHnMn.nS", why);

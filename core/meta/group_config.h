@@ -20,6 +20,8 @@ enum group_offset_reset { GROUP_RESET_LATEST, GROUP_RESET_EARLIEST, GROUP_RESET_
 struct group_config {
     struct group_timing consumer, share, streams;
     int32_t share_record_lock_duration_ms, share_delivery_count_limit, share_partition_max_record_locks;
+    struct slice dead_letter_topic; /* points into the image; empty: none */
+    bool dead_letters_have_copies;
     enum group_offset_reset share_auto_offset_reset;
     int64_t share_reset_duration_ms; /* of GROUP_RESET_BY_DURATION */
     bool share_read_committed, share_renew_acknowledge_enable;

@@ -24,7 +24,7 @@
 enum share_action { SHARE_INITIALIZE, SHARE_READ, SHARE_WRITE, SHARE_DELETE, SHARE_SUMMARIZE, SHARE_ACTION_COUNT };
 
 /* The delivery state of a record, numbered as in the protocol. ACQUIRED is never stored. */
-enum share_delivery { SHARE_AVAILABLE = 0, SHARE_ACQUIRED = 1, SHARE_ACKNOWLEDGED = 2, SHARE_ARCHIVED = 4 };
+enum share_delivery { SHARE_AVAILABLE, SHARE_ACQUIRED, SHARE_ACKNOWLEDGED, SHARE_ARCHIVING, SHARE_ARCHIVED };
 
 struct share_key {
     struct slice group_id;

@@ -18,6 +18,11 @@ static bool run_is_locked(const struct share_run *run)
     return run->state == SHARE_ACQUIRED && run->change == SHARE_SETTLED;
 }
 
+static bool run_is_dead_letter(const struct share_run *run)
+{
+    return run->state == SHARE_ARCHIVING && run->change == SHARE_SETTLED;
+}
+
 /* ---- the array --------------------------------------------------------------------------------------------------- */
 
 bool window_reserve(struct share_window *window, int64_t more)
@@ -72,15 +77,17 @@ static bool runs_may_join(const struct share_run *one, const struct share_run *o
     if (one->change == SHARE_SETTLED && state_is_final(one->state))
         return true;
     return one->count == other->count && one->batch_first == other->batch_first &&
-           one->lock_until_ms == other->lock_until_ms && one->member == other->member &&
+           one->lock_until_ms == other->lock_until_ms && one->member == other->member && one->cause == other->cause &&
            one->next_state == other->next_state && one->is_acknowledgement == other->is_acknowledgement;
 }
 
 void window_tidy(struct share_window *window)
 {
     int32_t kept = 0;
+    window->has_dead_letters = false;
     RUNS_EACH(run, window)
     {
+        window->has_dead_letters |= run_is_dead_letter(run);
         if (kept == 0 && (state_is_final(run->state) || run->last < window->start_offset))
             window->start_offset = offset_max(window->start_offset, run->last + 1);
         else if (kept > 0 && runs_may_join(&window->_runs[kept - 1], run))
@@ -106,7 +113,7 @@ bool share_window_init(struct share_window *window, struct mem *mem, int64_t sta
         window_extend(window, batch->first_offset - 1);
         window_extend(window, batch->last_offset);
         struct share_run *run = &window->_runs[window->_count - 1];
-        run->state = (int8_t)(state_is_final(batch->delivery_state) ? batch->delivery_state : SHARE_AVAILABLE);
+        run->state = (int8_t)(batch->delivery_state == SHARE_ACQUIRED ? SHARE_AVAILABLE : batch->delivery_state);
         run->count = batch->delivery_count;
         run->batch_first = run->first;
         run->batch_last = run->last;
@@ -138,7 +145,10 @@ void share_window_skip_to(struct share_window *window, int64_t log_start_offset)
 {
     if (log_start_offset <= window->start_offset)
         return;
-    window->start_offset = log_start_offset;
+    window->start_offset = window->_log_start_offset = log_start_offset;
+    RUNS_EACH(run, window)
+    if (run->state == SHARE_ARCHIVING || run->next_state == SHARE_ARCHIVING)
+        window->start_offset = offset_min(window->start_offset, run->first);
     window_tidy(window);
 }
 
@@ -151,6 +161,10 @@ static void run_queue(const struct share_window *window, struct share_run *run, 
                                : is_released        ? SHARE_AVAILABLE
                                                     : SHARE_ARCHIVED);
     run->change = SHARE_QUEUED;
+    if (window->rules.has_dead_letter_queue && run->next_state == SHARE_ARCHIVED && type != SHARE_GAP) {
+        run->next_state = SHARE_ARCHIVING;
+        run->cause = type == SHARE_REJECT ? SHARE_CAUSE_REJECTED : SHARE_CAUSE_LIMIT;
+    }
 }
 
 bool share_acknowledgements_are_valid(const struct share_acknowledgement_batch *batches, int32_t count, bool is_renewal)
@@ -288,8 +302,43 @@ int64_t share_window_next_expiry(const struct share_window *window)
 bool share_window_is_quiet(const struct share_window *window)
 {
     RUNS_EACH(run, window)
-    if (run->state == SHARE_ACQUIRED || run->change != SHARE_SETTLED)
+    if (run->state == SHARE_ACQUIRED || run->state == SHARE_ARCHIVING || run->change != SHARE_SETTLED)
         return false;
+    return true;
+}
+
+/* ---- dead letters ------------------------------------------------------------------------------------------------ */
+
+int32_t share_window_dead_ranges(const struct share_window *window, struct share_dead_range *ranges, int32_t capacity)
+{
+    int32_t count = 0;
+    RUNS_EACH(run, window)
+    {
+        if (count == capacity || !run_is_dead_letter(run))
+            continue;
+        /* The cause is not stored. After a load it is inferred as in Kafka's SharePartition. */
+        bool is_rejected = run->cause == SHARE_CAUSE_UNKNOWN ? run->count < window->rules.delivery_limit
+                                                             : run->cause == SHARE_CAUSE_REJECTED;
+        ranges[count++] = (struct share_dead_range){run->first, run->last, run->count, is_rejected};
+    }
+    return count;
+}
+
+bool share_window_archive(struct share_window *window, const struct share_dead_range *ranges, int32_t count,
+                          int64_t last_offset)
+{
+    if (!window_reserve(window, 2 * (int64_t)count))
+        return false;
+    for (int32_t i = 0; i < count && ranges[i].first <= last_offset; i++) {
+        int32_t from = window_split(window, ranges[i].first);
+        int32_t to = window_split(window, offset_min(ranges[i].last, last_offset) + 1);
+        for (struct share_run *run = &window->_runs[from]; run != &window->_runs[to]; run++) {
+            ASSERT(run_is_dead_letter(run));
+            run->next_state = SHARE_ARCHIVED;
+            run->change = SHARE_QUEUED;
+        }
+    }
+    window_tidy(window);
     return true;
 }
 
@@ -341,6 +390,7 @@ static void window_settle(struct share_window *window, enum share_change change,
         run->is_acknowledgement = false;
     }
     window_tidy(window);
+    share_window_skip_to(window, window->_log_start_offset);
 }
 
 void share_window_end_write(struct share_window *window, bool is_stored)

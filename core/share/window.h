@@ -9,6 +9,9 @@
  *       ^                                   |    |   reject, gap
  *       +-- release, lock expiry, close ----+    +-----------> ARCHIVED, also by a release at the delivery limit
  *
+ * With a dead-letter queue (KIP-1191), a rejection and the delivery limit lead to ARCHIVING instead. Such a record is
+ * not finished, and stays in the window until share_window_archive.
+ *
  * Acquiring and renewing change only memory. Every other change is first *pending*: the records keep their state and
  * can be neither acquired nor acknowledged until share_window_begin_write has taken the change and
  * share_window_end_write has reported the result. If the write fails, an acknowledgement is undone, and the broker's
@@ -29,7 +32,7 @@ enum share_acknowledge_type { SHARE_GAP, SHARE_ACCEPT, SHARE_RELEASE, SHARE_REJE
 
 struct share_rules {
     int32_t lock_ms, delivery_limit, lock_limit;
-    bool may_renew;
+    bool may_renew, has_dead_letter_queue;
 };
 
 /* Neighbouring offsets with the same state. */
@@ -41,6 +44,7 @@ struct share_run {
     int16_t count;
     int8_t state, next_state;
     enum share_change { SHARE_SETTLED, SHARE_QUEUED, SHARE_WRITING } change : 8;
+    enum share_cause { SHARE_CAUSE_UNKNOWN, SHARE_CAUSE_REJECTED, SHARE_CAUSE_LIMIT } cause : 8; /* of ARCHIVING */
     bool is_acknowledgement; /* the change is a client's */
 };
 
@@ -48,6 +52,8 @@ struct share_window {
     struct mem *mem;
     struct share_rules rules;
     int64_t start_offset, end_offset;
+    bool has_dead_letters; /* share_window_dead_ranges would find some */
+    int64_t _log_start_offset;
     struct share_run *_runs;
     int32_t _count, _capacity;
 };
@@ -57,7 +63,7 @@ bool share_window_init(struct share_window *window, struct mem *mem, int64_t sta
                        struct share_batches stored) MUST_CHECK;
 void share_window_fini(struct share_window *window);
 void share_window_check(const struct share_window *window);
-/* Retention or DeleteRecords has removed everything below the offset. */
+/* Retention or DeleteRecords has removed everything below the offset. The start waits at ARCHIVING records. */
 void share_window_skip_to(struct share_window *window, int64_t log_start_offset);
 
 /* ---- acquiring --------------------------------------------------------------------------------------------------- */
@@ -107,7 +113,21 @@ int16_t share_window_acknowledge(struct share_window *window, struct share_ackno
 void share_window_release_member(struct share_window *window, uint64_t member);
 int64_t share_window_expire(struct share_window *window, int64_t now_ms); /* returns the number of offsets */
 int64_t share_window_next_expiry(const struct share_window *window);      /* INT64_MAX: none */
-bool share_window_is_quiet(const struct share_window *window);            /* no lock and no pending change */
+bool share_window_is_quiet(const struct share_window *window);            /* no lock, dead letter or pending change */
+
+/* ---- dead letters ------------------------------------------------------------------------------------------------ */
+
+struct share_dead_range {
+    int64_t first, last;
+    int16_t count;    /* of deliveries */
+    bool is_rejected; /* otherwise the records have reached the delivery limit */
+};
+
+/* The first ranges that are ARCHIVING without a pending change. Returns their number. */
+int32_t share_window_dead_ranges(const struct share_window *window, struct share_dead_range *ranges, int32_t capacity);
+/* Archives such ranges up to last_offset. False: no memory. */
+bool share_window_archive(struct share_window *window, const struct share_dead_range *ranges, int32_t count,
+                          int64_t last_offset) MUST_CHECK;
 
 /* ---- storing ----------------------------------------------------------------------------------------------------- */
 

@@ -94,6 +94,17 @@ static bool creation_is_throttled(const struct creation *creation)
     return !mutations.quota.admit(&mutations.quota, image->config->num_partitions);
 }
 
+static enum err creation_next_request(struct creation *creation, struct controller *controller)
+{
+    const struct auto_create *asked = creation->asked;
+    enum err err = controller_auto_request(controller, asked->names[creation->next++], &creation->request);
+    if (err == ERR_OK && asked->settings != NULL) {
+        creation->request.topics.items[0].configs.items = asked->settings;
+        creation->request.topics.items[0].configs.count = asked->setting_count;
+    }
+    return err;
+}
+
 /* Another node decides: with the settings that this one has for such a topic. */
 static void ask_next(struct creation *creation)
 {
@@ -102,7 +113,7 @@ static void ask_next(struct creation *creation)
     arena_reset(&creation->arena);
     struct controller controller = {.image = metadata_latest(control->metadata), .arena = &creation->arena};
     if (creation->next == creation->asked->count || creation_is_throttled(creation) ||
-        controller_auto_request(&controller, creation->asked->names[creation->next++], &creation->request) != ERR_OK) {
+        creation_next_request(creation, &controller) != ERR_OK) {
         finish(creation);
         return;
     }
@@ -134,8 +145,10 @@ static void create_next(struct creation *creation)
         struct controller controller = {.image = metadata_latest(control->metadata),
                                         .arena = &creation->arena,
                                         .ids = topic_ids_init(&ids, control->shard->io)};
-        struct slice name = creation->asked->names[creation->next++];
-        enum err err = controller_auto_create(&controller, name, &response);
+        struct slice name = creation->asked->names[creation->next];
+        enum err err = creation_next_request(creation, &controller);
+        if (err == ERR_OK)
+            err = controller_create_topics(&controller, &creation->request, &response);
         if (err == ERR_OK)
             tell_refused(control->shard->io, name, &response);
         if (err != ERR_OK || controller.records.count == 0)

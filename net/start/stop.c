@@ -142,7 +142,8 @@ static void stop_logs(struct boot *boot)
     struct io *io = boot_io(boot);
     boot->poll_timer.fire = stop_poll_image;
     if ((metadata_stop(boot->control.metadata) && control_monitor_is_idle(&boot->control) &&
-         tiering_is_stopped(boot->broker.tiering) && bucket_is_stopped(boot->control.bucket)) ||
+         !share_service_reads_logs(boot->control.share_service) && tiering_is_stopped(boot->broker.tiering) &&
+         bucket_is_stopped(boot->control.bucket)) ||
         io_timer_start(io, &boot->poll_timer, io_now_ns(io) + STOP_POLL_NS) != ERR_OK)
         stop_on_all(boot, stop_logs_here, logs_are_stopped);
 }

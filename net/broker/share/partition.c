@@ -54,6 +54,8 @@ static void share_configure(struct share_partition *partition)
                                                    .delivery_limit = config->share_delivery_count_limit,
                                                    .lock_limit = config->share_partition_max_record_locks,
                                                    .may_renew = config->share_renew_acknowledge_enable};
+    partition->window.rules.has_dead_letter_queue =
+        config->dead_letter_topic.length > 0 && dead_letters_are_enabled(share_owner(partition)->image);
 }
 
 /* ---- its life ---------------------------------------------------------------------------------------------------- */
@@ -84,6 +86,7 @@ static void share_drop(struct share_partition *partition)
                &partition->key);
     list_remove(&partition->_link);
     partition->phase = SHARE_DROPPED;
+    dead_letters_cancel(&partition->dead_letters);
     io_timer_stop(shard->shard->io, &partition->_timer);
     wait_queue_move(&partition->waits);
     share_complete_all(&partition->_queued, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
@@ -416,11 +419,12 @@ static bool share_is_quiet(const struct share_partition *partition)
 }
 
 /* The timer is always running, or has just fired, so starting it needs no memory. */
-static void share_set_timer(struct share_partition *partition)
+static void share_set_timer(struct share_partition *partition, int64_t latest_ms)
 {
     int64_t at_ms = share_window_next_expiry(&partition->window);
     if (at_ms == INT64_MAX)
         at_ms = share_now_ms(partition) + IDLE_MS;
+    at_ms = at_ms < latest_ms ? at_ms : latest_ms;
     enum err err = io_timer_start(share_owner(partition)->io, &partition->_timer, at_ms * NS_PER_MS);
     MAYBE(err == ERR_OK);
 }
@@ -429,10 +433,12 @@ void share_partition_changed(struct share_partition *partition)
 {
     if (!partition->_is_busy)
         share_write(partition);
+    int64_t retry_ms =
+        partition->window.has_dead_letters ? dead_letters_schedule(partition->_shard, partition) : INT64_MAX;
     if (partition->_drops_when_quiet && share_is_quiet(partition))
         share_drop(partition);
     else
-        share_set_timer(partition);
+        share_set_timer(partition, retry_ms);
 }
 
 static void share_timer_fired(struct io_timer *timer)

@@ -10,6 +10,7 @@
  * One write is in flight at a time, and carries all changes that were made since the one before it began. A share
  * partition without locks or pending changes is all in the stored state, so it may be dropped at any time. That happens
  * when a session closes and after a while without fetches, so that offsets which were altered meanwhile take effect.
+ * One with dead letters stays until they are written.
  *
  * Threads: the partition's shard. It may be dropped by any call here and between two iterations, so callers keep its
  * `serial` and not a pointer. Memory: that shard's. Errors: Kafka's codes, as clients get them. Kafka: SharePartition.
@@ -21,6 +22,7 @@
 #include "core/tier/read/remote_find.h"
 #include "core/share/window.h"
 #include "io/reactor/scatter.h"
+#include "net/broker/share/dead_letters.h"
 #include "net/broker/share/service.h"
 
 enum share_phase { SHARE_LOADING, SHARE_ACTIVE, SHARE_FAILED, SHARE_DROPPED };
@@ -33,6 +35,7 @@ struct share_partition {
     struct group_config config;
     struct share_window window; /* of ACTIVE */
     struct wait_queue waits;    /* moves whenever a fetch that found nothing may find something */
+    struct dead_letters dead_letters;
 
     struct share_shard *_shard;
     struct list _link;
@@ -60,7 +63,7 @@ struct share_partition *share_partition_find(struct share_shard *shard, const st
 /* Finds it or begins to load it. known_serial: what the same request has found before, or 0. NULL: see *error. */
 struct share_partition *share_partition_get(struct share_shard *shard, const struct share_key *key,
                                             uint64_t known_serial, int16_t *error);
-/* After the window has changed in a call of share_window_acquire or share_window_skip_to. */
+/* After the window has changed in a call of share_window_acquire, share_window_archive or share_window_skip_to. */
 void share_partition_changed(struct share_partition *partition);
 /* done() comes when the acknowledgements are stored or have failed. */
 void share_partition_acknowledge(struct share_shard *shard, const struct share_key *key,

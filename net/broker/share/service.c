@@ -1,6 +1,7 @@
 #include "net/broker/share/service.h"
 
 #include "core/controller/controller.h"
+#include "net/broker/share/dead_letter_produce.h"
 #include "net/broker/share/end_offsets.h"
 #include "net/broker/share/partition.h"
 #include "net/broker/share/session.h"
@@ -26,6 +27,25 @@ static void service_create_topic(struct shares_needs *needs)
     auto_create_topics(broker_control(service->broker), &service->create);
 }
 
+void share_service_create_queue(struct share_service *service, struct slice name)
+{
+    if (service->is_creating || service->is_stopping)
+        return;
+    ASSERT(name.length <= sizeof service->queue_name_bytes);
+    service->is_creating = true;
+    service->queue_name = slice_of(memcpy(service->queue_name_bytes, name.data, name.length), name.length);
+    service->queue_settings[0].name = SLICE_LITERAL("errors.deadletterqueue.group.enable");
+    service->queue_settings[0].value = SLICE_LITERAL("true");
+    service->queue_settings[1].name = SLICE_LITERAL("message.timestamp.type");
+    service->queue_settings[1].value = SLICE_LITERAL("CreateTime");
+    service->create = (struct auto_create){.done = service_create_topic_done,
+                                           .names = &service->queue_name,
+                                           .count = 1,
+                                           .settings = service->queue_settings,
+                                           .setting_count = COUNT_OF(service->queue_settings)};
+    auto_create_topics(broker_control(service->broker), &service->create);
+}
+
 enum err share_service_open(struct control *control, struct shard_data *const *datas,
                             const struct broker_config *config)
 {
@@ -38,6 +58,7 @@ enum err share_service_open(struct control *control, struct shard_data *const *d
     service->seed = hash_bytes(broker->incarnation.bytes, sizeof broker->incarnation.bytes, 0);
     service->needs.create_topic = service_create_topic;
     share_end_offsets_init(service);
+    dead_letter_produce_init(service);
     for (int i = 0; i < broker->data_shards; i++) {
         struct share_shard *shard = &service->shards[i];
         *shard = (struct share_shard){.service = service, .shard = &broker->shards[i]};
@@ -45,6 +66,7 @@ enum err share_service_open(struct control *control, struct shard_data *const *d
         map_init(&shard->partitions, io_mem(shard->shard->io));
         list_init(&shard->session_list);
         list_init(&shard->partition_list);
+        list_init(&shard->dead_letter_turns);
     }
     struct shares_options options = {.datas = datas,
                                      .data_shards = broker->data_shards,
@@ -67,6 +89,7 @@ void share_service_apply(struct share_service *service, const struct image *imag
 {
     shares_apply(service->coordinator, image);
     broker_sender_apply(&service->end_offsets, image);
+    broker_sender_apply(&service->dead_letters, image);
 }
 
 void share_shard_apply(struct shard *shard)
@@ -83,14 +106,24 @@ void share_service_stop(struct share_service *service)
         return;
     shares_stop(service->coordinator);
     broker_sender_stop(&service->end_offsets);
+    broker_sender_stop(&service->dead_letters);
     if (service->is_creating)
         auto_create_cancel(&service->create);
+}
+
+bool share_service_reads_logs(const struct share_service *service)
+{
+    for (int i = 0; i < service->broker->data_shards; i++)
+        if (service->shards[i].dead_letter_attempt_count > 0)
+            return true;
+    return false;
 }
 
 bool share_service_is_idle(const struct share_service *service)
 {
     return service->in_flight_count == 0 && !service->is_creating && shares_is_idle(service->coordinator) &&
-           broker_sender_is_idle(&service->end_offsets);
+           broker_sender_is_idle(&service->end_offsets) && broker_sender_is_idle(&service->dead_letters) &&
+           !share_service_reads_logs(service);
 }
 
 void share_service_close(struct share_service *service)
@@ -104,6 +137,7 @@ void share_service_close(struct share_service *service)
     }
     shares_close(service->coordinator);
     broker_sender_fini(&service->end_offsets);
+    broker_sender_fini(&service->dead_letters);
     mem_free(io_mem(broker_control(broker)->io), service, service_bytes(broker));
 }
 

@@ -25,7 +25,9 @@ struct share_shard {
     struct shard *shard;
     struct map sessions, partitions;
     struct list session_list, partition_list;
-    uint64_t serial; /* of the newest session or share partition */
+    uint64_t serial;                           /* of the newest session or share partition */
+    struct list dead_letter_turns;             /* share partitions that wait for an attempt */
+    _Atomic int32_t dead_letter_attempt_count; /* the control shard reads it while the broker stops */
 };
 
 struct share_service {
@@ -40,7 +42,10 @@ struct share_service {
     struct shares_needs needs;
     struct auto_create create;
     bool is_creating;
-    struct broker_sender end_offsets;
+    struct slice queue_name; /* of the dead-letter queue that is being created */
+    uint8_t queue_name_bytes[256];
+    struct create_topics_request_creatable_topic_config queue_settings[2];
+    struct broker_sender end_offsets, dead_letters;
 
     struct share_shard shards[]; /* by data shard */
 };
@@ -49,7 +54,10 @@ struct share_service {
 enum err share_service_open(struct control *control, struct shard_data *const *datas,
                             const struct broker_config *config) MUST_CHECK;
 void share_service_apply(struct share_service *service, const struct image *image); /* after all data shards */
+/* name: a valid topic name. Does nothing while another topic is being created, so callers repeat it. */
+void share_service_create_queue(struct share_service *service, struct slice name);
 void share_service_stop(struct share_service *service);
+bool share_service_reads_logs(const struct share_service *service); /* for dead letters, which no request waits for */
 bool share_service_is_idle(const struct share_service *service);
 void share_service_close(struct share_service *service); /* when no event loop runs; NULL is allowed */
 

@@ -1,8 +1,9 @@
 /* tests/sim/cluster/cluster_share.h -- a share consumer in a cluster of the simulation. It reads the topic of
- * cluster_txns.h with read_committed, and accepts most records and releases some.
+ * cluster_txns.h with read_committed, and accepts most records and releases or rejects some.
  *
  *   K16 a record whose acceptance was confirmed is not delivered again, an aborted record is never delivered, and in
- *       calm every committed record is delivered and the group's lag falls to 0
+ *       calm every committed record is delivered and the group's lag falls to 0. Then each record whose
+ *       rejection was confirmed has a copy in the dead-letter queue
  *
  * A leader that does not know yet that it was replaced may deliver anything, as in Kafka, but cannot store an
  * acknowledgement. So a second delivery counts when its own acknowledgement succeeds.

@@ -289,8 +289,10 @@ static bool choose(struct consumer *consumer, const char *const *texts)
 }
 
 static bool may_combine(const char *const *texts, bool has_start, const char *group, const char *instance,
-                        const char *share)
+                        const char *share, bool rejects)
 {
+    if (rejects && share == NULL)
+        return cli_error("--reject needs --share.");
     bool has_position = texts[0] != NULL || texts[1] != NULL || texts[2] != NULL;
     if ((group != NULL && has_position) || (group == NULL && instance != NULL))
         return cli_error("--instance needs --group, and --group excludes --partition, --offset and --timestamp. "
@@ -306,7 +308,7 @@ int consume_command(int argc, char **argv)
 {
     const char *texts[5] = {[4] = "uncommitted"};
     const char *group = NULL, *instance = NULL, *share = NULL;
-    bool beginning = false, end = false;
+    bool beginning = false, end = false, reject = false;
     struct consumer consumer = {.only = -1, .offset = -1, .timestamp = FROM_BEGINNING, .count = -1, .format = "%v\\n"};
     const struct cli_option options[] = {
         {"--beginning", NULL, "Start at the earliest offset (default).", .flag = &beginning},
@@ -318,6 +320,8 @@ int consume_command(int argc, char **argv)
         {"--group", "ID", "Join this consumer group and commit the offsets of the printed records.", .texts = &group},
         {"--instance", "ID", "Join as a static member with this group.instance.id.", .texts = &instance},
         {"--share", "ID", "Join this share group, and accept each record that has been printed.", .texts = &share},
+        {"--reject", NULL, "With --share: reject the records, which sends them to the group's dead-letter queue.",
+         .flag = &reject},
         {"--count", "N", "Exit after N records.", .texts = &texts[3]},
         {"--exit", NULL,
          "Exit at the offsets that were the latest when the command started;\n"
@@ -349,7 +353,7 @@ int consume_command(int argc, char **argv)
         cli_error("Give one topic and at most one of --beginning, --end, --offset and --timestamp.");
         return cli_misused(&cli);
     }
-    if (!may_combine(texts, beginning || end, group, instance, share))
+    if (!may_combine(texts, beginning || end, group, instance, share, reject))
         return CLI_USAGE;
     cli.catch_signals = group != NULL || share != NULL;
     if (end)
@@ -360,7 +364,8 @@ int consume_command(int argc, char **argv)
         return CLI_USAGE;
     if (!cli_connect(&cli))
         return CLI_FAILED;
-    bool ok = share != NULL ? consume_share(&consumer, share) : consume(&consumer, group, instance);
+    bool ok = share != NULL ? consume_share(&consumer, share, reject ? SHARE_REJECT : SHARE_ACCEPT)
+                            : consume(&consumer, group, instance);
     if (cli_is_terminal())
         fprintf(stderr, "Consumed %lld records.\n", (long long)consumer.printed);
     return cli_finish(&cli, ok);

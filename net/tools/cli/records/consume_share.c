@@ -1,4 +1,4 @@
-/* A record is accepted when it has left the process. If printing fails, the records of that poll are released. */
+/* A record is acknowledged when it has left the process. If printing fails, the records of that poll are released. */
 #include "net/tools/cli/records/consume_share.h"
 
 #include "core/wire/error.h"
@@ -7,14 +7,15 @@
 
 enum { WAIT_MS = 500, PAUSE_MS = 200, EXIT_AFTER_MS = 2000 };
 
-static bool share_print_records(struct consumer *consumer, struct share_consumer *member)
+static bool share_print_records(struct consumer *consumer, struct share_consumer *member,
+                                enum share_acknowledge_type type)
 {
     struct share_record record;
     enum err err = ERR_NOT_FOUND;
     while (!consumer_finished(consumer) && (err = share_consumer_next(member, &record)) == ERR_OK) {
         if (!consumer_print(consumer, record.partition, &record.data))
             break;
-        *record.type = SHARE_ACCEPT;
+        *record.type = (int8_t)type;
     }
     if (!cli_flush() || (err == ERR_OK && !consumer_finished(consumer)))
         return false;
@@ -48,7 +49,7 @@ static bool share_retry(struct share_consumer *member, int16_t error, int64_t si
     return cli_refused("Cannot consume in share group", member->group_id, error, SLICE_NULL);
 }
 
-static bool share_run(struct consumer *consumer, struct share_consumer *member)
+static bool share_run(struct consumer *consumer, struct share_consumer *member, enum share_acknowledge_type type)
 {
     struct client *client = member->client;
     int64_t well_ns = io_now_ns(client->io), busy_ns = well_ns;
@@ -57,7 +58,7 @@ static bool share_run(struct consumer *consumer, struct share_consumer *member)
         int16_t error = share_consumer_poll(member, consumer->count < 0 ? -1 : consumer->count - printed);
         if (client->interrupts > 0)
             return true;
-        if (!share_print_records(consumer, member))
+        if (!share_print_records(consumer, member, type))
             return false;
         if (error != KAFKA_ERROR_NONE && client->interrupts == 0 && !share_retry(member, error, well_ns))
             return false;
@@ -72,7 +73,7 @@ static bool share_run(struct consumer *consumer, struct share_consumer *member)
     return true;
 }
 
-bool consume_share(struct consumer *consumer, const char *group)
+bool consume_share(struct consumer *consumer, const char *group, enum share_acknowledge_type type)
 {
     struct share_consumer member = {.client = &consumer->cli->client,
                                     .group_id = slice_from_string(group),
@@ -81,7 +82,7 @@ bool consume_share(struct consumer *consumer, const char *group)
     if (!consumer_find_leaders(consumer))
         return false;
     share_consumer_open(&member);
-    bool ok = share_run(consumer, &member);
+    bool ok = share_run(consumer, &member, type);
     client_go_on(member.client);
     share_consumer_leave(&member);
     share_consumer_close(&member);
