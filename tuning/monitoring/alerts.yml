@@ -151,6 +151,12 @@ groups:
         annotations:
           summary: 'More than 5% of the requests to {{ $labels.instance }} are slow.'
           runbook: docs/monitoring.md#clients
+      - alert: RingmainDeadLettersDropped
+        expr: sum without (shard) (increase(ringmain_share_dead_letters_dropped_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has archived records of a share group without dead letters.'
+          runbook: docs/monitoring.md#clients
       - alert: RingmainConnectionsRefused
         expr: sum without (shard) (increase(ringmain_connections_refused_total[5m])) > 0
         labels: {severity: warning}

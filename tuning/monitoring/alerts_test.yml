@@ -77,6 +77,8 @@ tests:
       - {series: 'ringmain_uptime_seconds{job="bad",instance="n1"}', values: '9000+60x60'}
       - {series: 'ringmain_quorum_offline_voters{job="good",instance="n1"}', values: '0+0x41 1+0x3 0+0x14'}
       - {series: 'ringmain_quorum_offline_voters{job="bad",instance="n1"}', values: '1+0x60'}
+      - {series: 'ringmain_share_dead_letters_dropped_total{job="good",instance="n1",shard="0"}', values: '7+0x60'}
+      - {series: 'ringmain_share_dead_letters_dropped_total{job="bad",instance="n1",shard="0"}', values: '0+1x60'}
       - {series: 'ringmain_connections_refused_total{job="good",instance="n1",shard="0"}', values: '7+0x60'}
       - {series: 'ringmain_connections_refused_total{job="bad",instance="n1",shard="0"}', values: '0+1x60'}
       - {series: 'ringmain_connections_waiting{job="good",instance="n1"}', values: '0+0x44 9 0+0x14'}
@@ -140,6 +142,7 @@ tests:
           - {labels: '{job="bad",alertname="RingmainDescriptorsRunningOut"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainTuningDrift"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainVoterOffline"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainDeadLettersDropped"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainConnectionsRefused"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainConnectionsWaiting"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainTierBlocked"}', value: 1}

@@ -21,11 +21,13 @@ from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
-from tests.harness import topics
-from tests.harness.checks import require_equal
-from tests.harness.nodes import JAVA, MANY_SHARDS, TOP, Cluster, Node
+from tests.harness import bucket, topics
+from tests.harness.checks import differences, must, require, require_equal, wait_until
+from tests.harness.minio import Minio
+from tests.harness.nodes import JAVA, MANY_SHARDS, STABLE_LEADERS, TOP, Cluster, Node
 from tests.harness.programs import compile_java, python_with
 from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.secure import secure
 
 STATE_TOPIC = "__share_group_state"
 GO_PROGRAM = TOP / "build/programs/share_consumer"
@@ -38,6 +40,12 @@ SETTINGS = {
     "group.share.assignment.interval.ms": "0",
     "group.share.min.record.lock.duration.ms": "1000",
 }
+DLQ = "errors.deadletterqueue."
+IS_QUEUE = ("--config", DLQ + "group.enable=true")
+REJECTED, EXCEEDED = "Offset rejected by client.", "Offset delivery count exceeded the threshold."
+CREATES = {DLQ + "auto.create.topics.enable": "true"}
+ONE_IN_SYNC = SETTINGS | {"share.coordinator.state.topic.min.isr": "1"}
+ONE_REPLICA = ONE_IN_SYNC | {"offsets.topic.replication.factor": "1", "share.coordinator.state.topic.replication.factor": "1"}
 
 
 def serve_librdkafka(bootstrap: str) -> None:
@@ -280,6 +288,98 @@ def java_follows_a_share_partitions_leader_and_kafkas_tool_manages_the_offsets(c
         java.ask("close m")
     require_equal("deleting the offsets", "Successful" in tool("--delete-offsets", "--topic", "jobs"), True)
     require_equal("deleting the group", "was successful" in tool("--delete"), True)
+    return []
+
+
+def use_dead_letter_queue(cluster: Cluster, group: str, queue: str, copies: str = "true") -> None:
+    settings = ["share.auto.offset.reset=earliest", "share.delivery.count.limit=2", f"{DLQ}topic.name={queue}", f"{DLQ}copy.record.enable={copies}"]
+    must(cluster, "config", "alter", "group", group, *(word for each in settings for word in ("--set", each)))
+    require(cluster.wait_on_every_broker(lambda: queue in cluster.run("config", "describe", "group", group).stdout), "the group is configured")
+
+
+def reject(cluster: Cluster, name: str, count: int) -> None:
+    """`name` is both the topic and the group, here and below."""
+    must(cluster, "consume", name, "--share", name, "--reject", "--count", str(count), "--timeout", "100000")
+
+
+def letter(name: str, offset: int, content: str, count: int = 1, cause: str = REJECTED) -> str:
+    headers = {"topic": name, "partition": 0, "offset": offset, "group": name, "delivery.count": count, "message": cause}
+    return ",".join(f"__dlq.errors.{key}={value}" for key, value in headers.items()) + " " + content
+
+
+def letters(cluster: Cluster, queue: str, count: int, content: str = "%v") -> list[str]:
+    """Waits for so many different ones. A retry may have written one twice."""
+    found: set[str] = set()
+
+    def has_all() -> bool:
+        found.update(map(str.strip, cluster.run("consume", queue, "--exit", "--format", f"%h {content}\\n").stdout.splitlines()))
+        return len(found) >= count
+
+    wait_until(has_all, f"{queue} has {count} dead letters")
+    return sorted(found)
+
+
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=bucket.ALONE | ONE_REPLICA | CREATES, start=False)
+def dead_letters_are_copied_from_remote_storage(cluster: Cluster) -> list[str]:
+    with Minio(cluster.folder) as store:
+        store.configure(cluster)
+        cluster.start()
+        cluster.create("jobs", *bucket.TIERED, "--config", "local.retention.bytes=1", replicas=1)
+        bucket.fill(cluster, "jobs", range(4))
+        wait_until(lambda: bucket.status_of(cluster, "jobs").get("local_start_offset", 0) >= 3, "the local segments are deleted")
+        use_dead_letter_queue(cluster, "jobs", "dlq.jobs")
+        reject(cluster, "jobs", 4)
+        require_equal("the dead letters", letters(cluster, "dlq.jobs", 4), [letter("jobs", i, str(i)) for i in range(4)])
+    return []
+
+
+@scenario(Tier.ALL, nodes="Rc,Rb,Ab", settings=ONE_REPLICA | CREATES | STABLE_LEADERS, seconds=900)
+def dead_letters_of_a_java_consumer_equal_apache_kafkas(cluster: Cluster) -> list[str]:
+    with client(cluster, "java") as java:
+        for node in cluster.brokers:
+            for copies, contents in {"true": ["2 k2 1 b", "2 k3 1 c"], "false": ["-1  -1"] * 2}.items():
+                name = f"{node.plan.kind}-{copies}"
+                cluster.assign(name, [node.id], "--config", "compression.type=zstd")
+                use_dead_letter_queue(cluster, name, f"dlq.{name}", copies)
+                must(cluster, "produce", name, "--key-separator", ":", "--header", "own=header", text="k1:a\nk2:b\nk3:c\n")
+                java.ask(f"join m {name} {name} 0")
+                require_equal("first", (java.take("m"), java.ask("acknowledge m accept reject release")), (["a/1", "b/1", "c/1"], "ok"))
+                require_equal("second", (java.take("m"), java.ask("acknowledge m release")), (["c/2"], "ok"))
+                expected = [letter(name, 1, contents[0]), letter(name, 2, contents[1], 2, EXCEEDED)]
+                require_equal(name, letters(cluster, f"dlq.{name}", 2, "%K %k %S %v"), expected)
+                java.ask("close m")
+    cluster.excluded = cluster.brokers[1:]
+    ours, theirs = (must(cluster, "config", "describe", "topic", name).replace(name, "") for name in ("dlq.R-true", "dlq.A-true"))
+    return differences({"the settings of a created queue": (theirs, ours)})
+
+
+@scenario(Tier.ALL, nodes="Rbc,Ab,Rb,Rb", settings=ONE_IN_SYNC | STABLE_LEADERS, start=False, seconds=900)
+def dead_letters_pass_between_ringmain_and_apache_kafka_on_a_secured_cluster(cluster: Cluster) -> list[str]:
+    """Each writes to a queue that the other leads, and then completes the dead letters that the other has left."""
+    secure(cluster, brokers="SASL_SSL/SCRAM-SHA-512", controllers="SSL")
+    cluster.start()
+    cluster.assign("dlq.offline", [4], *IS_QUEUE)
+    require(cluster.node(4).stop(), "the queue's only replica stops")
+    cluster.excluded = [cluster.node(4)]
+    for name, leader, successor in (("ours", 3, 2), ("theirs", 2, 1)):
+        queue = f"dlq.{name}"
+        cluster.assign(name, [leader, successor])
+        cluster.assign(queue, [successor], *IS_QUEUE)
+        use_dead_letter_queue(cluster, name, queue)
+        send(cluster, name, ["a"])
+        reject(cluster, name, 1)
+        require_equal(queue, letters(cluster, queue, 1), [letter(name, 0, "a")])
+        use_dead_letter_queue(cluster, name, "dlq.offline")
+        send(cluster, name, ["b"])
+        cluster.wait_for_isr(STATE_TOPIC, len(cluster.brokers) - len(cluster.excluded))
+        reject(cluster, name, 1)
+        cluster.node(leader).kill()  # Apache Kafka would give up after about 15 seconds
+        cluster.excluded.append(cluster.node(leader))
+        cluster.wait_for_leader(name, other_than=cluster.node(leader), seconds=120)
+        use_dead_letter_queue(cluster, name, queue)
+        send(cluster, name, ["c"])
+        require_equal("the next record", must(cluster, "consume", name, "--share", name, "--count", "1").strip(), "c")
+        require_equal(f"{queue} with a new leader", letters(cluster, queue, 2), [letter(name, 0, "a"), letter(name, 1, "b")])
     return []
 
 
