@@ -14,11 +14,11 @@ HERE = Path(__file__).resolve().parent
 sys.path[0] = str(HERE.parents[1])
 
 from tests.harness import network
-from tests.harness.nodes import Cluster, Plan
+from tests.harness.nodes import LATE_FENCING, Cluster, Plan
 from tests.harness.programs import install_kafka
 from tests.harness.requirements import Need, missing
 from tests.harness.results import Results
-from tests.suites import packages
+from tests.suites import listeners, packages
 from tests.suites.suites import KAFKA_VERSION, SUITES, Suite
 
 
@@ -34,9 +34,12 @@ def reason_not_applicable(suite: str, test: str) -> str:
 def start_nodes(cluster: Cluster, suite: Suite) -> None:
     replicas = str(min(3, suite.nodes))
     cluster.settings = {f"{topic}.replication.factor": replicas for topic in ("default", "offsets.topic", "transaction.state.log")}
-    cluster.settings |= {"transaction.state.log.min.isr": str(min(2, suite.nodes)), **suite.settings}
+    cluster.settings |= {"transaction.state.log.min.isr": str(min(2, suite.nodes)), **LATE_FENCING}
+    suite.certificates = listeners.Certificates(cluster)
+    listeners.configure(cluster, suite.certificates)
+    cluster.settings |= suite.settings
     for index, node in enumerate(cluster.nodes):
-        node.id, node.host, node.port, node.controller_port = suite.first_id + index, "127.0.0.1", 9092 + index, 9292 + index
+        node.id = suite.first_id + index
         suite.configure(node)
     for node in cluster.nodes:
         node.format()
