@@ -14,8 +14,27 @@ static const char *acls_or_unknown(const char *name)
 
 /* ---- create ------------------------------------------------------------------------------------------------------ */
 
-static struct verdict acls_check_new(struct arena *arena, const struct acl_binding *acl)
+static struct verdict acls_check_host(const struct controller *controller, struct slice host)
 {
+    enum { CIDR_METADATA_VERSION = 32, QUOTED_BYTES_MAX = 160 };
+    struct acl_network network;
+    char why[ACL_HOST_WHY_SIZE];
+    if (host.length == 0)
+        return INVALID("Host pattern cannot be null or empty");
+    if (!acl_host_is_range(host))
+        return GOOD;
+    if (controller->image->metadata_version < CIDR_METADATA_VERSION)
+        return (struct verdict){KAFKA_ERROR_UNSUPPORTED_VERSION,
+                                "CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher."};
+    if (acl_network_parse(host, &network, why))
+        return GOOD;
+    return refuse(controller->arena, KAFKA_ERROR_INVALID_REQUEST, "Invalid CIDR notation '%.*s': %s",
+                  (int)size_min(host.length, QUOTED_BYTES_MAX), (const char *)host.data, why);
+}
+
+static struct verdict acls_check_new(const struct controller *controller, const struct acl_binding *acl)
+{
+    struct arena *arena = controller->arena;
     struct slice type, name;
     if (acl->resource == ACL_CLUSTER && !slice_equal_string(acl->name, ACL_CLUSTER_NAME))
         return INVALID("The only valid name for the CLUSTER resource is " ACL_CLUSTER_NAME);
@@ -38,7 +57,7 @@ static struct verdict acls_check_new(struct arena *arena, const struct acl_bindi
                       "Could not parse principal from `%.*s` (no colon is present separating the principal type from "
                       "the principal name)",
                       SLICE_ARG(acl->principal));
-    return GOOD;
+    return acls_check_host(controller, acl->host);
 }
 
 static enum err acls_add_records(struct controller *controller, const struct acl_binding *acls, size_t count)
@@ -79,7 +98,7 @@ enum err controller_create_acls(struct controller *controller, const struct crea
                                   .operation = creation->operation,
                                   .permission = creation->permission_type};
         struct verdict verdict =
-            controller->image->config->has_authorizer ? acls_check_new(controller->arena, &acl) : NO_AUTHORIZER;
+            controller->image->config->has_authorizer ? acls_check_new(controller, &acl) : NO_AUTHORIZER;
         results[i] = (result){.error_code = verdict.code,
                               .error_message = slice_from_string(is_bad(verdict) ? verdict.message : "")};
         if (!is_bad(verdict) && !image_has_acl(controller->image, &acl))

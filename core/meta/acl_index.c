@@ -3,7 +3,6 @@
 #include "core/meta/internal.h"
 #include "io/base/prefix.h"
 
-#include <arpa/inet.h>
 #include <stdlib.h>
 
 #define NONE UINT32_MAX
@@ -111,28 +110,15 @@ static uint16_t acl_operations(const struct acl_binding *acl)
     return (uint16_t)operations;
 }
 
-bool acl_parse_host(struct slice host, uint8_t address[ACL_ADDRESS_BYTES])
-{
-    char text[INET6_ADDRSTRLEN];
-    const uint8_t *scope = memchr(host.data, '%', host.length);
-    size_t length = scope == NULL ? host.length : (size_t)(scope - host.data);
-    if (length >= sizeof text || memchr(host.data, '\0', length) != NULL)
-        return false;
-    memcpy(text, host.data, length);
-    text[length] = '\0';
-    memset(address, 0, ACL_ADDRESS_BYTES);
-    address[10] = address[11] = 0xff;
-    return inet_pton(AF_INET, text, address + 12) == 1 || inet_pton(AF_INET6, text, address) == 1;
-}
-
 /* Kafka stores an ACL that can never match, such as one for a host name. It applies to no operation here. */
 static struct image_acl acl_prepare(const struct acl_binding *binding)
 {
     struct image_acl acl = {.binding = *binding, ._is_for_any_host = slice_equal_string(binding->host, "*")};
     struct slice type = SLICE_NULL, name = SLICE_LITERAL("");
+    char why[ACL_HOST_WHY_SIZE];
     bool can_match = acl_split_principal(binding->principal, &type, &name) &&
                      (binding->pattern == ACL_LITERAL || binding->pattern == ACL_PREFIXED) &&
-                     (acl._is_for_any_host || acl_parse_host(binding->host, acl._address));
+                     (acl._is_for_any_host || acl_network_parse(binding->host, &acl._network, why));
     acl._principal_hash = slice_equal_string(binding->principal, "User:*") ? 0 : acl_principal_hash(name);
     acl._operations = can_match ? acl_operations(binding) : 0;
     return acl;
@@ -142,7 +128,7 @@ static bool acl_fits(const struct image_acl *acl, const struct acl_caller *calle
 {
     struct slice principal = acl->binding.principal;
     if ((acl->_operations >> operation & 1) == 0 ||
-        (!acl->_is_for_any_host && memcmp(acl->_address, caller->address, ACL_ADDRESS_BYTES) != 0))
+        (!acl->_is_for_any_host && !acl_network_contains(&acl->_network, caller->address)))
         return false;
     size_t colon = caller->type.length;
     return acl->_principal_hash == 0 ||

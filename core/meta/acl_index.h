@@ -14,9 +14,8 @@
 #define RINGMAIN_CORE_META_ACL_INDEX_H
 
 #include "core/meta/acl.h"
+#include "core/meta/acl_host.h"
 #include "core/meta/image.h"
-
-enum { ACL_ADDRESS_BYTES = 16 };
 
 struct image_acl {
     uint64_t _principal_hash; /* 0: User:* */
@@ -24,8 +23,8 @@ struct image_acl {
     uint32_t _next_of_principal;
     uint16_t _operations; /* bit n: it applies to operation n, including the implied ones */
     bool _is_for_any_host;
+    struct acl_network _network;
     struct acl_binding binding;
-    uint8_t _address[ACL_ADDRESS_BYTES];
     struct uuid id;
 };
 
@@ -60,7 +59,5 @@ struct acl_range {
 /* Includes every ACL that matches the filter, and possibly others. A NULL filter gives all. */
 struct acl_range image_acls(const struct image *image, const struct acl_binding *filter);
 bool image_has_acl(const struct image *image, const struct acl_binding *acl);
-/* False: it is not an IP address, so it matches no client. */
-bool acl_parse_host(struct slice host, uint8_t address[ACL_ADDRESS_BYTES]);
 
 #endif

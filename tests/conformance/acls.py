@@ -9,6 +9,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests.conformance.acl_admin import Admin
+from tests.conformance.acl_hosts import compare_hosts
 from tests.conformance.acl_pair import Pair, SecuredNode
 from tests.conformance.acl_walk import Walk
 from tests.harness.nodes import Cluster, Plan
@@ -36,6 +37,7 @@ def main() -> int:
         kafka.start()
         admin = Admin(pair, results)
         admin.acls()
+        compare_hosts(admin)
         admin.scram()
         admin.tokens()
         Walk(pair).run(results)

@@ -73,7 +73,8 @@ static int acl_selection_principal_count(const struct acl_selection *selection)
 static bool acl_selection_check_principals(const struct acl_selection *selection)
 {
     struct slice type, name;
-    uint8_t address[ACL_ADDRESS_BYTES];
+    struct acl_network network;
+    char why[ACL_HOST_WHY_SIZE];
     for (int permission = ACL_ANY_PERMISSION; permission <= ACL_ALLOW; permission++) {
         const struct acl_values *principals = &selection->principals[permission],
                                 *hosts = &selection->hosts[permission];
@@ -83,8 +84,11 @@ static bool acl_selection_check_principals(const struct acl_selection *selection
         if (hosts->count > 0 && principals->count == 0)
             return cli_error("The host %s needs %s.", hosts->items[0], principal_options[permission]);
         for (int i = 0; selection->subcommand == ACL_SUBCOMMAND_ADD && i < hosts->count; i++)
-            if (strcmp(hosts->items[i], "*") != 0 && !acl_parse_host(slice_from_string(hosts->items[i]), address))
-                return cli_error("The host %s would match no client. Give one IP address, or *.", hosts->items[i]);
+            if (strcmp(hosts->items[i], "*") != 0 &&
+                !acl_network_parse(slice_from_string(hosts->items[i]), &network, why))
+                return cli_error(
+                    "The host %s would match no client. Give an IP address, a range such as 10.0.0.0/8, or *.",
+                    hosts->items[i]);
     }
     return true;
 }
@@ -150,11 +154,10 @@ bool acl_selection_check(struct acl_selection *selection)
 /* Apache Kafka compares hosts as text, so an IPv6 address is written as Java writes it, without :: or leading zeros. */
 static struct slice acl_selection_host(struct arena *arena, const char *text)
 {
-    static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
     uint8_t a[ACL_ADDRESS_BYTES];
     if (strchr(text, '%') != NULL || !acl_parse_host(slice_from_string(text), a))
         return slice_from_string(text);
-    if (memcmp(a, mapped, sizeof mapped) == 0)
+    if (acl_address_is_ipv4(a))
         return slice_from_string(arena_printf(arena, "%d.%d.%d.%d", a[12], a[13], a[14], a[15]));
     return slice_from_string(arena_printf(arena, "%x:%x:%x:%x:%x:%x:%x:%x", get_u16(a), get_u16(a + 2), get_u16(a + 4),
                                           get_u16(a + 6), get_u16(a + 8), get_u16(a + 10), get_u16(a + 12),

@@ -52,6 +52,39 @@ static int create_acls(struct cluster *cluster, int first, int count, int16_t ex
     return controller.records.count;
 }
 
+static int16_t create_acl_at_level(struct cluster *cluster, int16_t level, const char *host)
+{
+    struct meta_record record;
+    meta_record_init(&record, META_FEATURE_LEVEL);
+    record.feature_level.name = SLICE_LITERAL("metadata.version");
+    record.feature_level.feature_level = level;
+    cluster_commit(cluster, &(struct meta_records){&record, 1, 1});
+    struct controller controller = cluster_controller(cluster);
+    struct create_acls_request_acl_creation creation = {.resource_type = ACL_TOPIC,
+                                                        .resource_name = SLICE_LITERAL("orders"),
+                                                        .resource_pattern_type = ACL_LITERAL,
+                                                        .principal = SLICE_LITERAL("User:alice"),
+                                                        .host = slice_from_string(host),
+                                                        .operation = ACL_READ,
+                                                        .permission_type = ACL_DENY};
+    struct create_acls_request request = {.creations = {&creation, 1}};
+    struct create_acls_response response;
+    assert_int_equal(controller_create_acls(&controller, &request, &response), ERR_OK);
+    assert_int_equal(controller.records.count, response.results.items[0].error_code == KAFKA_ERROR_NONE);
+    return response.results.items[0].error_code;
+}
+
+static void an_address_range_needs_metadata_version_32(void **state)
+{
+    assert_int_equal(create_acl_at_level(*state, 31, "10.0.0.0/8"), KAFKA_ERROR_UNSUPPORTED_VERSION);
+    assert_int_equal(create_acl_at_level(*state, 31, "10.0.0.0/33"), KAFKA_ERROR_UNSUPPORTED_VERSION);
+    assert_int_equal(create_acl_at_level(*state, 31, ""), KAFKA_ERROR_INVALID_REQUEST);
+    assert_int_equal(create_acl_at_level(*state, 31, "10.0.0.1"), KAFKA_ERROR_NONE);
+    assert_int_equal(create_acl_at_level(*state, 32, "10.0.0.0/8"), KAFKA_ERROR_NONE);
+    assert_int_equal(create_acl_at_level(*state, 32, "10.0.0.0/33"), KAFKA_ERROR_INVALID_REQUEST);
+    assert_int_equal(create_acl_at_level(*state, 32, "::ffff:10.0.0.0/104"), KAFKA_ERROR_INVALID_REQUEST);
+}
+
 /* Two filters that both match everything. */
 static int delete_all_acls(struct cluster *cluster, int16_t expected, int expected_matches)
 {
@@ -233,6 +266,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         SECURED_TEST(an_acl_is_written_and_removed_once),
+        SECURED_TEST(an_address_range_needs_metadata_version_32),
         SECURED_TEST(a_request_for_more_than_10000_acls_changes_nothing),
         OPEN_TEST(acls_need_an_authorizer),
         OPEN_TEST(the_stored_server_key_signs_the_exchange_of_rfc_7677),

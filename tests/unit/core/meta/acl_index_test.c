@@ -8,7 +8,7 @@ enum { MODEL_MAX = 400 };
 
 static const char *const names[] = {"a", "b", "aa", "ab", "ba", "aab", "aba", "abb", "abab", "*", "*a", "hardcode"};
 static const char *const principals[] = {"User:alice", "User:bob", "User:*", "Group:alice", "Group:*", "User:al:ice"};
-static const char *const hosts[] = {"*", "*", "*", "10.0.0.1", "0:0:0:0:0:0:0:1", "example.org"};
+static const char *const hosts[] = {"*", "*", "*", "10.0.0.1", "0:0:0:0:0:0:0:1", "example.org", "10.0.0.0/31", "::/0"};
 static const int8_t operations[] = {ACL_ALL,   ACL_READ,          ACL_WRITE,           ACL_DESCRIBE,
                                     ACL_ALTER, ACL_ALTER_CONFIGS, ACL_DESCRIBE_CONFIGS};
 
@@ -35,8 +35,10 @@ static bool model_fits(const struct access_control_entry_record *acl, const char
     int own = (uint8_t)acl->operation;
     bool implies = (wanted == ACL_DESCRIBE && (own == ACL_READ || own == ACL_WRITE || own == ACL_ALTER)) ||
                    (wanted == ACL_DESCRIBE_CONFIGS && own == ACL_ALTER_CONFIGS);
+    bool is_in_range = (slice_equal_string(acl->host, "10.0.0.0/31") && strcmp(host, "10.0.0.1") == 0) ||
+                       (slice_equal_string(acl->host, "::/0") && strchr(host, ':') != NULL);
     return (slice_equal_string(acl->principal, principal) || slice_equal_string(acl->principal, "User:*")) &&
-           (slice_equal_string(acl->host, host) || slice_equal_string(acl->host, "*")) &&
+           (slice_equal_string(acl->host, host) || slice_equal_string(acl->host, "*") || is_in_range) &&
            (own == wanted || own == ACL_ALL || (implies && acl->permission_type == ACL_ALLOW));
 }
 
