@@ -26,6 +26,7 @@ template_unit() {
         s|/etc/ringmain/ringmain\.properties|/etc/ringmain/ringmain-%i.properties|
         s|^ExecStart=|&numactl --cpunodebind=%i --membind=%i |
         s|^(StateDirectory=ringmain)$|\1-%i|
+        s|^(LogsDirectory=ringmain)$|\1-%i|
         s|^(RequiresMountsFor=/var/lib/ringmain)$|\1-%i|'
 }
 

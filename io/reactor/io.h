@@ -103,8 +103,9 @@ void io_post(struct io *io, int target_shard, struct io_msg *msg); /* target may
 struct io_job {
     struct list _link;
     /* An fsync is never held up by jobs of other kinds, and a deletion holds up none (io/real/loop/slow_lane.h).
-     * Authentication, which computes but touches no disk, neither waits for other kinds nor holds them up. */
-    enum io_job_kind { IO_JOB_GENERAL, IO_JOB_FSYNC, IO_JOB_DELETE, IO_JOB_AUTHENTICATION } kind;
+     * Authentication, which computes but touches no disk, neither waits for other kinds nor holds them up. The
+     * same is true of the audit log. */
+    enum io_job_kind { IO_JOB_GENERAL, IO_JOB_FSYNC, IO_JOB_DELETE, IO_JOB_AUTHENTICATION, IO_JOB_AUDIT } kind;
     void (*work)(struct io_job *job, struct fs *fs);
     void (*done)(struct io_job *job);
     struct io *_io;

@@ -3,17 +3,32 @@
 #include "core/meta/acl_index.h"
 #include "core/wire/text.h"
 #include "io/reactor/diag.h"
+#include "net/audit/audit_log.h"
 #include "net/broker/control.h"
 
 #include <stdio.h>
 
-enum { AUDIT_TEXT_BYTES = 200, AUDIT_SHORT_TEXT_BYTES = 64, AUDIT_KINDS = 8 };
+enum { DENIAL_TEXT_BYTES = 200, DENIAL_SHORT_TEXT_BYTES = 64, DENIAL_KINDS = 8 };
 
 struct authorizer_result {
     bool is_allowed;
     const char *rule;              /* as Kafka's audit log names it */
     const struct acl_binding *acl; /* of MatchingAcl */
 };
+
+enum err authorizer_open(struct broker *broker, const struct broker_config *config, struct io *const *ios,
+                         char why[512])
+{
+    struct shard *control = broker_control(broker);
+    const struct audit_log_options options = {.ios = ios,
+                                              .shard_count = broker->data_shards + 1,
+                                              .config = config,
+                                              .image = &control->image,
+                                              .metrics = &control->metrics};
+    enum err err = audit_log_open(&options, &broker->audit, why);
+    broker->hooks.authorize = config->has_authorizer || broker->audit != NULL ? authorizer_allows : NULL;
+    return err;
+}
 
 /* ---- the decision ------------------------------------------------------------------------------------------------ */
 
@@ -66,6 +81,8 @@ static struct authorizer_result authorizer_decide_any(const struct image *image,
 static struct authorizer_result authorizer_decide(const struct request *request, const struct acl_action *action)
 {
     const struct image *image = request->shard->image;
+    if (!image->config->has_authorizer)
+        return (struct authorizer_result){true, "NoAuthorizer", NULL};
     bool is_loading = authorizer_is_loading(request);
     if (authorizer_is_super_user(image->config, &request->session->principal) &&
         (!is_loading || config_listener_starts_early(image->config, request->session->listener)))
@@ -77,13 +94,13 @@ static struct authorizer_result authorizer_decide(const struct request *request,
                                        : authorizer_decide_named(image, &caller, action);
 }
 
-/* ---- the audit log ----------------------------------------------------------------------------------------------- */
+/* ---- the node's log ---------------------------------------------------------------------------------------------- */
 
 static const struct diag_site authorizer_denied = {.message = "access was denied", .level = DIAG_INFO};
 
 static void authorizer_format_acl(const struct acl_binding *acl, char *out, size_t size)
 {
-    char principal[AUDIT_SHORT_TEXT_BYTES], host[AUDIT_SHORT_TEXT_BYTES], name[AUDIT_SHORT_TEXT_BYTES];
+    char principal[DENIAL_SHORT_TEXT_BYTES], host[DENIAL_SHORT_TEXT_BYTES], name[DENIAL_SHORT_TEXT_BYTES];
     out[0] = '\0';
     if (acl != NULL)
         snprintf(out, size, " acl=\"DENY %s %s from %s on %s:%s\"",
@@ -92,12 +109,13 @@ static void authorizer_format_acl(const struct acl_binding *acl, char *out, size
                  text_quotable(acl->name, name, sizeof name));
 }
 
-static void authorizer_audit(const struct request *request, const struct acl_action *action,
-                             const struct authorizer_result *result, struct diag_subject subject)
+static void authorizer_log_denial(const struct request *request, const struct acl_action *action,
+                                  const struct authorizer_result *result, struct diag_subject subject)
 {
     const struct default_principal_data *principal = &request->session->principal;
-    char type[AUDIT_SHORT_TEXT_BYTES], user[AUDIT_TEXT_BYTES], name[AUDIT_TEXT_BYTES], client[AUDIT_SHORT_TEXT_BYTES];
-    char peer[IO_ADDRESS_TEXT_SIZE], acl[4 * AUDIT_SHORT_TEXT_BYTES];
+    char type[DENIAL_SHORT_TEXT_BYTES], user[DENIAL_TEXT_BYTES], name[DENIAL_TEXT_BYTES],
+        client[DENIAL_SHORT_TEXT_BYTES];
+    char peer[IO_ADDRESS_TEXT_SIZE], acl[4 * DENIAL_SHORT_TEXT_BYTES];
     io_address_format(&request->session->peer, peer);
     authorizer_format_acl(result->acl, acl, sizeof acl);
     diag_say_of(request->io, &authorizer_denied, subject,
@@ -116,7 +134,27 @@ static struct diag_subject authorizer_subject(const struct request *request, con
     uint64_t who = hash_bytes(user.data, user.length, 0);
     uint64_t what = hash_bytes(action->name.data, action->name.length,
                                who + ((uint64_t)action->resource << 8 | (uint64_t)action->operation));
-    return (struct diag_subject){.kind = (uint32_t)(who % AUDIT_KINDS), .thing = (uint32_t)what};
+    return (struct diag_subject){.kind = (uint32_t)(who % DENIAL_KINDS), .thing = (uint32_t)what};
+}
+
+/* ---- the hook and the audit log ---------------------------------------------------------------------------------- */
+
+static void authorizer_audit(const struct request *request, const struct acl_action *action,
+                             struct authorizer_result result)
+{
+    const struct audit_entry entry = {.request = request,
+                                      .config = request->shard->image->config,
+                                      .action = action,
+                                      .is_allowed = result.is_allowed,
+                                      .rule = result.rule,
+                                      .acl = result.acl};
+    audit_log_record(request->shard->broker->audit, &entry);
+}
+
+void authorizer_audit_grant(const struct request *request, const struct acl_action *action,
+                            const struct acl_action *grant)
+{
+    authorizer_audit(request, action, authorizer_decide(request, grant));
 }
 
 bool authorizer_allows(const struct request *request, const struct acl_action *action)
@@ -124,11 +162,13 @@ bool authorizer_allows(const struct request *request, const struct acl_action *a
     struct authorizer_result result = authorizer_decide(request, action);
     ASSERT(!result.is_allowed || result.acl == NULL ||
            (result.acl->permission == ACL_ALLOW && result.acl->resource == (int8_t)action->resource));
+    if (UNLIKELY(request->shard->broker->audit != NULL) && !action->is_filter)
+        authorizer_audit(request, action, result);
     if (result.is_allowed || action->is_filter)
         return result.is_allowed;
     struct diag_subject subject = authorizer_subject(request, action);
     metrics_add(&request->shard->metrics, METRIC_ACL_DENIALS, 1);
     if (diag_hears(request->io, &authorizer_denied, subject))
-        authorizer_audit(request, action, &result, subject);
+        authorizer_log_denial(request, action, &result, subject);
     return false;
 }

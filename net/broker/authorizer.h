@@ -2,6 +2,8 @@
  *
  * In this order: a super user is allowed; a matching DENY ACL denies; a matching ALLOW ACL allows; and a resource that
  * no ACL covers is open if allow.everyone.if.no.acl.found is true. Denials are counted and logged.
+ * Every decision but a filter's goes to the audit log. A node with an audit log and without an authorizer has this hook
+ * too, and it allows everything.
  *
  * Broker listeners open when the node has caught up with the metadata log. Controller listeners must open earlier,
  * because that log is replicated through them. Until the ACLs are loaded they serve only super users (KIP-801).
@@ -13,7 +15,16 @@
 
 #include "net/conn/request.h"
 
+struct broker;
+struct broker_config;
+
+/* Opens broker->audit and sets the hook, as far as they are configured. ios: of all shards. */
+enum err authorizer_open(struct broker *broker, const struct broker_config *config, struct io *const *ios,
+                         char why[512]) MUST_CHECK;
 bool authorizer_allows(const struct request *request, const struct acl_action *action);
+/* Records an action in the audit log, which must be on, after the filter `grant` has allowed it. */
+void authorizer_audit_grant(const struct request *request, const struct acl_action *action,
+                            const struct acl_action *grant);
 /* The request came through a controller listener, and the ACLs are not loaded yet (acl_loader.h). */
 bool authorizer_is_loading(const struct request *request);
 

@@ -66,6 +66,7 @@ struct broker {
     struct tiering *tiering; /* NULL: no tiered storage; replication/tier/segments/tiering.h */
     struct node_tls *tls; /* NULL: no TLS; net/broker/node_tls.h */
     struct authenticator *authenticator; /* NULL: no SASL listener; net/auth/authenticator.h */
+    struct audit_log *audit;             /* NULL: it is off; net/audit/audit_log.h */
     struct peer_security to_brokers, to_controllers; /* of its connections to other nodes */
     uint16_t *ports;      /* by listener: the port that was bound */
     struct shard *shards; /* data_shards + 1 */

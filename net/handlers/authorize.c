@@ -40,10 +40,9 @@ static bool authorize_allows(const struct request *request, struct acl_action ac
     return request->hooks->authorize(request, &action);
 }
 
-static bool authorize_rule_allows(const struct request *request, const struct acl_rule *rule, struct slice name)
+static bool authorize_is_audited(const struct request *request)
 {
-    return authorize_allows(
-        request, (struct acl_action){rule->resource, rule->operation, name, .is_filter = rule->scope == ACL_LISTED});
+    return UNLIKELY(request->shard->broker->audit != NULL);
 }
 
 static bool authorize_cluster_allows(const struct request *request, const struct acl_rule *rule)
@@ -52,13 +51,41 @@ static bool authorize_cluster_allows(const struct request *request, const struct
            authorize_allows(request, (struct acl_action){ACL_CLUSTER, rule->or_cluster, SLICE_NULL, .is_filter = true});
 }
 
+/* The audit log names the resource even if a right on the cluster has allowed the action, and has what a listing shows.
+ * */
+static bool authorize_action(const struct request *request, const struct acl_rule *rule, struct acl_action action)
+{
+    const struct acl_action on_cluster = {ACL_CLUSTER, rule->or_cluster, SLICE_LITERAL(ACL_CLUSTER_NAME),
+                                          .is_filter = true};
+    if (action.resource == ACL_CLUSTER)
+        action.name = on_cluster.name;
+    bool is_by_cluster = authorize_cluster_allows(request, rule);
+    if (!is_by_cluster && !authorize_allows(request, action))
+        return false;
+    if ((is_by_cluster || action.is_filter) && authorize_is_audited(request))
+        authorizer_audit_grant(request, &action, is_by_cluster ? &on_cluster : &action);
+    return true;
+}
+
+static bool authorize_rule_allows(const struct request *request, const struct acl_rule *rule, struct slice name)
+{
+    return authorize_action(
+        request, rule,
+        (struct acl_action){rule->resource, rule->operation, name, .is_filter = rule->scope == ACL_LISTED});
+}
+
+static bool authorize_may_skip_elements(const struct request *request, const struct acl_rule *rule)
+{
+    return !authorize_is_audited(request) && authorize_cluster_allows(request, rule);
+}
+
 bool authorize_at_lookup(const struct request *request, const struct acl_action *action)
 {
     const struct acl_rule *rule = request->handler->acls;
     while (rule->scope != ACL_END && (rule->resource != action->resource || rule->operation != action->operation))
         rule++;
     ASSERT(rule->scope == ACL_AT_LOOKUP);
-    return authorize_cluster_allows(request, rule) || authorize_allows(request, *action);
+    return authorize_action(request, rule, *action);
 }
 
 int16_t authorize_error(const struct request *request, int16_t error)
@@ -72,9 +99,7 @@ bool authorize_session_allows(struct shard *shard, const struct request_session 
                               const struct acl_action *action)
 {
     struct request request = {.io = shard->io, .shard = shard, .session = session, .hooks = &shard->broker->hooks};
-    return !authorize_is_on(&request) ||
-           authorize_allows(&request,
-                            (struct acl_action){action->resource, action->operation, action->name, .is_filter = true});
+    return !authorize_is_on(&request) || authorize_allows(&request, *action);
 }
 
 int32_t authorize_operations(const struct request *request, enum acl_resource resource, struct slice name)
@@ -196,12 +221,11 @@ static int16_t authorize_rule(struct authorization *authorization, const struct 
     if (rule->scope == ACL_REQUEST) {
         const struct slice *name =
             rule->name == NULL ? &SLICE_NULL : message_value(message, message_field(message, rule->name));
-        if (!authorize_holds(rule->when, message, message) || authorize_cluster_allows(request, rule) ||
-            authorize_rule_allows(request, rule, *name))
+        if (!authorize_holds(rule->when, message, message) || authorize_rule_allows(request, rule, *name))
             return KAFKA_ERROR_NONE;
         return authorize_error(request, acl_rule_error(rule));
     }
-    if (rule->scope != ACL_EACH || authorize_cluster_allows(request, rule))
+    if (rule->scope != ACL_EACH || authorize_may_skip_elements(request, rule))
         return KAFKA_ERROR_NONE;
     struct message_path path = message_path_of(message.of, rule->in);
     for (int32_t i = 0; i < message_parent_count(message, path); i++)
@@ -368,7 +392,8 @@ static bool authorize_filter_response(struct response_filter *filter, void *resp
     struct request *request = authorization->request;
     struct message_node root = message_root(request->api->response, request->header.version, response);
     for (const struct acl_rule *rule = request->handler->acls; rule->scope != ACL_END; rule++) {
-        if (rule->scope != ACL_LISTED || !authorize_applies(request, rule) || authorize_cluster_allows(request, rule))
+        if (rule->scope != ACL_LISTED || !authorize_applies(request, rule) ||
+            authorize_may_skip_elements(request, rule))
             continue;
         struct message_path path = message_path_of(root.of, rule->out);
         for (int32_t i = 0; i < message_parent_count(root, path); i++)

@@ -1,7 +1,7 @@
 /* net/handlers/authorize.h -- the one place that asks the authorizer (net/conn/request_hooks.h). What to ask for each
  * API is in net/handlers/table.c (acl_rule.h); this module turns the decisions into Kafka's error codes.
  *
- * Without an authorizer everything is allowed, and each of these functions is one branch.
+ * Without an authorizer and an audit log everything is allowed, and each of these functions is one branch.
  *
  * Threads: the shard that handles the request. Memory: the request's arena. Kafka: AuthHelper.
  */
@@ -28,7 +28,7 @@ static inline bool authorize_denies(const struct request *request, enum acl_reso
            !authorize_at_lookup(request, &(struct acl_action){resource, operation, name, .is_filter = false});
 }
 
-/* The same for what is only left out of a listing. It is not audited. */
+/* The same for what is only left out of a listing. A denial is not audited. */
 static inline bool authorize_hides(const struct request *request, enum acl_resource resource,
                                    enum acl_operation operation, struct slice name)
 {
@@ -40,7 +40,7 @@ static inline bool authorize_hides(const struct request *request, enum acl_resou
  * code but stop on an authorization error. */
 int16_t authorize_error(const struct request *request, int16_t error);
 
-/* For code without a request that selects what a user may see, such as the console. Nothing is audited. */
+/* For code without a request, such as the console. A filter is not audited. */
 bool authorize_session_allows(struct shard *shard, const struct request_session *session,
                               const struct acl_action *action);
 

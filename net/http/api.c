@@ -80,7 +80,7 @@ static int16_t api_find_topic(struct api_query *query, enum acl_operation operat
     struct control *control = query->monitor->control;
     if (slice_is_null(query->name))
         return KAFKA_ERROR_INVALID_REQUEST;
-    if (!viewer_may(control->shard, query->viewer, ACL_TOPIC, operation, query->name))
+    if (!viewer_authorize(control->shard, query->viewer, ACL_TOPIC, operation, query->name))
         return KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED;
     *topic = image_topic_by_name(metadata_current(control->metadata), query->name);
     return *topic == NULL ? KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_ERROR_NONE;

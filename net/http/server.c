@@ -211,7 +211,7 @@ static const char *http_denial(const struct http_request *request, bool is_metri
     if (!is_metrics && http_login_is_missing(request->http->node.config))
         return "This node has secured listeners, so the console needs a login. Set ringmain.http.listener.name.\n";
     if (is_metrics && request->login != NULL &&
-        !viewer_may_describe_cluster(request->http->control->shard, &request->viewer))
+        !viewer_authorize(request->http->control->shard, &request->viewer, ACL_CLUSTER, ACL_DESCRIBE, SLICE_NULL))
         return "The metrics need the permission to describe the cluster.\n";
     return NULL;
 }

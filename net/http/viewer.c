@@ -7,6 +7,13 @@
 bool viewer_may(struct shard *shard, const struct viewer *viewer, enum acl_resource resource,
                 enum acl_operation operation, struct slice name)
 {
+    const struct acl_action action = {.resource = resource, .operation = operation, .name = name, .is_filter = true};
+    return authorize_session_allows(shard, &viewer->session, &action);
+}
+
+bool viewer_authorize(struct shard *shard, const struct viewer *viewer, enum acl_resource resource,
+                      enum acl_operation operation, struct slice name)
+{
     const struct acl_action action = {.resource = resource, .operation = operation, .name = name};
     return authorize_session_allows(shard, &viewer->session, &action);
 }

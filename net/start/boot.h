@@ -10,6 +10,7 @@
 #include "core/controller/controller.h"
 #include "core/dirs/log_dirs.h"
 #include "io/reactor/scatter.h"
+#include "net/audit/audit_log.h"
 #include "net/broker/control.h"
 #include "net/broker/txn_ids.h"
 #include "net/start/broker.h"

@@ -619,6 +619,7 @@ static void free_boot(struct boot *boot, struct mem *mem)
     if (boot->control.publications != NULL)
         control_fini(&boot->control);
     shard_map_close(broker->shard_map);
+    audit_log_close(broker->audit);
     node_tls_close(broker->tls);
     authenticator_close(broker->authenticator);
     if (boot->is_joining)
@@ -660,6 +661,8 @@ static enum err open_all(struct boot *boot, const struct broker_options *options
     if (err == ERR_OK && has_tiering(boot->config) &&
         !s3_settings_from_config(boot->config, &boot->secrets, &store, why))
         err = ERR_INVALID;
+    if (err == ERR_OK)
+        err = authorizer_open(broker, boot->config, options->ios, why);
     if (err == ERR_OK)
         err = open_dirs(boot, io, why);
     if (err == ERR_OK)
@@ -726,7 +729,6 @@ enum err broker_boot(const struct broker_options *options, struct broker **out, 
                      options->config->max_incremental_fetch_session_cache_slots);
     broker->limits.descriptors = options->descriptors;
     broker->node_id = options->config->node;
-    broker->hooks.authorize = options->config->has_authorizer ? authorizer_allows : NULL;
     uint64_t high = io_random(io);
     broker->incarnation = uuid_from_random(high, io_random(io));
     broker->shards = mem_alloc_zero(mem, (size_t)options->count * sizeof *broker->shards);
@@ -792,5 +794,7 @@ void broker_free(struct broker *broker)
         else
             log_dirs_close_untouched(broker->dirs, io_fs(io));
         free_boot(boot, mem);
+    } else {
+        audit_log_abandon(broker->audit);
     }
 }

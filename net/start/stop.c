@@ -41,9 +41,22 @@ void boot_fail(struct boot *boot, const char *what, enum err err)
     boot_end(boot);
 }
 
+static void stop_poll_audit_log(struct io_timer *timer)
+{
+    struct boot *boot = CONTAINER_OF(timer, struct boot, poll_timer);
+    if (boot->stage == BOOT_ENDED)
+        return;
+    bool is_drained = audit_log_drain(boot->broker.audit);
+    timer->fire = stop_poll_audit_log;
+    if (!is_drained && io_timer_start(boot_io(boot), timer, io_now_ns(boot_io(boot)) + STOP_POLL_NS) == ERR_OK)
+        return;
+    boot->clean &= is_drained;
+    boot_end(boot);
+}
+
 static void unwatched(struct log_dirs_unwatch *unwatch)
 {
-    boot_end(CONTAINER_OF(unwatch, struct boot, unwatch));
+    stop_poll_audit_log(&CONTAINER_OF(unwatch, struct boot, unwatch)->poll_timer);
 }
 
 bool boot_is_idle(const struct boot *boot)

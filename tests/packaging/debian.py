@@ -44,12 +44,12 @@ def dpkg(*words: str) -> str:
 
 
 def service() -> Process:
-    """What systemd would run: the unit's command as the unit's user, with its state directory."""
+    """What systemd would run: the unit's command as the unit's user, with its directories."""
     unit = dict(re.findall(r"^(\w+)=(.*)", Path("/lib/systemd/system/ringmain.service").read_text(), re.M))
     user = pwd.getpwnam(unit["User"])
-    state = Path("/var/lib", unit["StateDirectory"])
-    state.mkdir(exist_ok=True)
-    os.chown(state, user.pw_uid, user.pw_gid)
+    for directory in (Path("/var/lib", unit["StateDirectory"]), Path("/var/log", unit["LogsDirectory"])):
+        directory.mkdir(exist_ok=True)
+        os.chown(directory, user.pw_uid, user.pw_gid)
     command = [word for word in unit["ExecStart"].split() if not word.startswith("$")]
     return Process(["setpriv", f"--reuid={user.pw_uid}", f"--regid={user.pw_gid}", "--clear-groups", "--pdeathsig=KILL", *command],
                    Path("/tmp/service"))
@@ -102,9 +102,13 @@ def package_runs_a_broker_and_never_touches_its_data(checks: Results, binary: st
     enter_overlay_root(work, package, newer)
     dpkg("--install", f"/tmp/{package.name}")
     check_contents(checks)
+    audit_log = Path("/var/log/ringmain/audit.log")
+    CONFIG.write_text(f"{CONFIG.read_text()}ringmain.audit.file={audit_log}\n")
     with service() as broker:
         checks.check("kcat produces and consumes", kcat_round_trip("127.0.0.1:9092", "orders"), broker.log())
         checks.check("the broker stops cleanly", broker.stop(), broker.log_tail())
+    checks.check("the audit log has the write", '"api":"Produce"' in audit_log.read_text())
+    checks.check("other users cannot read it", permissions(audit_log) == ("ringmain", "ringmain", 0o640), permissions(audit_log))
     checks.check("only root and the service can read the configuration", permissions(CONFIG) == ("root", "ringmain", 0o640))
     edited = CONFIG.read_text() + "num.partitions=3\n"
     CONFIG.write_text(edited)

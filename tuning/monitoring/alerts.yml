@@ -176,6 +176,18 @@ groups:
         annotations:
           summary: 'A certificate of {{ $labels.instance }} expires within 14 days.'
           runbook: docs/monitoring.md#clients
+      - alert: RingmainAuditLogStalled
+        expr: ringmain_audit_write_delay_seconds > 30
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot write its audit log.'
+          runbook: docs/monitoring.md#clients
+      - alert: RingmainAuditEntriesLost
+        expr: increase(ringmain_audit_lost_entries_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has dropped entries of its audit log.'
+          runbook: docs/monitoring.md#clients
   - name: ringmain-tiered-storage
     rules:
       - alert: RingmainTierBlocked

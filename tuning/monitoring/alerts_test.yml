@@ -49,6 +49,10 @@ tests:
       - {series: 'ringmain_request_seconds_count{job="bad",instance="n1",api="Produce",stage="total"}', values: '0+100x60'}
       - {series: 'ringmain_tls_certificate_expiry_timestamp_seconds{job="good",instance="n1"}', values: '0+0x60'}
       - {series: 'ringmain_tls_certificate_expiry_timestamp_seconds{job="bad",instance="n1"}', values: '86400+0x60'}
+      - {series: 'ringmain_audit_write_delay_seconds{job="good",instance="n1"}', values: '29+0x60'}
+      - {series: 'ringmain_audit_write_delay_seconds{job="bad",instance="n1"}', values: '0+60x60'}
+      - {series: 'ringmain_audit_lost_entries_total{job="good",instance="n1"}', values: '5+0x60'}
+      - {series: 'ringmain_audit_lost_entries_total{job="bad",instance="n1"}', values: '0+0x10 1+0x49'}
       - {series: 'ringmain_loop_busy_seconds_total{job="good",instance="n1",shard="0"}', values: '0+45x60'}
       - {series: 'ringmain_loop_busy_seconds_total{job="bad",instance="n1",shard="0"}', values: '0+54x60'}
       - {series: 'ringmain_loop_turn_seconds_bucket{job="good",instance="n1",shard="0",le="0.01"}', values: '0+100x60'}
@@ -135,6 +139,8 @@ tests:
           - {labels: '{job="bad",alertname="RingmainHangingTransaction"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainSlowRequests"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainCertificateExpiring"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainAuditLogStalled"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainAuditEntriesLost"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainShardBusy"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainSlowEventLoop"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainSlowFsync"}', value: 1}

@@ -21,7 +21,15 @@ enum { LANE_MEMORY_BYTES = 256 << 20 };
 enum { CHECK_NS = 250000000, BLOCKED_CHECKS = 4, BLOCKED_DELETE_CHECKS = 40, EXTRA_THREADS_MAX = 512 };
 
 /* The general threads serve the first three queues, in this order. The other queues also have threads of their own. */
-enum lane_queue_kind { LANE_CONTROL, LANE_FSYNC, LANE_GENERAL, LANE_DELETE, LANE_AUTHENTICATION, LANE_QUEUES };
+enum lane_queue_kind {
+    LANE_CONTROL,
+    LANE_FSYNC,
+    LANE_GENERAL,
+    LANE_DELETE,
+    LANE_AUTHENTICATION,
+    LANE_AUDIT,
+    LANE_QUEUES,
+};
 
 struct lane_queue {
     struct list jobs;
@@ -238,7 +246,7 @@ enum err slow_lane_open(const struct slow_lane_options *options, struct slow_lan
     if (lane == NULL)
         return ERR_NO_MEMORY;
     lane->options = *options;
-    lane->thread_capacity = 2 * options->threads + 2 + options->serves_control + EXTRA_THREADS_MAX;
+    lane->thread_capacity = 2 * options->threads + 3 + options->serves_control + EXTRA_THREADS_MAX;
     pthread_mutex_init(&lane->mutex, NULL);
     pthread_condattr_t monotonic;
     pthread_condattr_init(&monotonic);
@@ -295,12 +303,14 @@ void slow_lane_close(struct slow_lane *lane)
     MEM_DELETE(mem, lane);
 }
 
-/* With the mutex held. If no thread can be started for authentication, its jobs run like general ones. */
+/* With the mutex held. If no thread can be started for authentication or auditing, those jobs run like others. */
 static enum lane_queue_kind queue_of(struct slow_lane *lane, const struct io_job *job)
 {
     if (job->kind == IO_JOB_AUTHENTICATION &&
         (lane->queues[LANE_AUTHENTICATION].started_count > 0 || start_thread(lane, LANE_AUTHENTICATION)))
         return LANE_AUTHENTICATION;
+    if (job->kind == IO_JOB_AUDIT && (lane->queues[LANE_AUDIT].started_count > 0 || start_thread(lane, LANE_AUDIT)))
+        return LANE_AUDIT;
     if (job->kind == IO_JOB_DELETE)
         return LANE_DELETE;
     if (lane->options.serves_control && job->_io->shard == lane->options.shards - 1)

@@ -218,7 +218,8 @@ static bool is_denied(struct fetch *fetch, const struct fetch_part *part, const 
 {
     struct slice name = topic != NULL ? slice_of(topic->name, topic->name_length) : part->position.topic;
     int64_t image_offset = fetch->request->shard->image->offset;
-    if (topic != NULL && topic == fetch->allowed_topic && image_offset == fetch->allowed_image_offset)
+    bool is_same_resource = fetch->replica_id >= 0 || topic == fetch->allowed_topic; /* a follower's is the cluster */
+    if (fetch->allowed_topic != NULL && is_same_resource && image_offset == fetch->allowed_image_offset)
         return false;
     if (fetch->replica_id >= 0 ? authorize_denies(fetch->request, ACL_CLUSTER, ACL_CLUSTER_ACTION, SLICE_NULL)
                                : !slice_is_null(name) && authorize_denies(fetch->request, ACL_TOPIC, ACL_READ, name))

@@ -31,11 +31,12 @@ static int16_t report_authorize(const struct report *report, enum acl_resource r
     if (resource == 0)
         return KAFKA_ERROR_NONE;
     if (resource == ACL_CLUSTER)
-        return viewer_may_describe_cluster(shard, report->viewer) ? KAFKA_ERROR_NONE
-                                                                  : KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED;
+        return viewer_authorize(shard, report->viewer, ACL_CLUSTER, ACL_DESCRIBE, SLICE_NULL)
+                   ? KAFKA_ERROR_NONE
+                   : KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED;
     if (slice_is_null(report->subject))
         return KAFKA_ERROR_INVALID_REQUEST;
-    if (viewer_may(shard, report->viewer, resource, ACL_DESCRIBE, report->subject))
+    if (viewer_authorize(shard, report->viewer, resource, ACL_DESCRIBE, report->subject))
         return KAFKA_ERROR_NONE;
     return resource == ACL_TOPIC ? KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED : KAFKA_ERROR_GROUP_AUTHORIZATION_FAILED;
 }
@@ -118,8 +119,8 @@ static int16_t report_adopt_viewer(struct served_report *served, const struct de
 {
     struct request_session *session = &served->viewer.session;
     char host[IO_ADDRESS_TEXT_SIZE];
-    if (!viewer_may(served->request->shard, &served->viewer, ACL_CLUSTER, ACL_CLUSTER_ACTION,
-                    SLICE_LITERAL(ACL_CLUSTER_NAME)))
+    if (!viewer_authorize(served->request->shard, &served->viewer, ACL_CLUSTER, ACL_CLUSTER_ACTION,
+                          SLICE_LITERAL(ACL_CLUSTER_NAME)))
         return KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED;
     if (slice_is_null(decoded->ringmain_principal_type) || slice_is_null(decoded->ringmain_client_host))
         return KAFKA_ERROR_INVALID_REQUEST;

@@ -335,6 +335,12 @@ static void authentication_and_other_jobs_do_not_wait_for_each_other(void **stat
     assert_overtakes((struct overtaking){.blockers = IO_JOB_AUTHENTICATION, .overtaker = IO_JOB_GENERAL});
 }
 
+static void the_audit_log_and_other_jobs_do_not_wait_for_each_other(void **state)
+{
+    assert_overtakes((struct overtaking){.blockers = IO_JOB_GENERAL, .overtaker = IO_JOB_AUDIT});
+    assert_overtakes((struct overtaking){.blockers = IO_JOB_AUDIT, .overtaker = IO_JOB_GENERAL});
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -347,6 +353,7 @@ int main(void)
         cmocka_unit_test(an_fsync_waits_for_no_other_kind_of_job),
         cmocka_unit_test(slow_deletions_hold_up_no_other_job),
         cmocka_unit_test(authentication_and_other_jobs_do_not_wait_for_each_other),
+        cmocka_unit_test(the_audit_log_and_other_jobs_do_not_wait_for_each_other),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

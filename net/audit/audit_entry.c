@@ -1,0 +1,148 @@
+#include "net/audit/audit_entry.h"
+
+#include "core/meta/acl_host.h"
+#include "io/base/hash.h"
+#include "io/base/prefix.h"
+#include "io/base/words.h"
+
+enum { AUDIT_TEXT_BYTES_MAX = 1024 };
+
+/* ---- selection --------------------------------------------------------------------------------------------------- */
+
+static const char *audit_entry_result(const struct audit_entry *entry)
+{
+    return entry->is_allowed ? "allowed" : "denied";
+}
+
+static bool audit_selects_word(const char *list, const char *word)
+{
+    bool is_empty = true;
+    for (struct slice item; words_next_item(&list, &item); is_empty = false)
+        if (words_equal(item, word))
+            return true;
+    return is_empty;
+}
+
+static bool audit_selects_topic(const char *list, struct slice topic)
+{
+    bool is_empty = true;
+    for (struct slice item; words_next_item(&list, &item); is_empty = false)
+        if (item.data[item.length - 1] == '*' ? slice_starts_with(topic, slice_of(item.data, item.length - 1))
+                                              : slice_equal(topic, item))
+            return true;
+    return is_empty;
+}
+
+/* Semicolons separate the principals, as in super.users. */
+static bool audit_lists_principal(const char *list, const struct default_principal_data *principal)
+{
+    for (size_t length; *list != '\0'; list += length + (list[length] == ';')) {
+        struct slice type, name;
+        length = strcspn(list, ";");
+        if (acl_split_principal(slice_trim(slice_of(list, length)), &type, &name) &&
+            slice_equal(type, principal->type) && slice_equal(name, principal->name))
+            return true;
+    }
+    return false;
+}
+
+bool audit_entry_is_selected(const struct audit_entry *entry)
+{
+    const struct broker_config *config = entry->config;
+    const struct acl_action *action = entry->action;
+    if (entry->is_allowed &&
+        audit_lists_principal(config->ringmain_audit_exclude_principals, &entry->request->session->principal))
+        return false;
+    return audit_selects_word(config->ringmain_audit_results, audit_entry_result(entry)) &&
+           audit_selects_word(config->ringmain_audit_operations, acl_operation_name(action->operation)) &&
+           audit_selects_word(config->ringmain_audit_resource_types, acl_resource_name(action->resource)) &&
+           (action->resource != ACL_TOPIC || slice_is_null(action->name) ||
+            audit_selects_topic(config->ringmain_audit_topics, action->name));
+}
+
+void audit_selection_write(const struct broker_config *config, struct json_writer *json)
+{
+    json_put_text(json, "results", config->ringmain_audit_results);
+    json_put_text(json, "operations", config->ringmain_audit_operations);
+    json_put_text(json, "resource_types", config->ringmain_audit_resource_types);
+    json_put_text(json, "topics", config->ringmain_audit_topics);
+    json_put_text(json, "exclude_principals", config->ringmain_audit_exclude_principals);
+}
+
+uint64_t audit_selection_hash(const struct broker_config *config)
+{
+    const char *const values[] = {config->ringmain_audit_results, config->ringmain_audit_operations,
+                                  config->ringmain_audit_resource_types, config->ringmain_audit_topics,
+                                  config->ringmain_audit_exclude_principals};
+    uint64_t hash = 0;
+    for (size_t i = 0; i < COUNT_OF(values); i++)
+        hash = hash_bytes(values[i], strlen(values[i]) + 1, hash);
+    return hash;
+}
+
+/* ---- fields ------------------------------------------------------------------------------------------------------ */
+
+static struct slice audit_truncate(struct slice text, bool *is_truncated)
+{
+    *is_truncated |= text.length > AUDIT_TEXT_BYTES_MAX;
+    return text.length > AUDIT_TEXT_BYTES_MAX ? slice_of(text.data, AUDIT_TEXT_BYTES_MAX) : text;
+}
+
+static void audit_write_principal(const struct default_principal_data *principal, struct json_writer *json,
+                                  bool *is_truncated)
+{
+    const struct slice parts[] = {audit_truncate(principal->type, is_truncated), SLICE_LITERAL(":"),
+                                  audit_truncate(principal->name, is_truncated)};
+    uint8_t text[2 * AUDIT_TEXT_BYTES_MAX + 1];
+    size_t length = 0;
+    for (size_t i = 0; i < COUNT_OF(parts); length += parts[i++].length)
+        if (parts[i].length > 0)
+            memcpy(text + length, parts[i].data, parts[i].length);
+    json_put_string(json, "principal", slice_of(text, length));
+}
+
+static void audit_write_address(struct io_address peer, struct json_writer *json)
+{
+    char text[IO_ADDRESS_TEXT_SIZE];
+    if (peer.is_ipv6 && acl_address_is_ipv4(peer.bytes)) {
+        peer.is_ipv6 = false;
+        memcpy(peer.bytes, peer.bytes + 12, 4);
+    }
+    io_address_format(&peer, text);
+    json_put_text(json, "address", text);
+}
+
+static void audit_write_acl(const struct acl_binding *acl, struct json_writer *json, bool *is_truncated)
+{
+    json_put_open(json, "acl", '{');
+    json_put_string(json, "principal", audit_truncate(acl->principal, is_truncated));
+    json_put_string(json, "host", audit_truncate(acl->host, is_truncated));
+    json_put_text(json, "operation", acl_operation_name(acl->operation));
+    json_put_text(json, "resource_type", acl_resource_name(acl->resource));
+    json_put_text(json, "pattern_type", acl_pattern_name(acl->pattern));
+    json_put_string(json, "resource_name", audit_truncate(acl->name, is_truncated));
+    json_write_close(json, '}');
+}
+
+void audit_entry_write(const struct audit_entry *entry, struct json_writer *json)
+{
+    const struct request *request = entry->request;
+    const struct request_session *session = request->session;
+    bool is_truncated = false;
+    json_put_text(json, "result", audit_entry_result(entry));
+    audit_write_principal(&session->principal, json, &is_truncated);
+    audit_write_address(session->peer, json);
+    json_put_text(json, "listener", entry->config->listeners_parsed[session->listener].name);
+    json_put_string(json, "client_id", audit_truncate(request->header.client_id, &is_truncated));
+    json_put_text(json, "api", request->api == NULL ? "HTTP" : request->api->name);
+    json_put_text(json, "operation", acl_operation_name(entry->action->operation));
+    json_put_text(json, "resource_type", acl_resource_name(entry->action->resource));
+    json_put_string(json, "resource_name", audit_truncate(entry->action->name, &is_truncated));
+    json_put_text(json, "rule", entry->rule);
+    if (entry->acl != NULL)
+        audit_write_acl(entry->acl, json, &is_truncated);
+    if (session->origin == SESSION_FORWARDED)
+        json_put_bool(json, "forwarded", true);
+    if (is_truncated)
+        json_put_bool(json, "truncated", true);
+}

@@ -1,0 +1,44 @@
+/* net/audit/audit_log.h -- the audit log: the authorizer's decisions as JSON lines in a file (docs/audit-log.md).
+ *
+ *   any shard          audit_log_record -> its lines -(32 KiB or 50 ms)-> a batch ------+      frees the batch
+ *   control shard                                        queue <-----------------------+             ^
+ *   the log's thread                                       +-(256 KiB or 100 ms)-> write, fdatasync -+
+ *
+ * Invariants: no request waits for the file. Every selected entry is written, pending or counted as lost. A failed
+ * write is retried until the shutdown.
+ * Threads: audit_log_record runs on the request's shard, and the rest on the control shard.
+ * Memory: the batches of all shards draw on one budget, ringmain.audit.buffer.bytes; one that does not fit is lost.
+ * Each shard also has at most 128 KiB of lines.
+ */
+#ifndef RINGMAIN_NET_AUDIT_AUDIT_LOG_H
+#define RINGMAIN_NET_AUDIT_AUDIT_LOG_H
+
+#include "core/meta/image.h"
+#include "core/metrics/metrics.h"
+#include "net/audit/audit_entry.h"
+
+struct audit_log;
+
+struct audit_log_options {
+    struct io *const *ios; /* of all shards; the last is the control shard's */
+    int shard_count;
+    const struct broker_config *config;
+    /* The control shard's. They are used only while its event loop runs. */
+    const struct image *const *image;
+    struct metrics *metrics;
+};
+
+/* Blocks. *log stays NULL if no file is configured. */
+enum err audit_log_open(const struct audit_log_options *options, struct audit_log **log, char why[512]) MUST_CHECK;
+void audit_log_record(struct audit_log *log, const struct audit_entry *entry);
+
+/* The following accept NULL. */
+
+/* The shutdown polls this once the data shards handle no more requests. True: nothing is in flight any more. */
+bool audit_log_drain(struct audit_log *log);
+/* After that, or if the event loops have never run. Writes the last line, and blocks. */
+void audit_log_close(struct audit_log *log);
+/* In place of audit_log_close after an unclean shutdown: reports the entries that are not written. Frees nothing. */
+void audit_log_abandon(const struct audit_log *log);
+
+#endif
