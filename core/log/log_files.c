@@ -97,18 +97,13 @@ enum err log_rename_deleted(struct log *log, const struct segment *segment)
     return renamed;
 }
 
-static void close_file(struct log *log, struct segment *segment)
-{
-    if (segment->file != IO_NONE)
-        io_close_now(log->io, segment->file);
-    segment->file = IO_NONE;
-}
-
 /* Closes the file early, because file.delete.delay.ms may be long and descriptors are scarce. Every user holds it. */
 static void close_removed(struct log *log, struct segment *segment)
 {
-    if (segment->ref.count == 0)
-        close_file(log, segment);
+    if (segment->ref.count > 0 || log_is_stalled(log))
+        return;
+    io_close_now(log->io, segment->file);
+    segment->file = IO_NONE;
 }
 
 void log_close_removed(struct log *log)
@@ -185,7 +180,7 @@ void log_spare_descriptors(struct log *log)
         struct segment *segment = SEGMENT_OF(link);
         waits |= segment->file != IO_NONE && segment->dirty;
         if (may_close(segment))
-            close_file(log, segment);
+            log_close_idle_segment(log, segment);
     }
     if (waits)
         log_flush(log);
@@ -220,7 +215,8 @@ void log_tick(struct log *log, int64_t now_ms)
     {
         struct segment *segment = SEGMENT_OF(link);
         close_removed(log, segment);
-        if (segment->ref.count > 0 || now_ms < segment->remove_ms)
+        /* On a hung drive each job would block a thread that the other drives need. */
+        if (segment->ref.count > 0 || now_ms < segment->remove_ms || log_is_stalled(log))
             continue;
         struct removal *removal = MEM_NEW(log->mem, struct removal);
         if (removal == NULL)
@@ -235,7 +231,7 @@ void log_tick(struct log *log, int64_t now_ms)
     {
         struct segment *segment = SEGMENT_OF(link);
         if (may_close(segment) && io_now_ns(log->io) - segment->used_ns > open_for_ns(log))
-            close_file(log, segment);
+            log_close_idle_segment(log, segment);
         if (io_now_ns(log->io) - segment->used_ns > (int64_t)IDLE_NS && segment != log_active(log) &&
             segment->aborted_loaded && !segment->aborted_dirty && log->aborted.saves == 0 &&
             segment->aborted_saved_count == segment->aborted_count && segment->aborted_count > 0)

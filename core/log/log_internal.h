@@ -124,6 +124,7 @@ static inline struct segment *log_active(const struct log *log)
 
 struct segment *log_segment_of(const struct log *log, int64_t offset); /* start <= offset <= end */
 enum err log_open_file(struct log *log, const char *path, int flags, io_file *file) MUST_CHECK;
+void log_close_idle_segment(struct log *log, struct segment *segment); /* unless the directory is stalled */
 enum err log_open_segment(struct log *log, struct segment *segment) MUST_CHECK; /* unless it is open */
 enum err log_segment_file(struct log *log, struct segment *segment); /* that, and writes its write buffer */
 enum err log_roll(struct log *log) MUST_CHECK;                         /* a new segment at the end */

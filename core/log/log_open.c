@@ -390,10 +390,22 @@ static void close_segments(struct log *log, struct list *segments)
     }
 }
 
+/* This write has no time limit, because an overdue call would outlive the log. */
+static enum err log_close_buffer(struct log *log)
+{
+    struct log_drive *drive = log->drive;
+    if (log_is_stalled(log))
+        return ERR_AGAIN;
+    log->drive = NULL;
+    enum err err = write_buffer_close(log);
+    log->drive = drive;
+    return err;
+}
+
 void log_close(struct log *log)
 {
     ASSERT(!log->flush.running && log->writing == NULL);
-    if (write_buffer_close(log) != ERR_OK) {
+    if (log_close_buffer(log) != ERR_OK) {
         write_buffer_discard(log);
         log_active(log)->allocated_pos = 0; /* the journal's replay needs the blocks */
     }

@@ -37,6 +37,9 @@ static bool read_is_hot(const struct log_read *read)
 {
     enum { NEWEST_BYTES = 4 << 20, SHORT_BYTES = 64 << 10 };
     const struct segment *segment = read->_segment;
+    /* On XFS, sendfile waits for the inode lock of a blocked write (xfs_file_splice_read). The check does not. */
+    if (log_is_stalled(read->_log) || (read->_log->drive != NULL && read->_log->writing != NULL))
+        return false;
     return segment == log_active(read->_log) && read->pos >= segment->evicted_pos &&
            (segment->size - read->pos <= NEWEST_BYTES || read->length <= SHORT_BYTES);
 }

@@ -85,6 +85,19 @@ struct fs *log_fs(struct log *log)
     return log->drive == NULL ? io_fs(log->io) : timed_fs_calls(log_timed_fs(log));
 }
 
+void log_close_idle_segment(struct log *log, struct segment *segment)
+{
+    io_file file = segment->file;
+    ASSERT(file != IO_NONE && segment->ref.count == 0);
+    if (log_is_stalled(log))
+        return;
+    segment->file = IO_NONE;
+    if (log->drive == NULL)
+        io_close_now(log->io, file);
+    else
+        timed_fs_close_written(log_timed_fs(log), file);
+}
+
 enum err log_write_inline(struct log *log, const struct slice *pieces, int count, int64_t pos, int64_t *written)
 {
     io_file file = log_active(log)->file;

@@ -678,7 +678,7 @@ void shard_sweep_deleted(struct shard_data *data)
         struct partition *partition = PARTITION_OF(link);
         struct partition_task *task = partition->_shard.task;
         if (log_is_busy(partition->log) || partition->_snapshots.is_running || partition->_follower.operation != NULL ||
-            !list_empty(&partition->_appends.queued))
+            !list_empty(&partition->_appends.queued) || log_is_stalled(partition->log))
             continue;
         checkpoint_forget(partition);
         list_remove(&partition->_shard.link);

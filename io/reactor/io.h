@@ -282,6 +282,7 @@ void io_stop(struct io *io);
  *     retention     rename of a segment to .deleted (core/log/log_files.c); stat of one without timestamps, or of a
  *                   tiered one with timestamps in the future
  *     compaction    read of a segment's first header and transaction index; open of the cleaned segment
+ *     close         of an idle segment; ! of a removed one, and of a deleted log with a write of its buffer
  *     catch-up      stat of a compacted follower's newest segment (core/partition/follower/refetch.c)
  *   rare, after a failure or a change of leader
  *     truncation    renames, a new empty segment, a read of the .txnindex (core/log/follower/log_truncate.c)

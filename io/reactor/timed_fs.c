@@ -6,6 +6,7 @@
 
 enum timed_kind {
     TIMED_OPEN,
+    TIMED_CLOSE,
     TIMED_PREFETCH,
     TIMED_WRITE,
     TIMED_SYNC,
@@ -77,6 +78,9 @@ static enum err timed_fs_execute(struct timed_fs *timed, struct fs *fs)
     switch (call->kind) {
     case TIMED_OPEN:
         return io_open_now(io, timed->path, call->flags, &call->file);
+    case TIMED_CLOSE:
+        fs_close(fs, call->file);
+        return ERR_OK;
     case TIMED_PREFETCH:
         return timed_fs_prefetch(fs, call);
     case TIMED_WRITE:
@@ -133,8 +137,8 @@ static enum err timed_fs_run(struct timed_fs *timed, struct timed_call call)
     if (timed->io->backend->job_run(timed->io, &timed->job))
         return timed->err;
     timed->is_overdue = true;
-    timed->overdue_file = call.file;
-    timed->listener->overdue(timed->listener, call.file);
+    timed->overdue_file = call.kind == TIMED_CLOSE ? IO_NONE : call.file;
+    timed->listener->overdue(timed->listener, timed->overdue_file);
     return ERR_AGAIN;
 }
 
@@ -234,6 +238,12 @@ enum err timed_fs_write(struct timed_fs *timed, io_file file, const struct slice
     timed->io->stats.inline_writes++;
     timed->io->stats.inline_write_bytes += (uint64_t)*written;
     return err;
+}
+
+void timed_fs_close_written(struct timed_fs *timed, io_file file)
+{
+    ASSERT(!timed->is_overdue);
+    (void)timed_fs_run(timed, (struct timed_call){.kind = TIMED_CLOSE, .file = file});
 }
 
 static const struct fs_backend timed_fs_backend = {

@@ -34,5 +34,8 @@ struct fs *timed_fs_calls(struct timed_fs *timed);
 /* Like io_write_now. If it becomes overdue, the bytes must stay unchanged until ended(). */
 enum err timed_fs_write(struct timed_fs *timed, io_file file, const struct slice *pieces, int count, int64_t pos,
                         int64_t *written) MUST_CHECK;
+/* Unlike fs_close, this has the time limit: XFS frees the blocks after the end of a written file when it is closed
+ * (xfs_free_eofblocks). No call may be overdue. */
+void timed_fs_close_written(struct timed_fs *timed, io_file file);
 
 #endif

@@ -14,13 +14,29 @@ static void remove_mark(struct log *log, struct fs *fs)
     log->directory_dirty |= fs_unlink(fs, path) == ERR_OK;
 }
 
+/* With timed calls a job makes the mark durable, because on a slow drive the fsync of every attempt would be overdue.
+ * */
+static enum err repair_create_mark(struct log *log, struct fs *fs, const char *path)
+{
+    io_file file;
+    if (log->drive == NULL)
+        return fs_write_file(fs, path, "", 0);
+    enum err err = log_is_stalled(log) ? ERR_AGAIN : fs_open(fs, path, FS_WRITE | FS_CREATE | FS_TRUNCATE, &file);
+    if (err != ERR_OK)
+        return err;
+    fs_close(fs, file);
+    log->directory_dirty = true;
+    log_flush(log);
+    return ERR_OK;
+}
+
 enum err log_mark_damaged(struct log *log, struct fs *fs, int64_t offset)
 {
     char path[SEGMENT_PATH_MAX];
     if (log->corruption.repair_offset >= 0 && log->corruption.repair_offset <= offset)
         return ERR_OK;
     enum err err =
-        segment_path(log->directory, offset, LOG_DAMAGED, path) ? fs_write_file(fs, path, "", 0) : ERR_INVALID;
+        segment_path(log->directory, offset, LOG_DAMAGED, path) ? repair_create_mark(log, fs, path) : ERR_INVALID;
     if (err != ERR_OK)
         return err;
     remove_mark(log, fs);

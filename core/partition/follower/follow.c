@@ -30,6 +30,7 @@ size_t follow_scratch_bytes(void)
 static void follow_schedule(struct partition_follow *follow, int64_t delay_ns);
 static void follow_append_step(struct partition_follow *follow);
 static void follow_truncate_step(struct partition_follow *follow);
+static void follow_replay(struct partition_follow *follow);
 
 /* ---- beginning and end ------------------------------------------------------------------------------------------- */
 
@@ -94,6 +95,8 @@ static void follow_run(struct partition_follow *follow)
     }
     if (follow->_stage == FOLLOW_APPEND)
         follow_append_step(follow);
+    else if (follow->_stage == FOLLOW_TRUNCATING)
+        follow_replay(follow);
     else
         follow_truncate_step(follow);
 }
@@ -423,10 +426,11 @@ static void follow_append_step(struct partition_follow *follow)
     if (!follow_may_append(follow))
         return;
     if (refetch_is_needed(partition, follow)) {
-        if (log_is_stalled(partition->log)) /* the log's age could not be read */
-            follow_finish(follow, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
-        else
-            follow_refetch(follow);
+        follow_refetch(follow);
+        return;
+    }
+    if (refetch_must_wait(partition, follow)) { /* the call that reads the log's age has become overdue */
+        follow_finish(follow, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
         return;
     }
     struct log_batches *batches = &follow->_scratch->batches;
@@ -528,7 +532,12 @@ static void follow_replay(struct partition_follow *follow)
 {
     struct partition *partition = follow->_partition;
     int64_t start = log_local_start_offset(partition->log);
-    follow->_memory_failed = snapshot_take_trimmed(&follow->_trim, &follow->_from) != ERR_OK;
+    enum err err = snapshot_take_trimmed(&follow->_trim, &follow->_from);
+    if (err == ERR_AGAIN) { /* a call on this drive is overdue */
+        follow_schedule(follow, RETRY_NS);
+        return;
+    }
+    follow->_memory_failed = err != ERR_OK;
     follow->_observer.batch = follow_replay_batch;
     follow->_replay_limit = (struct producer_replay_limit){0};
     follow->_replay = (struct log_replay){.done = follow_replay_done,

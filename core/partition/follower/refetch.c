@@ -34,7 +34,7 @@ static bool refetch_skips_offsets(struct slice records, int64_t next_offset)
 static bool refetch_log_is_old(struct partition *partition)
 {
     int64_t limit_ms = io_wall_ms(partition->_context->io) - partition->config->delete_retention_ms / 2;
-    return log_last_written_ms(partition->log) <= limit_ms;
+    return log_last_written_ms(partition->log) <= limit_ms && !log_has_overdue_call(partition->log);
 }
 
 bool refetch_must_wait(const struct partition *partition, const struct partition_follow *follow)

@@ -407,6 +407,23 @@ static void a_repair_mark_is_written_when_the_drive_responds(void **state)
     assert_int_equal(fs_info(io_fs(io), "/log/00000000000000000001.damaged", &info), ERR_OK);
 }
 
+static void buffer_wrote_inline(struct sim_hang *hang, const char *call, const char *path)
+{
+    assert_string_equal(call, "pwritev2");
+}
+
+static void no_call_outlives_a_closed_log(void **state)
+{
+    buffer_fill();
+    buffer_hang_drive(false);
+    struct sim_hang hang = {"/log", buffer_wrote_inline};
+    sim_drive_hang(sim_node_disk(node), &hang);
+    log_close(tested);
+    sim_drive_hang(sim_node_disk(node), NULL);
+    assert_int_equal(overdue_count, 0);
+    buffer_expect_in_file(40);
+}
+
 static void buffer_random_append(struct prng *prng)
 {
     struct log_piece piece = buffer_next_piece(1 + prng_below(prng, prng_chance(prng, 20000) ? 150000 : 20000));
@@ -561,6 +578,7 @@ int main(void)
         BUFFER_TEST(an_overdue_roll_that_is_not_repeated_leaves_no_file),
         BUFFER_TEST(an_overdue_deletion_is_completed_when_the_drive_responds),
         BUFFER_TEST(a_repair_mark_is_written_when_the_drive_responds),
+        BUFFER_TEST(no_call_outlives_a_closed_log),
         cmocka_unit_test(random_operations_keep_every_read_and_every_durable_record_intact),
         BUFFER_TEST(concurrent_appends_share_journal_writes_and_a_lone_one_is_not_delayed),
         BUFFER_TEST(only_a_follower_without_readers_is_evicted_from_the_page_cache),

@@ -6,6 +6,7 @@
 #include "core/log/log_sealed.h"
 #include "core/partition/local_start.h"
 #include "core/shard/internal.h"
+#include "io/reactor/backend.h"
 #include "tests/unit/core/partition/replicated.h"
 
 static void set_stalled(bool is_stalled)
@@ -159,6 +160,133 @@ static void a_truncation_waits(void **state)
     assert_int_equal(first()->state, PARTITION_ONLINE);
 }
 
+static void removed_segments_stay_and_no_file_is_closed(void **state)
+{
+    struct log *log = fill();
+    assert_int_equal(log_segment_file(log, log_active(log)), ERR_OK);
+    assert_int_equal(log_advance_start(log, 2), ERR_OK);
+    set_stalled(true);
+    log_tick(log, INT64_MAX);
+    log_spare_descriptors(log);
+    assert_true(log->deletion.jobs == 0 && log_active(log)->file != IO_NONE);
+    set_stalled(false);
+    log_tick(log, INT64_MAX);
+    assert_false(log_has_removed(log));
+}
+
+static void a_send_checks_that_the_newest_records_are_readable(void **state)
+{
+    struct log *log = fill();
+    assert_int_equal(log_segment_file(log, log_active(log)), ERR_OK);
+    for (int is_stalled = 0; is_stalled <= 1; is_stalled++) {
+        struct partition_read read = {.fetch_offset = 2,
+                                      .max_bytes = 1000,
+                                      .current_leader_epoch = -1,
+                                      .last_fetched_epoch = -1,
+                                      .replica_id = -1};
+        set_stalled(is_stalled);
+        read_partition(first(), &read);
+        bool is_right = read.length > 0 && read.hot == !is_stalled;
+        partition_release_read(&read);
+        assert_true(is_right);
+    }
+}
+
+/* ---- overdue calls ---- */
+
+static int punctual_calls;
+
+static bool run_timed_call(struct io *caller, struct io_job *job)
+{
+    if (punctual_calls-- != 0) {
+        job->work(job, io_fs(caller));
+        return true;
+    }
+    io_job_start(caller, job);
+    return false;
+}
+
+/* Timed calls then do not depend on the machine's speed. -1: none becomes overdue. */
+static void make_call_overdue_after(int calls)
+{
+    static struct io_backend backend;
+    backend = *io->backend;
+    backend.job_run = run_timed_call;
+    io->backend = &backend;
+    punctual_calls = calls;
+}
+
+static void await_overdue_call(void)
+{
+    assert_true(punctual_calls < 0);
+    while (log_has_overdue_call(first()->log))
+        machine_turn(machine, true);
+}
+
+static void an_overdue_read_of_the_producer_snapshot_leaves_a_follower_online(void **state)
+{
+    struct partition_follow follow = {.done = follow_done, .leader_epoch = 5, .offset = 3};
+    struct log *log = fill();
+    struct sent sent;
+    assert_int_equal(snapshot_store(first()), ERR_OK);
+    send_batch(&sent, -1, -1, -1, 1);
+    await(&sent);
+    led_by(2, 5, 3, 3);
+    first()->high_watermark = 3;
+    follow_answers = 0;
+    partition_follow_truncate(first(), &follow);
+    while (log_end_offset(log) == 4)
+        machine_turn(machine, true);
+    make_call_overdue_after(0);
+    assert_int_equal(await_follow(&follow), KAFKA_ERROR_NONE);
+    await_overdue_call();
+    assert_int_equal(first()->state, PARTITION_ONLINE);
+}
+
+static void an_overdue_stat_does_not_make_a_compacted_follower_discard_its_log(void **state)
+{
+    struct sent_batches sent = {.length = 0};
+    struct log *log = fill();
+    topic.config.cleanup_policy = CONFIG_CLEANUP_COMPACT;
+    topic.config.delete_retention_ms = 86400000;
+    topic.config.segment_bytes = 1 << 20;
+    log_active(log)->max_timestamp = io_wall_ms(io);
+    led_by(2, 5, 3, 3);
+    add_batch(&sent, 20, 5, -1, -1, 0);
+    assert_int_equal(take_over(SLICE_NULL, 5, 100, 0), KAFKA_ERROR_NONE);
+    make_call_overdue_after(0);
+    assert_int_equal(take_over(sent_slice(&sent), 5, 100, 0), KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    await_overdue_call();
+    assert_int_equal(take_over(sent_slice(&sent), 5, 100, 0), KAFKA_ERROR_NONE);
+    assert_int_equal(partition_log_end(first()), 21);
+}
+
+static void a_repair_mark_does_not_wait_for_an_fsync(void **state)
+{
+    struct log *log = fill();
+    make_call_overdue_after(1);
+    assert_true(log_mark_for_repair(log, 1));
+    assert_true(log_repair_offset(log) == 1 && log_is_flushing(log));
+}
+
+static void closing_an_idle_segment_has_a_time_limit(void **state)
+{
+    struct log *log = fill();
+    assert_int_equal(log_segment_file(log, log_active(log)), ERR_OK);
+    make_call_overdue_after(0);
+    log_spare_descriptors(log);
+    assert_true(log_has_overdue_call(log) && log_active(log)->file == IO_NONE);
+    await_overdue_call();
+    assert_int_equal(log_segment_file(log, log_active(log)), ERR_OK);
+}
+
+static int set_up_punctual(void **state)
+{
+    int result = set_up(state);
+    make_call_overdue_after(-1);
+    return result;
+}
+
 /* After a failed test the shutdown would otherwise wait forever. */
 static int tear_down_responsive(void **state)
 {
@@ -166,7 +294,7 @@ static int tear_down_responsive(void **state)
     return tear_down(state);
 }
 
-#define MAY_STALL(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down_responsive)
+#define MAY_STALL(test) cmocka_unit_test_setup_teardown(test, set_up_punctual, tear_down_responsive)
 
 int main(void)
 {
@@ -180,6 +308,12 @@ int main(void)
         MAY_STALL(local_retention_by_the_time_of_the_file_waits),
         MAY_STALL(a_compacted_follower_does_not_catch_up_and_keeps_its_log),
         MAY_STALL(a_truncation_waits),
+        MAY_STALL(removed_segments_stay_and_no_file_is_closed),
+        MAY_STALL(a_send_checks_that_the_newest_records_are_readable),
+        MAY_STALL(an_overdue_read_of_the_producer_snapshot_leaves_a_follower_online),
+        MAY_STALL(an_overdue_stat_does_not_make_a_compacted_follower_discard_its_log),
+        MAY_STALL(a_repair_mark_does_not_wait_for_an_fsync),
+        MAY_STALL(closing_an_idle_segment_has_a_time_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
