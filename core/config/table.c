@@ -22,6 +22,7 @@ enum {
 
 #define NO_LIMIT                    1e300
 #define ANY                         .check = CONFIG_ANY
+#define INTERNAL_ANY                ANY, .internal = true
 #define NOT_EMPTY                   .check = CONFIG_NOT_EMPTY
 #define THROTTLED                   .check = CONFIG_THROTTLED
 #define IP_LIMITS                   .check = CONFIG_IP_LIMITS

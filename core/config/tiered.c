@@ -134,6 +134,19 @@ static bool tiered_check_limit(const char *prefix, const char *unit, int64_t loc
     return false;
 }
 
+static bool tiered_check_lag(const char *prefix, const char *unit, int64_t lag, int64_t local, int64_t total,
+                             char why[CONFIG_WHY_SIZE])
+{
+    int64_t limit = local == CONFIG_AS_TOTAL_RETENTION ? total : local;
+    if (limit < 0 || lag <= limit)
+        return true;
+    snprintf(why, CONFIG_WHY_SIZE,
+             "Invalid value %lld for configuration %sremote.copy.lag.%s: Value must not exceed %slocal.retention.%s "
+             "(effective value: %lld)",
+             (long long)lag, prefix, unit, prefix, unit, (long long)limit);
+    return false;
+}
+
 static bool tiered_check_read_only(const char *unit, int64_t local, int64_t total, char why[CONFIG_WHY_SIZE])
 {
     if (local == CONFIG_AS_TOTAL_RETENTION || local == total)
@@ -164,6 +177,10 @@ bool config_check_tiered_topic(const struct broker_config *broker, const struct 
     }
     return tiered_check_limit("", "bytes", config->local_retention_bytes, config->retention_bytes, why) &&
            tiered_check_limit("", "ms", config->local_retention_ms, config->retention_ms, why) &&
+           tiered_check_lag("", "bytes", config->remote_copy_lag_bytes, config->local_retention_bytes,
+                            config->retention_bytes, why) &&
+           tiered_check_lag("", "ms", config->remote_copy_lag_ms, config->local_retention_ms, config->retention_ms,
+                            why) &&
            (!config->remote_log_copy_disable ||
             (tiered_check_read_only("bytes", config->local_retention_bytes, config->retention_bytes, why) &&
              tiered_check_read_only("ms", config->local_retention_ms, config->retention_ms, why)));
@@ -173,7 +190,11 @@ bool config_check_local_retention(const struct broker_config *broker, char why[C
 {
     const struct topic_config *defaults = &broker->topic_defaults;
     return tiered_check_limit("log.", "ms", defaults->local_retention_ms, defaults->retention_ms, why) &&
-           tiered_check_limit("log.", "bytes", defaults->local_retention_bytes, defaults->retention_bytes, why);
+           tiered_check_limit("log.", "bytes", defaults->local_retention_bytes, defaults->retention_bytes, why) &&
+           tiered_check_lag("log.", "ms", defaults->remote_copy_lag_ms, defaults->local_retention_ms,
+                            defaults->retention_ms, why) &&
+           tiered_check_lag("log.", "bytes", defaults->remote_copy_lag_bytes, defaults->local_retention_bytes,
+                            defaults->retention_bytes, why);
 }
 
 void config_protect_tiered(const char *topic, struct topic_config *config)

@@ -291,7 +291,8 @@ static bool is_this_broker(const struct alter *alter)
 static bool changes_retention(const struct alter *alter)
 {
     static const char *const names[] = {"log.retention.ms", "log.retention.bytes", "log.local.retention.ms",
-                                        "log.local.retention.bytes"};
+                                        "log.local.retention.bytes", "log.remote.copy.lag.ms",
+                                        "log.remote.copy.lag.bytes"};
     for (size_t i = 0; i < COUNT_OF(names); i++) {
         struct slice name = slice_from_string(names[i]);
         int at = find_setting(alter->after, alter->after_count, name);

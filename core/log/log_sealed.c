@@ -82,6 +82,32 @@ int64_t log_local_retention_end(struct log *log, int64_t now_ms, int64_t below)
     return end_offset;
 }
 
+/* Either limit suffices, and a timestamp in the future does not delay the upload (RLMCopyTask.isEligibleForUpload). */
+int64_t log_upload_due_end(struct log *log, int64_t now_ms, int64_t offset)
+{
+    const struct topic_config *config = log->config;
+    int64_t lag_ms = config->remote_copy_lag_ms, lag_bytes = config->remote_copy_lag_bytes;
+    if (lag_ms < 0)
+        lag_ms = sealed_local_limit(config, config->local_retention_ms, config->retention_ms);
+    if (lag_bytes < 0)
+        lag_bytes = sealed_local_limit(config, config->local_retention_bytes, config->retention_bytes);
+    if (lag_ms == 0 || lag_bytes == 0)
+        return log_active_base_offset(log);
+    if (log->sealed || log->retired || log->truncation.running != NULL)
+        return offset;
+    int64_t newer_bytes = log->size_bytes;
+    struct segment *segment = SEGMENT_OF(log->segments.next);
+    for (; segment != log_active(log); segment = SEGMENT_OF(segment->link.next)) {
+        newer_bytes -= segment->size;
+        if (sealed_end_offset(log, segment) <= offset || (lag_bytes > 0 && newer_bytes >= lag_bytes))
+            continue;
+        if (lag_ms < 0 ||
+            (segment->max_timestamp <= now_ms && now_ms - sealed_newest_ms(log, segment, now_ms) < lag_ms))
+            break;
+    }
+    return segment->base_offset;
+}
+
 int64_t log_active_base_offset(const struct log *log)
 {
     return log_active(log)->base_offset;

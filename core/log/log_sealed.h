@@ -23,6 +23,9 @@ struct log_backlog log_backlog_from(const struct log *log, int64_t offset);
 /* The end of the last segment that local.retention.ms and .bytes let go, among those that end at or below `below`. If
  * `below` is the log end offset, that may be the active segment. */
 int64_t log_local_retention_end(struct log *log, int64_t now_ms, int64_t below);
+/* The end of the sealed segments from `offset` on that remote.copy.lag.ms and .bytes allow to be uploaded. It is at
+ * most `offset` if there are none. */
+int64_t log_upload_due_end(struct log *log, int64_t now_ms, int64_t offset);
 int64_t log_active_base_offset(const struct log *log);
 bool log_segment_ms_has_passed(const struct log *log, int64_t now_ms);
 /* Rolls the active segment, unless it is empty or the log is being changed. */

@@ -176,6 +176,9 @@ static bool group_config_set(const struct broker_config *broker, struct group_co
     if (strcmp(setting->name, "share.auto.offset.reset") == 0)
         return group_parse_offset_reset(text, group) ||
                group_config_refuse(setting, "It must be earliest, latest or by_duration:PnDTnHnMn.nS", why);
+    if (strcmp(setting->name, "consumer.assignor.offload.enable") == 0) /* it selects one of Kafka's thread pools */
+        return words_equal(text, "true") || words_equal(text, "false") ||
+               group_config_refuse(setting, "Expected value to be either true or false", why);
     if (strcmp(setting->name, "share.isolation.level") == 0) {
         group->share_read_committed = slice_equal_string(text, "read_committed");
         return group->share_read_committed || slice_equal_string(text, "read_uncommitted") ||

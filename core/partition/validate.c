@@ -63,11 +63,14 @@ void partition_prepare(struct partition_append *append, uint8_t *records, size_t
 bool partition_validate(const struct topic_config *config, int64_t wall_ms, struct arena *arena,
                         struct partition_append *append)
 {
+    enum { UNLIMITED = INT32_MAX - 8 }; /* the default, which is the size of Java's largest array */
+    int32_t record_bytes = config->max_decompressed_message_bytes;
     struct batch_rules rules = {
         .now_ms = wall_ms,
         .before_max_ms = config->message_timestamp_before_max_ms,
         .after_max_ms = config->message_timestamp_after_max_ms,
         .max_bytes = config->max_message_bytes,
+        .max_record_bytes = record_bytes < UNLIMITED ? record_bytes : 0,
         .segment_bytes = config->segment_bytes,
         .append_time = config->message_timestamp_type == CONFIG_TIMESTAMP_APPEND,
         .need_keys = (config->cleanup_policy & CONFIG_CLEANUP_COMPACT) != 0,

@@ -275,7 +275,7 @@ bool batch_check(struct slice records, const struct batch_rules *rules, struct a
     } else {
         bool may_be_wrong = is_stamped(header, rules) || !timestamp_accepted(header->base_timestamp, rules) ||
                             !timestamp_accepted(header->max_timestamp, rules);
-        verdict->look_inside = rules->unpack || rules->need_keys || may_be_wrong;
+        verdict->look_inside = rules->unpack || rules->need_keys || rules->max_record_bytes > 0 || may_be_wrong;
     }
     if (header->size > (size_t)rules->segment_bytes)
         return refuse(verdict, KAFKA_ERROR_RECORD_LIST_TOO_LARGE, "The record batch is larger than a segment.");

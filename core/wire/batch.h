@@ -102,6 +102,7 @@ struct batch_rules {
     int64_t now_ms;
     int64_t before_max_ms, after_max_ms; /* message.timestamp.{before,after}.max.ms */
     int32_t max_bytes;                   /* max.message.bytes */
+    int32_t max_record_bytes;            /* max.decompressed.message.bytes; 0: no limit */
     int32_t segment_bytes;
     bool append_time; /* message.timestamp.type=LogAppendTime */
     bool need_keys;   /* cleanup.policy has compact */

@@ -1,6 +1,7 @@
 #include "core/wire/batch_convert.h"
 
 #include "core/wire/error.h"
+#include "core/wire/varint.h"
 
 static bool refuse(struct batch_verdict *verdict, int16_t error, const char *message)
 {
@@ -64,6 +65,16 @@ static bool repack(struct slice batch, struct slice body, const struct batch_rul
     return true;
 }
 
+/* As in DefaultRecord.readFrom, a record's size is its length field. batch_check_records refuses malformed ones. */
+static bool batch_has_larger_record(struct slice body, int32_t max_bytes)
+{
+    const uint8_t *at = body.data, *end = at + body.length;
+    for (int32_t length; varint_read_i32(&at, end, &length) && length > 0 && length <= end - at; at += length)
+        if (length > max_bytes)
+            return true;
+    return false;
+}
+
 bool batch_convert(struct slice batch, const struct batch_rules *rules, enum compress_codec codec, int level,
                    struct arena *arena, struct batch_header *header, struct slice *converted,
                    struct batch_verdict *verdict)
@@ -80,6 +91,9 @@ bool batch_convert(struct slice batch, const struct batch_rules *rules, enum com
         enum err err = compress_unpack(packed_with, packed, BATCH_UNPACKED_MAX_BYTES, &unpacked);
         body = slice_of(unpacked.data, unpacked.length);
         accepted = err == ERR_OK || refuse_err(verdict, err);
+        if (accepted && rules->max_record_bytes > 0 && batch_has_larger_record(body, rules->max_record_bytes))
+            accepted = refuse(verdict, KAFKA_ERROR_INVALID_RECORD,
+                              "A record exceeds the configured maximum record size, max.decompressed.message.bytes.");
     }
     accepted = accepted && batch_check_records(body, header, rules, arena, verdict);
     if (accepted && codec != packed_with)

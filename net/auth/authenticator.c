@@ -5,6 +5,7 @@
 #include "core/auth/sasl/kerberos_rules.h"
 #include "core/auth/sasl/plain.h"
 #include "core/wire/text.h"
+#include "io/base/words.h"
 #include "io/reactor/diag.h"
 
 #include <stdio.h>
@@ -74,6 +75,24 @@ static void authenticator_load_unsecured(const struct listener_load *load)
              load->settings->listener, authenticator_handler_key);
 }
 
+/* Whether the claim is left unverified on purpose. Kafka 4.4 does not start with neither key; Kafka 4.3 and our
+ * releases do, so that only gets a warning. */
+static bool authenticator_allows_unverified(const struct listener_load *load, const char *expected_key,
+                                            const char *allow_key)
+{
+    struct sasl_settings *settings = load->settings;
+    if (sasl_settings_text(settings, expected_key) != NULL)
+        return false;
+    if (words_equal(slice_from_string(sasl_settings_text(settings, allow_key)), "true"))
+        return true;
+    if (config_listener_setting(settings->layers, settings->listener, settings->mechanism, allow_key) != NULL)
+        sasl_settings_fail(settings, expected_key, "this key is required unless %s is true", allow_key);
+    else if (load->authenticator != NULL && settings->err == ERR_OK)
+        DIAG(load->authenticator->verifier.io, DIAG_WARN, "a claim of OAuth tokens has no expected value",
+             "listener=%s set=%s or_enable=%s", settings->listener, expected_key, allow_key);
+    return false;
+}
+
 static void authenticator_load_oauthbearer(const struct listener_load *load)
 {
     static const char url_key[] = "sasl.oauthbearer.jwks.endpoint.url";
@@ -94,6 +113,10 @@ static void authenticator_load_oauthbearer(const struct listener_load *load)
                                   .scope_claim = sasl_settings_text(settings, "sasl.oauthbearer.scope.claim.name"),
                                   .clock_skew_ms =
                                       sasl_settings_number(settings, "sasl.oauthbearer.clock.skew.seconds", 0) * 1000};
+    policy->allows_any_audience = authenticator_allows_unverified(load, "sasl.oauthbearer.expected.audience",
+                                                                  "sasl.oauthbearer.allow.unverified.audience");
+    authenticator_allows_unverified(load, "sasl.oauthbearer.expected.issuer",
+                                    "sasl.oauthbearer.allow.unverified.issuer");
     if (policy->scope_claim == NULL)
         policy->scope_claim = "scope";
     if (policy->subject_claim == NULL)
@@ -115,10 +138,6 @@ static void authenticator_load_oauthbearer(const struct listener_load *load)
     }
     source->next = authenticator->_key_sources;
     load->listener->key_source = authenticator->_key_sources = source;
-    if (policy->issuer == NULL && policy->audiences == NULL)
-        DIAG(load->authenticator->verifier.io, DIAG_WARN,
-             "neither sasl.oauthbearer.expected.issuer nor sasl.oauthbearer.expected.audience is set", "listener=%s",
-             settings->listener);
 }
 
 static void authenticator_load_kerberos(const struct listener_load *load)

@@ -120,7 +120,7 @@ static const char *jwt_check_audience(const struct jwt_policy *policy, const jso
     const json_t *audience = json_object_get(claims, "aud");
     struct slice expected = slice_from_string(policy->audiences);
     if (policy->audiences == NULL)
-        return audience == NULL || policy->is_unsecured
+        return audience == NULL || policy->is_unsecured || policy->allows_any_audience
                    ? NULL
                    : "the token names an audience, but sasl.oauthbearer.expected.audience is not set";
     bool is_named = jwt_list_has(expected, ',', jwt_string(audience));

@@ -13,6 +13,7 @@
 
 struct jwt_policy {
     bool is_unsecured;          /* accepts only tokens without a signature, from anybody; for development */
+    bool allows_any_audience;   /* counts only without `audiences` */
     const char *issuer;         /* NULL: any */
     const char *audiences;      /* separated by commas. NULL: a token that names an audience is refused */
     const char *required_scope; /* separated by spaces; NULL: none */

@@ -30,12 +30,15 @@ bool tiering_status_of(const struct tiering *tiering, const struct partition *pa
     const struct catalog_log *log = remote_log_of(partition);
     int64_t start = partition_log_start(partition), pending = remote_log_pending_offset(partition);
     struct log_backlog backlog = log_backlog_from(partition->log, pending);
+    /* Segments that are delayed on purpose are not late, and must not raise the alerts for stalled uploads. */
+    int64_t due_end = log_upload_due_end(partition->log, io_wall_ms(partition_io(partition)), pending);
+    struct log_backlog delayed = log_backlog_from(partition->log, due_end > pending ? due_end : pending);
     *status = (struct tiering_status){.local_start_offset = log_local_start_offset(partition->log),
                                       .pending_upload_offset = pending,
                                       .remote_bytes = log == NULL ? 0 : log->finished_bytes,
                                       .remote_segments = log == NULL ? 0 : log->finished_count,
-                                      .copy_lag_bytes = backlog.sealed_bytes,
-                                      .copy_lag_segments = backlog.sealed_count};
+                                      .copy_lag_bytes = backlog.sealed_bytes - delayed.sealed_bytes,
+                                      .copy_lag_segments = backlog.sealed_count - delayed.sealed_count};
     for (int32_t i = 0; log != NULL && i < log->count && log->segments[i]->start_offset < start; i++)
         if (log->segments[i]->end_offset < start) {
             status->delete_lag_segments++;

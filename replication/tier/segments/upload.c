@@ -145,6 +145,8 @@ const char *upload_obstacle(const struct tier_worker *worker, const struct parti
         return "waiting for __remote_log_metadata";
     if (!log_sealed_at(partition->log, offset, &segment))
         return "up to date";
+    if (segment.end_offset > log_upload_due_end(partition->log, io_wall_ms(worker->io), offset))
+        return "delayed by remote.copy.lag";
     if (segment.end_offset > partition->high_watermark)
         return "waiting for replication";
     if (segment.end_offset > partition_last_stable(partition))

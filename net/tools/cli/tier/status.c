@@ -179,6 +179,7 @@ static void status_print(const struct tier_status *status)
 static bool status_is_failing(const json_t *partition)
 {
     static const char *const healthy[] = {"up to date",
+                                          "delayed by remote.copy.lag",
                                           "uploading",
                                           "queued",
                                           "waiting for ",

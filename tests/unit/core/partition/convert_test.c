@@ -165,10 +165,30 @@ static void a_job_without_memory_refuses_the_batch_with_an_error_that_clients_re
     }
 }
 
+static void a_compressed_record_above_max_decompressed_message_bytes_is_refused(void **state)
+{
+    enum { LARGEST_RECORD_BYTES = 39 }; /* 31 of key and value, 4 of deltas, 4 of attributes, lengths and headers */
+    struct part part;
+    for (enum compress_codec codec = COMPRESS_NONE; codec <= COMPRESS_ZSTD; codec++)
+        for (int limit = LARGEST_RECORD_BYTES - 1; limit <= LARGEST_RECORD_BYTES; limit++) {
+            bool fits = codec == COMPRESS_NONE || limit == LARGEST_RECORD_BYTES;
+            part_init(&part, codec, CONFIG_COMPRESSION_PRODUCER);
+            part.config.max_decompressed_message_bytes = 2147483639;
+            assert_true(partition_validate(&part.config, NOW_MS, &part.arena, &part.append));
+            assert_null(part.append.convert);
+            part.config.max_decompressed_message_bytes = limit;
+            assert_true(partition_validate(&part.config, NOW_MS, &part.arena, &part.append));
+            assert_int_equal(part.append.convert == NULL || convert(&part), fits);
+            assert_int_equal(part.append.error, fits ? KAFKA_ERROR_NONE : KAFKA_ERROR_INVALID_RECORD);
+            part_fini(&part);
+        }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_codec_becomes_the_topics_own),
+        cmocka_unit_test(a_compressed_record_above_max_decompressed_message_bytes_is_refused),
         cmocka_unit_test(records_without_keys_are_named_when_a_compacted_topic_gets_them_packed),
         cmocka_unit_test(records_out_of_the_accepted_time_are_named_when_they_come_packed),
         cmocka_unit_test(the_rules_are_those_of_the_check_whatever_becomes_of_the_topic),

@@ -37,6 +37,10 @@ static void a_listener_that_cannot_be_protected_as_asked_does_not_start(void **s
         {JWKS_KEY ": the URL must begin with", BEARER, JWKS_KEY "=ldap://user:s3cret@host"},
         {JWKS_KEY ": the JWKS /none cannot be used", BEARER, JWKS_KEY "=file:/none"},
         {JWKS_KEY ": the JWKS /empty has no signature key", BEARER, JWKS_KEY "=file:/empty"},
+        {"required unless sasl.oauthbearer.allow.unverified.issuer is true", BEARER,
+         "sasl.oauthbearer.allow.unverified.issuer=false"},
+        {"required unless sasl.oauthbearer.allow.unverified.audience is true", BEARER,
+         "listener.name.secure.oauthbearer.sasl.oauthbearer.allow.unverified.audience=false"},
         {"sasl.oauthbearer.jwt.validator.class: x.Y is a Java", BEARER, "sasl.oauthbearer.jwt.validator.class=x.Y"},
         {"sasl.kerberos.principal.to.local.rules: the rule 'RULE:[1'", "sasl.kerberos.principal.to.local.rules=RULE:[1",
          "listener.name.secure.gssapi.sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required;"},
@@ -226,10 +230,27 @@ static void a_client_without_usable_credentials_is_told_the_key(void **state)
     }
 }
 
+static void a_foreign_audience_is_accepted_only_if_allowed_and_none_is_expected(void **state)
+{
+    static const char allow[] = "sasl.oauthbearer.allow.unverified.audience=TRUE", url[] = JWKS_KEY "=file:/jwks";
+    static const char *const cases[][2] = {{allow},
+                                           {"sasl.oauthbearer.allow.unverified.issuer=true"},
+                                           {allow, "sasl.oauthbearer.expected.audience=kafka"}};
+    write_file("/jwks", tokens_jwks('a'));
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        restart(LIST(BEARER, url, cases[i][0], cases[i][1]));
+        const char *const *client = with_token('a', "alice");
+        write_file("/token",
+                   tokens_sign('a', "{'alg':'EdDSA','kid':'a'}", "{'sub':'a','aud':'x','iat':1,'exp':4000000000}"));
+        assert_int_equal(log_in(client), i == 0 ? 0 : KAFKA_ERROR_SASL_AUTHENTICATION_FAILED);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         SASL_TEST(a_listener_that_cannot_be_protected_as_asked_does_not_start),
+        SASL_TEST(a_foreign_audience_is_accepted_only_if_allowed_and_none_is_expected),
         SASL_TEST(the_login_file_gives_a_listener_its_own_section),
         SASL_TEST(a_dynamic_setting_counts_from_the_next_start_and_cannot_prevent_it),
         SASL_TEST(a_misspelled_dynamic_mechanism_does_not_bring_back_the_users_of_the_file),

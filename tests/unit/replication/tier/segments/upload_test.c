@@ -507,10 +507,53 @@ static void a_segment_is_not_uploaded_before_its_fsync(void **state)
     assert_int_equal(object_count(), 3);
 }
 
+static void a_copy_lag_above_the_local_retention_is_refused(void **state)
+{
+    expect_refusal(SETTINGS(TIERED, "remote.copy.lag.ms=604800001"), "local.retention.ms (effective value: 604800000)");
+    expect_refusal(SETTINGS(TIERED, "remote.copy.lag.bytes=6", "local.retention.bytes=5"),
+                   "remote.copy.lag.bytes: Value must not exceed local.retention.bytes (effective value: 5)");
+    create(SETTINGS(TIERED, "remote.copy.lag.bytes=6", "remote.copy.lag.ms=604800000"));
+    assert_int_not_equal(try_alter(OF_BROKER, SETTINGS("log.remote.copy.lag.ms=604800001"))->error_code, 0);
+    assert_int_equal(try_alter(OF_BROKER, SETTINGS("log.remote.copy.lag.ms=604800000"))->error_code, 0);
+}
+
+static void an_upload_waits_for_either_copy_lag_and_is_not_late_meanwhile(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "remote.copy.lag.ms=100000"));
+    produce(6);
+    restart();
+    pass(SETTLE_MS);
+    assert_string_equal(status().copy_state, "delayed by remote.copy.lag");
+    assert_true(object_count() == 0 && status().copy_lag_segments == 0 && status().copy_lag_bytes == 0);
+    alter(SETTINGS("remote.copy.lag.bytes=100"));
+    pass(SETTLE_MS);
+    assert_int_equal(status().pending_upload_offset, 4);
+    pass(100000);
+    assert_int_equal(status().pending_upload_offset, 5);
+}
+
+static void a_copy_lag_of_minus_one_is_the_local_retention(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "remote.copy.lag.ms=-1", "retention.ms=-1"));
+    produce(6);
+    pass(SETTLE_MS);
+    assert_int_equal(object_count(), 0);
+    alter(SETTINGS("local.retention.bytes=100"));
+    pass(SETTLE_MS);
+    assert_true(status().pending_upload_offset == 4 && status().local_start_offset == 4);
+    alter(SETTINGS("local.retention.ms=1000"));
+    pass(2 * (int64_t)SETTLE_MS);
+    assert_int_equal(status().local_start_offset, 6);
+    expect_readable(0, 6);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TIERING_TEST(invalid_settings_are_refused_with_kafkas_texts),
+        TIERING_TEST(a_copy_lag_above_the_local_retention_is_refused),
+        TIERING_TEST(an_upload_waits_for_either_copy_lag_and_is_not_late_meanwhile),
+        TIERING_TEST(a_copy_lag_of_minus_one_is_the_local_retention),
         TIERING_TEST(the_keys_that_kafka_changes_at_run_time_can_be_changed),
         TIERING_TEST(sealed_segments_are_uploaded_and_then_deleted_locally),
         TIERING_TEST(an_idle_partition_ends_up_in_the_store_even_with_future_timestamps),
