@@ -60,8 +60,8 @@ struct coordinator_kind {
     const char *topic;
     /* NULL: no memory (tried again later). */
     struct coordinator_machine *(*open)(struct coordinator *coordinator, int32_t partition);
-    /* ERR_CORRUPT: a record that is not understood although its kind is known; it is skipped and counted. Records of
-     * unknown kinds are the machine's to ignore. ERR_NO_MEMORY: the load fails. */
+    /* ERR_CORRUPT: the record is malformed. ERR_NOT_FOUND: its type is unknown. Both are skipped, logged and counted.
+     * ERR_UNSUPPORTED: the version of its value is unknown. That and ERR_NO_MEMORY fail the load. */
     enum err (*replay)(struct coordinator_machine *machine, const struct machine_replay *record);
     enum err (*replay_marker)(struct coordinator_machine *machine, const struct machine_marker *marker);
     void (*clock)(struct coordinator_machine *machine, int64_t now_ms, int64_t wall_ms);

@@ -5,12 +5,14 @@
  * with this leader, and a decision that was acted on must not: so a load waits at the high watermark. */
 #include "core/coordinator/internal.h"
 
+#include "core/log/log_versions.h"
 #include "core/machine/batch_limit.h"
 #include "core/partition/follower/follow.h"
 #include "core/wire/batch.h"
 #include "core/wire/compress.h"
 #include "core/wire/old_messages.h"
 #include "core/wire/marker.h"
+#include "io/reactor/diag.h"
 
 enum { UNPACKED_MAX = BATCH_LIMIT_UNPACKED_BYTES, PAUSE_MS = 5, PAUSE_MAX_MS = 640 };
 
@@ -116,6 +118,8 @@ static void load_arrives(struct io_msg *msg, struct io *io)
 static enum err replay_marker(struct coordinator_load *load, const struct batch_header *header, struct slice batch)
 {
     struct marker stored;
+    log_versions_report_control(load->coordinator->io, load->coordinator->options.kind->topic, load->index, header,
+                                batch);
     enum err err = marker_read(batch, header, &stored);
     if (err != ERR_OK) /* ERR_NOT_FOUND: compacted away, or a control record that ends no transaction */
         return err == ERR_NOT_FOUND ? ERR_OK : err;
@@ -126,9 +130,29 @@ static enum err replay_marker(struct coordinator_load *load, const struct batch_
     return load->coordinator->options.kind->replay_marker(load->partition->machine, &marker);
 }
 
+/* A value of an unknown version fails the load: without it, the machine would serve and then overwrite older state. */
+static enum err load_replay_record(struct coordinator_load *load, const struct machine_replay *record)
+{
+    static const struct diag_site
+        malformed = {"skipping a coordinator record that cannot be decoded", DIAG_WARN},
+        new_type = {"skipping a coordinator record of an unknown type; it stays in the log", DIAG_WARN},
+        new_version = {"a coordinator record has an unknown version; its partition needs a newer broker", DIAG_ERROR};
+    struct coordinator *coordinator = load->coordinator;
+    enum err err = coordinator->options.kind->replay(load->partition->machine, record);
+    if (err != ERR_CORRUPT && err != ERR_NOT_FOUND && err != ERR_UNSUPPORTED)
+        return err;
+    diag_say(coordinator->io, err == ERR_CORRUPT ? &malformed : err == ERR_NOT_FOUND ? &new_type : &new_version,
+             "topic=%s partition=%d offset=%lld type=%d version=%d", coordinator->options.kind->topic, load->index,
+             (long long)record->offset, record->key.length < 2 ? -1 : get_i16(record->key.data),
+             record->value.length < 2 ? -1 : get_i16(record->value.data));
+    if (err == ERR_UNSUPPORTED)
+        return err;
+    coordinator->skipped_count++;
+    return ERR_OK;
+}
+
 static enum err replay_records(struct coordinator_load *load, const struct batch_header *header, struct slice body)
 {
-    struct coordinator *coordinator = load->coordinator;
     struct batch_records records;
     struct batch_record record;
     enum err err;
@@ -143,10 +167,8 @@ static enum err replay_records(struct coordinator_load *load, const struct batch
                                         .producer_epoch = header->producer_epoch};
         if (replay.offset < load->next_offset)
             continue;
-        err = coordinator->options.kind->replay(load->partition->machine, &replay);
-        if (err == ERR_CORRUPT)
-            coordinator->skipped_count++;
-        else if (err != ERR_OK)
+        err = load_replay_record(load, &replay);
+        if (err != ERR_OK)
             return err;
     }
     return err == ERR_NOT_FOUND ? ERR_OK : err;
@@ -186,9 +208,7 @@ static enum err replay_old_messages(struct coordinator_load *load, const struct 
                                               .producer_epoch = -1};
         if (message.offset < load->next_offset)
             continue;
-        err = coordinator->options.kind->replay(load->partition->machine, &replay);
-        coordinator->skipped_count += err == ERR_CORRUPT;
-        err = err == ERR_CORRUPT ? ERR_OK : err;
+        err = load_replay_record(load, &replay);
     }
     old_messages_end(&messages);
     if (err != ERR_CORRUPT)

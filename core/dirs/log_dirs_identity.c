@@ -8,6 +8,7 @@
  * Apache Kafka has new directories formatted by hand (MetaPropertiesEnsemble, StorageTool), which works here as well.
  * Likewise, a node that has run before never recreates a missing metadata log. */
 #include "core/dirs/log_dirs_internal.h"
+#include "core/dirs/file_version.h"
 #include "io/base/prefix.h"
 
 #include <stdio.h>
@@ -71,7 +72,10 @@ static enum err read_meta(struct log_dirs *dirs, struct fs *fs, struct log_dir *
     if (err != ERR_OK)
         return dir->is_blank ? ERR_OK : err;
     err = checkpoint_read_meta(slice_of(data, length), &meta);
+    bool is_newer = err != ERR_OK && file_version_is_newer(path, slice_of(data, length), 2, why);
     mem_free(dirs->mem, data, length + 1);
+    if (is_newer)
+        return ERR_INVALID;
     if (err == ERR_OK)
         return check_meta(dirs, dir, &meta, why);
     snprintf(why, 512,

@@ -2,12 +2,12 @@
  * ids, reads the checkpoint files, and removes the clean shutdown marker. The result is the table that log_dirs_find()
  * searches. No log is opened here. */
 #include "core/dirs/log_dirs_internal.h"
+#include "core/dirs/file_version.h"
 #include "io/base/prefix.h"
 #include "io/reactor/diag.h"
 
 #include <stdio.h>
 
-enum { MARKER_BYTES = 4096 };
 enum { SMALL_FILE_MAX = 64 << 10, CHECKPOINT_FILE_MAX = 256 << 20 };
 
 /* ---- the table of partitions ------------------------------------------------------------------------------------- */
@@ -150,11 +150,27 @@ static bool note_records(void *context, const char *name, bool is_directory)
     return !has->any;
 }
 
+/* A file that cannot be read is left to its usual reader. */
+static bool scan_is_newer(struct log_dirs *dirs, struct fs *fs, const char *directory, const char *name, char why[512])
+{
+    char path[FS_PATH_MAX];
+    void *data;
+    size_t length;
+    if (!log_dirs_path_of(directory, name, path) ||
+        fs_read_file(fs, dirs->mem, path, CHECKPOINT_FILE_MAX, &data, &length) != ERR_OK)
+        return false;
+    bool is_newer = file_version_is_newer(path, slice_of(data, length), 0, why);
+    mem_free(dirs->mem, data, length + 1);
+    return is_newer;
+}
+
 static enum err scan_topic_id(struct log_dirs *dirs, struct fs *fs, const char *path, struct uuid *topic_id,
                               char why[512])
 {
     enum err err = log_dirs_read_topic_id(dirs, fs, path, topic_id);
     struct has_records has = {.fs = fs, .directory = path};
+    if (err == ERR_CORRUPT && scan_is_newer(dirs, fs, path, "partition.metadata", why))
+        return ERR_INVALID;
     if (err == ERR_CORRUPT && fs_list(fs, path, note_records, &has) == ERR_OK && !has.any) {
         *topic_id = UUID_ZERO; /* the power failed during its creation, and it has no records */
         return ERR_OK;
@@ -347,7 +363,7 @@ static bool take_offset(struct log_dirs *dirs, int dir, enum checkpoint_kind kin
 
 /* A corrupt checkpoint file is treated as missing, which loses no data. Without recovery points, all segments are
  * scanned. Without log start offsets, deleted records reappear, as they do in Kafka. */
-static enum err read_checkpoint(struct log_dirs *dirs, struct fs *fs, int dir, enum checkpoint_kind kind)
+static enum err read_checkpoint(struct log_dirs *dirs, struct fs *fs, int dir, enum checkpoint_kind kind, char why[512])
 {
     char path[FS_PATH_MAX];
     void *data;
@@ -368,11 +384,14 @@ static enum err read_checkpoint(struct log_dirs *dirs, struct fs *fs, int dir, e
         if (err != ERR_NOT_FOUND)
             break;
     }
+    bool is_newer = err == ERR_CORRUPT && file_version_is_newer(path, slice_of(data, length), 0, why);
     mem_free(dirs->mem, data, length + 1);
+    if (is_newer)
+        return ERR_INVALID;
     return err == ERR_NO_MEMORY ? err : ERR_OK;
 }
 
-static enum err take_marker(struct log_dirs *dirs, struct fs *fs, int dir)
+static enum err take_marker(struct log_dirs *dirs, struct fs *fs, int dir, char why[512])
 {
     char path[FS_PATH_MAX];
     struct log_dir *of = &dirs->dirs[dir];
@@ -381,9 +400,12 @@ static enum err take_marker(struct log_dirs *dirs, struct fs *fs, int dir)
     of->epoch = -1;
     void *text;
     size_t length;
-    if (fs_read_file(fs, dirs->mem, path, MARKER_BYTES, &text, &length) == ERR_OK) {
+    if (fs_read_file(fs, dirs->mem, path, CHECKPOINT_FILE_MAX, &text, &length) == ERR_OK) {
         of->epoch = checkpoint_read_clean(slice_of(text, length));
+        bool is_newer = file_version_is_newer(path, slice_of(text, length), 0, why);
         mem_free(dirs->mem, text, length + 1);
+        if (is_newer)
+            return ERR_INVALID;
     }
     enum err err = fs_unlink(fs, path);
     of->clean = err == ERR_OK;
@@ -407,8 +429,8 @@ enum err log_dirs_scan(struct log_dirs *dirs, struct fs *fs, int dir, char why[5
     if (err == ERR_OK)
         err = list_partitions(dirs, fs, dir, why);
     for (int kind = 0; kind < CHECKPOINT_KINDS && err == ERR_OK; kind++)
-        err = read_checkpoint(dirs, fs, dir, (enum checkpoint_kind)kind);
-    return err == ERR_OK ? take_marker(dirs, fs, dir) : err;
+        err = read_checkpoint(dirs, fs, dir, (enum checkpoint_kind)kind, why);
+    return err == ERR_OK ? take_marker(dirs, fs, dir, why) : err;
 }
 
 void log_dirs_free_found(struct log_dirs *dirs)

@@ -116,8 +116,10 @@ static void modern_detach_strings(const struct wire_struct *of, uint8_t *message
 enum err modern_decode(const struct wire_schema *schema, struct slice value, struct arena *arena, void *message)
 {
     size_t consumed;
-    if (value.length < 2 || get_i16(value.data) < schema->lowest || get_i16(value.data) > schema->highest)
+    if (value.length < 2 || get_i16(value.data) < schema->lowest)
         return ERR_CORRUPT;
+    if (get_i16(value.data) > schema->highest)
+        return ERR_UNSUPPORTED;
     enum err err =
         wire_decode(schema, get_i16(value.data), slice_of(value.data + 2, value.length - 2), arena, message, &consumed);
     if (err == ERR_OK)

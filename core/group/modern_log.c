@@ -140,7 +140,7 @@ enum err modern_replay(struct group_machine *machine, const struct machine_repla
     struct modern_record record;
     struct slice id;
     if (type == GROUP_TYPE_CLASSIC)
-        return ERR_OK;
+        return ERR_NOT_FOUND;
     if (!modern_parse(replayed->key, replayed->value, &id, &record))
         return ERR_CORRUPT;
     if (is_tombstone && modern_find(machine, type, id) == NULL)

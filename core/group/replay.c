@@ -11,7 +11,9 @@ static enum err decode(struct group_machine *machine, const struct wire_schema *
     if (bytes.length < 2)
         return ERR_CORRUPT;
     int16_t version = get_i16(bytes.data);
-    if (version < schema->lowest || version > schema->highest)
+    if (version > schema->highest)
+        return ERR_UNSUPPORTED;
+    if (version < schema->lowest)
         return ERR_CORRUPT;
     enum err err =
         wire_decode(schema, version, slice_of(bytes.data + 2, bytes.length - 2), &machine->scratch, message, &consumed);

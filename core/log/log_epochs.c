@@ -1,7 +1,9 @@
 /* The start offset of each leader epoch, and the file leader-epoch-checkpoint. */
 #include "core/dirs/checkpoint.h"
+#include "core/dirs/file_version.h"
 #include "core/log/follower/log_follow.h"
 #include "core/log/log_internal.h"
+#include "core/log/log_versions.h"
 
 #include <stdio.h>
 
@@ -170,6 +172,9 @@ enum err log_read_epochs(struct log *log, struct fs *fs)
     int32_t epoch;
     int64_t start_offset;
     enum err read = checkpoint_begin(&reader, slice_of(data, length));
+    int64_t version = file_version_of(slice_of(data, length));
+    if (version > 0)
+        err = log_versions_refuse_file(log->io, path, version);
     while (err == ERR_OK && read == ERR_OK && (read = checkpoint_next_epoch(&reader, &epoch, &start_offset)) == ERR_OK)
         err = log_note_epoch(log, epoch, start_offset);
     log->epochs.is_dirty = false;

@@ -167,6 +167,7 @@ void log_hold(struct segment *segment);
  * is behind the last good one; what they say is noted in the segment when `note`. Damage in front of damage_below is
  * noted and passed, any other is ERR_CORRUPT. */
 struct log_scan {
+    bool refuses_rot; /* as in log_options */
     bool crc, note;
     bool from_device; /* not from a cache that may show what a failed flush has lost */
     int64_t sure_offset; /* but for batches below */

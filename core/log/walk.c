@@ -1,5 +1,7 @@
 #include "core/log/walk.h"
 
+#include "core/log/log_versions.h"
+
 enum { AT_MAGIC = 16 };
 
 /* ---- the window ------------------------------------------------------------------------------------------------- */
@@ -107,6 +109,26 @@ bool walk_is_torn(struct walk *walk)
     return have < BATCH_HEADER_BYTES ||
            (batch_read_stored(at, have, &header) == ERR_OK && header.magic >= 0 && header.magic <= BATCH_MAGIC &&
             header.base_offset == walk->next_offset && (int64_t)header.size > walk->size - walk->pos);
+}
+
+struct walk_unknown walk_unknown_format(struct walk *walk)
+{
+    enum { AT_LENGTH = 8 };
+    const struct walk_unknown none = {0};
+    const uint8_t *at;
+    size_t have;
+    struct batch_header header;
+    if (fill(walk, walk->pos, BATCH_HEADER_BYTES, &at, &have) != ERR_OK || have <= AT_MAGIC)
+        return none;
+    int magic = at[AT_MAGIC];
+    int64_t offset = get_i64(at), end_pos = walk->pos + BATCH_PREFIX_BYTES + get_i32(at + AT_LENGTH);
+    if (magic <= BATCH_MAGIC || magic > LOG_VERSION_MAX || offset < walk->next_offset ||
+        offset - walk->next_offset > INT32_MAX || end_pos <= walk->pos + AT_MAGIC || end_pos > walk->size)
+        return none;
+    bool is_valid = batch_read_header(at, have, &header) == ERR_OK && check_crc(walk, walk->pos, &header) == ERR_OK;
+    bool is_repeated = fill(walk, end_pos, BATCH_HEADER_BYTES, &at, &have) == ERR_OK && have > AT_MAGIC &&
+                       at[AT_MAGIC] == magic;
+    return (struct walk_unknown){magic, is_valid && !is_repeated};
 }
 
 static bool walk_has_zeros(struct walk *walk, int64_t pos)

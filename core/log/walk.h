@@ -38,6 +38,12 @@ enum err walk_next(struct walk *walk, struct batch_header *header, int64_t *pos)
 /* The file ends inside of the batch at pos, if it is one: as an append leaves it that was cut short, or copied too
  * soon. */
 bool walk_is_torn(struct walk *walk);
+struct walk_unknown {
+    int magic;           /* 0: the bytes are not such a batch */
+    bool may_be_corrupt; /* only its magic differs from a valid batch, and the next batch has another one */
+};
+/* Whether a whole batch of a newer format is at pos. All formats begin with the offset, the length and the magic. */
+struct walk_unknown walk_unknown_format(struct walk *walk);
 /* Nothing was ever written at pos, and something behind it: zeros. */
 bool walk_is_blank(struct walk *walk);
 /* After walk_resync from batch_pos: the file was copied while it ended inside that batch (write_buffer.h), and the

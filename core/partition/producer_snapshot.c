@@ -5,6 +5,7 @@
  * newer one may refer to lost batches, which is why the last two are kept. A tiered log also keeps the one at its
  * local start (local_start.h). */
 #include "core/log/log_stall.h"
+#include "core/log/log_versions.h"
 #include "core/partition/follower/follow.h"
 #include "core/partition/internal.h"
 #include "core/partition/local_start.h"
@@ -189,7 +190,9 @@ enum err snapshot_load(struct partition *partition, const char *directory, int64
         partition->_snapshots.are_known = search.count <= 1;
         return ERR_OK;
     }
-    err = sweep_others(fs, directory, search.best, search.best, first);
+    err = log_versions_check_snapshots(context->io, directory);
+    if (err == ERR_OK)
+        err = sweep_others(fs, directory, search.best, search.best, first);
     partition->_snapshots.are_known = err == ERR_OK;
     return err;
 }
@@ -199,6 +202,8 @@ enum err snapshot_load_clean(struct partition *partition)
     struct partition_context *context = partition->_context;
     int64_t end = log_end_offset(partition->log);
     enum err err = read_at(partition, log_directory(partition->log), end);
+    if (err != ERR_OK && log_versions_check_snapshots(context->io, log_directory(partition->log)) == ERR_UNSUPPORTED)
+        return ERR_UNSUPPORTED;
     if (err != ERR_OK)
         return err == ERR_NO_MEMORY ? err : ERR_NOT_FOUND;
     partition->_snapshots.newest = end;

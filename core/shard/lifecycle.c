@@ -4,6 +4,7 @@
 #include "core/controller/controller.h"
 #include "core/dirs/log_dirs_near.h"
 #include "core/log/log_stall.h"
+#include "core/log/log_versions.h"
 #include "core/partition/leader/stalled_disk.h"
 #include "core/shard/internal.h"
 #include "core/wire/error.h"
@@ -63,6 +64,9 @@ static bool replay_batch(struct log_observer *observer, const struct batch_heade
     struct producer_state *producers = &replay->partition->producers;
     int64_t now_ms = io_wall_ms(replay->data->io);
     bool is_aborted;
+    if (header->attributes & BATCH_CONTROL)
+        log_versions_report_control(replay->data->io, replay->partition->topic, replay->partition->index, header,
+                                    bytes);
     producer_state_limit_replay(producers, &replay->limit, header->base_offset, now_ms,
                                 replay->data->context.config->producer_id_expiration_ms);
     enum err err = producer_txn_replay(producers, header, bytes, now_ms, &is_aborted, aborted);
@@ -169,8 +173,9 @@ static enum err open_log(struct shard_data *data, struct partition *partition, c
         if (described != ERR_CORRUPT)
             return described;
     }
-    enum err err = place->clean ? log_check_aborted(io_fs(data->io), path)
-                                : log_recover_aborted(io_fs(data->io), path, place->recovery_point);
+    enum err err = log_check_aborted(io_fs(data->io), path);
+    if (err == ERR_CORRUPT && (err = log_versions_check_txn_indexes(data->io, path)) == ERR_OK)
+        err = place->clean ? ERR_CORRUPT : log_recover_aborted(io_fs(data->io), path, place->recovery_point);
     if (err != ERR_OK && err != ERR_CORRUPT)
         return err;
     if (!place->clean || err == ERR_CORRUPT)

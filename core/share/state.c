@@ -298,6 +298,8 @@ void share_state_tick(struct share_state *state)
         state->_prune_due_ms = state->_now_ms + config->share_coordinator_state_topic_prune_interval_ms;
         state->prune_offset =
             list_empty(&state->_by_snapshot) ? state->_end_offset : ENTRY_OF(state->_by_snapshot.next)->snapshot_offset;
+        if (state->prune_offset > state->_unknown_offset)
+            state->prune_offset = state->_unknown_offset;
     }
 }
 

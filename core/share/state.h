@@ -32,7 +32,8 @@ struct share_state {
     struct arena _scratch;
     uint64_t _seed;
     int64_t _now_ms, _wall_ms;
-    int64_t _end_offset; /* behind the last record that was replayed */
+    int64_t _end_offset;     /* behind the last record that was replayed */
+    int64_t _unknown_offset; /* of the first record of an unknown type, which is never pruned; INT64_MAX: none */
     int64_t _snapshot_due_ms, _prune_due_ms;
     bool _has_resigned;
 };

@@ -5,7 +5,7 @@ enum { KEY_SNAPSHOT = 0, KEY_UPDATE = 1, SCRATCH_BYTES = 64 << 20 };
 
 void share_state_init(struct share_state *state, struct mem *mem, uint64_t seed)
 {
-    *state = (struct share_state){.mem = mem, ._seed = seed};
+    *state = (struct share_state){.mem = mem, ._seed = seed, ._unknown_offset = INT64_MAX};
     list_init(&state->appends);
     list_init(&state->completed);
     list_init(&state->_by_snapshot);
@@ -263,8 +263,13 @@ enum err share_state_replay(struct share_state *state, const struct machine_repl
     if (record->key.length < 2)
         return ERR_CORRUPT;
     int16_t type = get_i16(record->key.data);
-    if (type != KEY_SNAPSHOT && type != KEY_UPDATE)
-        return ERR_OK;
+    if (type != KEY_SNAPSHOT && type != KEY_UPDATE) {
+        if (record->offset < state->_unknown_offset)
+            state->_unknown_offset = record->offset;
+        return ERR_NOT_FOUND;
+    }
+    if (record->value.length >= 2 && get_i16(record->value.data) > 0)
+        return ERR_UNSUPPORTED;
     arena_reset(&state->_scratch);
     enum err err = replay_decode(state, &share_snapshot_key_schema, record->key, &stored);
     if (err != ERR_OK)

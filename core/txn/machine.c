@@ -139,7 +139,7 @@ static enum err replay(struct txn_machine *machine, const struct machine_replay 
     bool known;
     enum err err = txn_decode_key(record->key, arena, &id, &known);
     if (err != ERR_OK || !known)
-        return err;
+        return err != ERR_OK ? err : ERR_NOT_FOUND;
     struct txn *txn = txn_lookup(machine, id);
     if (slice_is_null(record->value)) {
         if (txn != NULL)
@@ -148,7 +148,7 @@ static enum err replay(struct txn_machine *machine, const struct machine_replay 
     }
     err = txn_decode_value(record->value, machine->mem, arena, &value, &known);
     if (err != ERR_OK || !known)
-        return err;
+        return err != ERR_OK ? err : ERR_UNSUPPORTED;
     if (txn == NULL)
         txn = txn_make(machine, id);
     if (txn == NULL) {

@@ -54,6 +54,7 @@ invalid_setting_is_refused() { # with exit code 2 and the key's name: a crash is
 run slow_producers 200 python3 tests/limits/slow_producers.py "$binary" "$work/slow" &
 slow=$!
 run starts 100 python3 tests/limits/starts.py "$binary" "$work/starts"
+run newer_formats 200 python3 tests/limits/newer_formats.py "$binary" "$work/formats"
 run refusals 100 python3 tests/limits/refusals.py "$binary" "$work/refusals"
 broker_start "$binary" "$work/node" || exit 1
 echo "idle: $(grep VmRSS "/proc/$broker_pid/status" | tr -s ' \t' ' '), $(ls "/proc/$broker_pid/fd" | wc -l) descriptors"

@@ -72,11 +72,19 @@ static bool says_offsets(struct world *world, const char *path, int64_t pos)
     return within < BASE_OFFSET_END || (within >= LAST_DELTA_AT && within < LAST_DELTA_END);
 }
 
+/* No checksum covers these bytes, so the file may then look like one of a newer Kafka, which is not repaired. */
+static bool rot_hits_version(const char *path, int64_t pos)
+{
+    return (ends_in(path, "-checkpoint") && pos == 0) || (ends_in(path, ".snapshot") && pos == 1) ||
+           (ends_in(path, "/.kafka_cleanshutdown") && pos == (int64_t)strlen("{\"version\":"));
+}
+
 /* What may follow from a hit in this file. */
 static void expect(struct world *world, const char *path, int64_t pos)
 {
     bool of_metadata = strncmp(path, "/data0/__cluster_metadata-0/", 28) == 0;
     world->rot.may_not_start |= of_metadata || ends_in(path, "/partition.metadata");
+    world->rot.may_not_start |= rot_hits_version(path, pos) && strchr(path + strlen("/data0/"), '/') == NULL;
     for (int t = 0; t < world->topic_count; t++)
         for (int p = 0; p < world->topics[t].partition_count; p++) {
             char prefix[64];
@@ -87,7 +95,7 @@ static void expect(struct world *world, const char *path, int64_t pos)
                 world->topics[t].parts[p].rotten++;
             else if (ends_in(path, ".log"))
                 world->topics[t].parts[p].excused = true;
-            else if (ends_in(path, "/partition.metadata") || ends_in(path, ".txnindex"))
+            else if (ends_in(path, "/partition.metadata") || ends_in(path, ".txnindex") || rot_hits_version(path, pos))
                 world->topics[t].parts[p].excused = true;
             return;
         }

@@ -107,7 +107,7 @@ static enum err streams_replay_topology(struct streams_group *group, struct slic
     if (err == ERR_OK && !slice_is_null(bytes))
         err = streams_topology_open(group->base.machine->mem, &value, &after, &problem);
     if (err != ERR_OK)
-        return err == ERR_NO_MEMORY ? err : ERR_CORRUPT;
+        return err == ERR_NO_MEMORY || err == ERR_UNSUPPORTED ? err : ERR_CORRUPT;
     for (int32_t i = 0; before != NULL && i < before->topic_count; i++)
         if (streams_topic_is_required(&before->topics[i]))
             modern_topic_remove(&group->base, before->topics[i].name);

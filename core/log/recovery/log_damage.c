@@ -1,5 +1,6 @@
 /* What of a log is damaged: remembered by place and offsets, and found when a read comes to it. */
 #include "core/log/log_internal.h"
+#include "core/log/log_versions.h"
 #include "core/log/walk.h"
 
 enum { DAMAGES_MAX = 256, SURVEY_FINDS = 16 };
@@ -97,6 +98,7 @@ struct survey {
     int64_t base_offset, end_offset, met_pos;
     struct log_damage finds[SURVEY_FINDS];
     int count;
+    int unknown_magics[SURVEY_FINDS]; /* of each find; 0: none */
     enum err err;
     uint8_t bytes[WALK_BYTES];
 };
@@ -107,6 +109,7 @@ static enum err find_end(struct survey *survey)
     struct walk *walk = &survey->walk;
     struct log_damage *find = &survey->finds[survey->count];
     *find = (struct log_damage){.offset = walk->next_offset, .segment_offset = survey->base_offset, .pos = walk->pos};
+    survey->unknown_magics[survey->count] = walk_unknown_format(walk).magic;
     bool is_torn = walk_is_torn(walk);
     find->is_hole = walk_is_blank(walk);
     enum err err = walk_resync(walk, survey->end_offset);
@@ -148,6 +151,8 @@ static void survey_done(struct io_job *job)
     bool is_of_now = read->_cuts == log->truncation.count;
     for (int i = 0; i < survey->count && err == ERR_OK && is_of_now; i++) {
         int32_t before = log->corruption.count;
+        if (survey->unknown_magics[i] != 0)
+            log_versions_report_magic(log->io, log->directory, survey->finds[i].offset, survey->unknown_magics[i]);
         read->_segment->hole_told |= survey->finds[i].is_hole && survey->finds[i].end_pos == survey->walk.size;
         if (!log_note_damage(log, &survey->finds[i]))
             err = ERR_CORRUPT; /* not remembered, and so not passed */

@@ -1,5 +1,6 @@
 /* What is in the segments: where the log ends after a crash, what is damaged, what the observer has to be told. */
 #include "core/log/log_internal.h"
+#include "core/log/log_versions.h"
 #include "core/log/walk.h"
 
 /* ---- reading batches --------------------------------------------------------------------------------------------- */
@@ -68,12 +69,26 @@ static enum err next_lasting(struct log_scan *scan, struct walk *walk, struct ba
     return err == ERR_OK ? walk_next(walk, header, pos) : err;
 }
 
+/* A batch of a newer format is neither truncated nor repaired. If it may be a flipped bit in a batch that was durable,
+ * it is passed like other corruption, which also keeps its bytes. */
+static bool scan_meets_newer_format(struct log *log, const struct log_scan *scan, struct walk *walk)
+{
+    struct walk_unknown unknown = walk_unknown_format(walk);
+    if (unknown.magic == 0)
+        return false;
+    log_versions_report_magic(log->io, log->directory, walk->next_offset, unknown.magic);
+    return !unknown.may_be_corrupt || (walk->next_offset >= scan->damage_below && !scan->refuses_rot);
+}
+
 static enum err scan_walk(struct log *log, struct segment *segment, struct log_scan *scan, struct walk *walk)
 {
     for (;;) {
         struct batch_header header;
         int64_t pos;
         enum err err = next_lasting(scan, walk, &header, &pos);
+        if (err == ERR_CORRUPT && (walk->pos > scan->from_pos || walk->pos == 0) &&
+            scan_meets_newer_format(log, scan, walk))
+            return ERR_UNSUPPORTED;
         /* When there is no good batch where the index has sent us, the index was wrong: the caller knows. */
         if (err == ERR_CORRUPT && walk->next_offset < scan->damage_below &&
             (walk->pos > scan->from_pos || walk->pos == 0)) {
@@ -248,6 +263,7 @@ static enum err recover_segment(struct log *log, struct fs *fs, const struct log
                             .from_device = next_base > look_from,
                             .sure_offset = options->replayed_offset > known ? options->replayed_offset : known,
                             .note = true,
+                            .refuses_rot = options->refuses_rot,
                             .next_offset = segment->base_offset,
                             .damage_below = options->clean ? INT64_MAX : known,
                             .below_offset = last ? 0 : next_base,

@@ -9,6 +9,7 @@
  * to its end, and partition_take_role is called then. */
 #include "core/partition/follower/follow.h"
 
+#include "core/log/log_versions.h"
 #include "core/partition/internal.h"
 #include "core/partition/remote_log.h"
 #include "core/wire/error.h"
@@ -305,6 +306,9 @@ static int follow_update_producers(struct partition_follow *follow)
         struct log_piece *piece = &batches->pieces[i];
         piece->awaits_durability = is_flushed;
         follow->_scratch->before[i].id = BATCH_NO_PRODUCER_ID;
+        if (header->attributes & BATCH_CONTROL)
+            log_versions_report_control(partition_io(follow->_partition), follow->_partition->topic,
+                                        follow->_partition->index, header, slice_of(piece->data, header->size));
         if (header->producer_id == BATCH_NO_PRODUCER_ID)
             continue;
         struct producer_entry *entry = producer_txn_prepare(producers, header);
@@ -451,6 +455,11 @@ static void follow_append_step(struct partition_follow *follow)
             follow_restart_below(follow);
             return;
         }
+        struct batch_header refused;
+        if (err == ERR_CORRUPT && batch_read_header(follow->records.data, follow->records.length, &refused) == ERR_OK &&
+            refused.magic > BATCH_MAGIC)
+            log_versions_report_magic(partition_io(partition), log_directory(partition->log), refused.base_offset,
+                                      refused.magic);
         if (err != ERR_OK)
             follow->error = err == ERR_INVALID ? KAFKA_ERROR_OFFSET_OUT_OF_RANGE : KAFKA_ERROR_CORRUPT_MESSAGE;
         int count = follow_update_producers(follow);

@@ -5,6 +5,8 @@
 #include "io/base/array.h"
 #include "replication/tier/segments/internal.h"
 
+#include <stdio.h>
+
 enum { DELIVERY_ARENA_BYTES = 256 << 20, DELIVERY_BATCH_BYTES = 16 << 20 };
 
 struct delivery_call {
@@ -77,8 +79,11 @@ static enum err delivery_add_record(struct delivery *delivery, struct delivered_
     struct delivered_record item = {.offset = offset, .catalog_partition = to->catalog_partition};
     enum err err = catalog_record_decode(value, &delivery->arena, &item.record);
     if (err != ERR_OK && err != ERR_NO_MEMORY) {
-        delivery_note_undecodable(delivery, to, offset,
-                                  err == ERR_UNSUPPORTED ? "its type or version is unknown" : "it cannot be decoded");
+        char reason[96] = "it cannot be decoded";
+        if (err == ERR_UNSUPPORTED)
+            snprintf(reason, sizeof reason, "its type or version is unknown: frame version %d, type %d, version %d",
+                     value.data[0], value.data[1], value.data[2]);
+        delivery_note_undecodable(delivery, to, offset, reason);
         return ERR_OK;
     }
     if (err != ERR_OK)

@@ -446,7 +446,7 @@ static void records_of_other_kinds_and_versions_are_understood(void **state)
     assert_int_equal(committed(world, "o", 5), -1);
     record.key = SLICE_LITERAL("\0\143\0\1c");
     record.value = SLICE_LITERAL("\0\0\0\0\0\1");
-    assert_int_equal(group_replay(&world->machine, &record), ERR_OK);
+    assert_int_equal(group_replay(&world->machine, &record), ERR_NOT_FOUND);
     assert_int_equal(world->machine.groups.count, 1);
     record.key = SLICE_LITERAL("\0");
     assert_int_equal(group_replay(&world->machine, &record), ERR_CORRUPT);
@@ -455,7 +455,15 @@ static void records_of_other_kinds_and_versions_are_understood(void **state)
     assert_int_equal(group_replay(&world->machine, &record), ERR_CORRUPT);
     record.key = SLICE_LITERAL("\0\2\0\1x");
     record.value = SLICE_LITERAL("\0\x63");
-    assert_int_equal(group_replay(&world->machine, &record), ERR_CORRUPT);
+    assert_int_equal(group_replay(&world->machine, &record), ERR_UNSUPPORTED);
+    for (uint8_t type = 0; type <= 23; type++) { /* Kafka has no types 9 and 18 */
+        if (type == 4) /* obsolete since Kafka 4.1; its value is not read */
+            continue;
+        const uint8_t key[] = {0, type, 0, 1, 'x', 0, 1, 'm', 0, 0, 0, 0};
+        record.key = slice_of(key, sizeof key);
+        assert_int_equal(group_replay(&world->machine, &record),
+                         type == 9 || type == 18 ? ERR_NOT_FOUND : ERR_UNSUPPORTED);
+    }
     group_check(&world->machine);
 }
 

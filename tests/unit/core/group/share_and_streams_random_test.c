@@ -190,7 +190,7 @@ static void random_load_damaged(struct random_run *run)
     for (size_t i = 0; i < 40; i++) {
         struct machine_replay record = {.key = world->log[i].key, .value = world->log[i].value, .producer_id = -1};
         enum err err = group_replay(&machine, &record);
-        assert_true(err == ERR_OK || err == ERR_CORRUPT);
+        assert_true(err == ERR_OK || err == ERR_CORRUPT || (err == ERR_UNSUPPORTED && byte < value.data + 2));
     }
     struct arena arena;
     struct share_group_describe_response_group share;

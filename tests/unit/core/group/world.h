@@ -149,7 +149,9 @@ static inline void replay_log(const struct world *world, struct group_machine *m
         }
         struct machine_replay record = {
             .key = logged->key, .value = logged->value, .offset = (int64_t)i, .producer_id = logged->producer_id};
-        assert_int_equal(group_replay(machine, &record), ERR_OK);
+        enum { UNKNOWN_TYPE = 99 };
+        assert_int_equal(group_replay(machine, &record),
+                         get_i16(record.key.data) == UNKNOWN_TYPE ? ERR_NOT_FOUND : ERR_OK);
     }
 }
 

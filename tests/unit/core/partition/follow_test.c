@@ -330,10 +330,23 @@ static void a_log_within_the_retention_time_is_not_fetched_again(void **state)
     assert_int_equal(end_after_fetching(20, 5), 21);
 }
 
+static void a_follower_does_not_replicate_beyond_an_unknown_magic(void **state)
+{
+    enum { AT_MAGIC = 16 };
+    struct sent_batches sent = {.length = 0};
+    led_by(2, 5, 3, 3);
+    for (int offset = 0; offset < 3; offset++)
+        add_batch(&sent, offset, 5, -1, -1, 0);
+    sent.bytes[sent.length / 3 + AT_MAGIC] = BATCH_MAGIC + 1;
+    assert_int_equal(take_over(sent_slice(&sent), 5, 1, 0), KAFKA_ERROR_CORRUPT_MESSAGE);
+    assert_int_equal(partition_log_end(first()), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         ON_DISK(what_the_leader_sends_is_taken_over),
+        ON_DISK(a_follower_does_not_replicate_beyond_an_unknown_magic),
         ON_DISK(an_answer_to_an_older_question_is_dropped),
         ON_DISK(offsets_that_do_not_follow_and_damage_are_told),
         ON_DISK(a_new_replica_is_throttled_from_its_second_fetch_on),

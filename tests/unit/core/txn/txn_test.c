@@ -746,9 +746,9 @@ static void records_that_are_not_understood_are_said_to_be_so(void **state)
     struct machine_replay record = {.key = slice_of(key, sizeof(key)), .value = slice_of(bad_value, sizeof(bad_value))};
     assert_int_equal(txn_replay(&world.machine, &record), ERR_CORRUPT);
     record.value = slice_of(new_value, sizeof(new_value));
-    assert_int_equal(txn_replay(&world.machine, &record), ERR_OK);
+    assert_int_equal(txn_replay(&world.machine, &record), ERR_UNSUPPORTED);
     record.key = slice_of(other_key, sizeof(other_key));
-    assert_int_equal(txn_replay(&world.machine, &record), ERR_OK);
+    assert_int_equal(txn_replay(&world.machine, &record), ERR_NOT_FOUND);
     record.key = slice_of(short_key, sizeof(short_key));
     assert_int_equal(txn_replay(&world.machine, &record), ERR_CORRUPT);
     assert_null(the());

@@ -332,10 +332,27 @@ static void objects_stay_until_every_in_sync_replica_has_the_new_start(void **st
     assert_int_equal(object_count(), 0);
 }
 
+static void a_record_of_an_unknown_type_or_version_is_kept_and_stops_deletions(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.bytes=1"));
+    produce(4);
+    pass(SETTLE_MS);
+    struct topic catalog = catalog_topic();
+    assert_int_equal(handler_produce(&catalog, 0, handler_text("\1\1\1"), -1)->error_code, KAFKA_ERROR_NONE);
+    assert_int_equal(handler_produce(&catalog, 0, handler_text("\1\7\1"), -1)->error_code, KAFKA_ERROR_NONE);
+    delete_records(&topic, 4);
+    pass(SETTLE_MS);
+    const struct tiering_bad_records *bad = tiering_bad_records_in(handler.host.broker->tiering, 0);
+    assert_true(bad->first_offset == 6 && bad->last_offset == 7 && bad->stops_deletions);
+    assert_int_equal(object_count(), 9);
+    assert_true(handler_fetch(&catalog, 0, 6, 0)->records.data.length > 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TIERING_TEST(retention_bytes_counts_each_offset_once),
+        TIERING_TEST(a_record_of_an_unknown_type_or_version_is_kept_and_stops_deletions),
         TIERING_TEST(retention_ms_applies_to_both_tiers_while_the_store_is_down),
         TIERING_TEST(delete_records_inside_a_remote_segment_survives_a_power_cut),
         TIERING_TEST(the_manifests_in_the_bucket_never_have_a_gap),

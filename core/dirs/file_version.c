@@ -1,0 +1,44 @@
+#include "core/dirs/file_version.h"
+
+#include <ctype.h>
+#include <stdio.h>
+
+static bool file_version_is_one_of(uint8_t byte, const char *set)
+{
+    return byte != 0 && strchr(set, byte) != NULL;
+}
+
+static int64_t file_version_number(struct slice text, size_t from)
+{
+    enum { DIGITS_MAX = 5 };
+    int64_t number = 0;
+    size_t at = from;
+    for (; at < text.length && at - from < DIGITS_MAX && isdigit(text.data[at]); at++)
+        number = number * 10 + (text.data[at] - '0');
+    return at > from && (at == text.length || file_version_is_one_of(text.data[at], " \r\n,}")) ? number : -1;
+}
+
+int64_t file_version_of(struct slice text)
+{
+    const struct slice key = SLICE_LITERAL("version");
+    int64_t version = file_version_number(text, 0);
+    for (size_t at = 0; version < 0 && at + key.length < text.length; at++) {
+        if ((at > 0 && !file_version_is_one_of(text.data[at - 1], "\n\"")) ||
+            memcmp(text.data + at, key.data, key.length) != 0)
+            continue;
+        size_t from = at + key.length;
+        while (from < text.length && file_version_is_one_of(text.data[from], "\":= "))
+            from++;
+        version = file_version_number(text, from);
+    }
+    return version;
+}
+
+bool file_version_is_newer(const char *path, struct slice text, int64_t known, char why[512])
+{
+    int64_t version = file_version_of(text);
+    if (version > known)
+        snprintf(why, 512, "%.380s has the unknown version %lld; a newer Kafka wrote it, or it is corrupt", path,
+                 (long long)version);
+    return version > known;
+}
