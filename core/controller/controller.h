@@ -103,6 +103,8 @@ enum err controller_refuse_feature(struct controller *controller, struct slice f
 enum err controller_register_controller(struct controller *controller,
                                         const struct controller_registration_request *request,
                                         struct controller_registration_response *response) MUST_CHECK;
+enum err controller_unregister_controller(struct controller *controller, int32_t id,
+                                          struct unregister_controller_response *response) MUST_CHECK;
 /* A leader's new set of in-sync replicas. */
 enum err controller_alter_partition(struct controller *controller, const struct alter_partition_request *request,
                                     struct alter_partition_response *response) MUST_CHECK;

@@ -1,4 +1,4 @@
-/* BrokerRegistration of any node, and UnregisterBroker. Rules: Kafka's ClusterControlManager. */
+/* Registers and unregisters brokers and controllers. Rules: Kafka's ClusterControlManager. */
 #include "core/controller/sessions.h"
 
 #include "core/controller/internal.h"
@@ -154,5 +154,30 @@ enum err controller_register_controller(struct controller *controller,
     fields->end_points.count = request->listeners.count;
     fields->features.items = request->features.items;
     fields->features.count = request->features.count;
+    return ERR_OK;
+}
+
+enum err controller_unregister_controller(struct controller *controller, int32_t id,
+                                          struct unregister_controller_response *response)
+{
+    const struct image *image = controller->image;
+    WIRE_DEFAULTS(unregister_controller_response_schema, response);
+    if (id == image->node_id) {
+        response->error_code = KAFKA_ERROR_INVALID_REQUEST;
+        response->error_message = SLICE_LITERAL("The active controller cannot be unregistered.");
+    } else if (!image_supports(image, METADATA_VERSION_UNREGISTER_CONTROLLER)) {
+        response->error_code = KAFKA_ERROR_UNSUPPORTED_VERSION;
+        response->error_message = SLICE_LITERAL("Unregistering a controller needs metadata.version 4.4-IV2 or later.");
+    } else if (image_controller_by_id(image, id) == NULL) {
+        response->error_code = KAFKA_ERROR_CONTROLLER_ID_NOT_REGISTERED;
+        response->error_message =
+            slice_from_string(arena_printf(controller->arena, "Controller ID %d is not currently registered.", id));
+    }
+    if (response->error_code != KAFKA_ERROR_NONE)
+        return ERR_OK;
+    struct meta_record *record = meta_records_add(&controller->records, controller->arena, META_UNREGISTER_CONTROLLER);
+    if (record == NULL)
+        return ERR_NO_MEMORY;
+    record->unregister_controller.controller_id = id;
     return ERR_OK;
 }

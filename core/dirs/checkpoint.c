@@ -233,10 +233,13 @@ enum err checkpoint_read_meta(struct slice text, struct checkpoint_meta *meta)
     const uint8_t *at = text.data, *end = text.data + text.length;
     struct slice key, value;
     int64_t version = -1, node = -1;
-    *meta = (struct checkpoint_meta){.node_id = -1};
-    while (next_pair(&at, end, '=', &key, &value)) {
-        if (slice_equal_string(key, "version") && !parse_number(value, 2, &version))
+    while (next_pair(&at, end, '=', &key, &value))
+        if (slice_equal_string(key, "version") && !parse_number(value, INT32_MAX, &version))
             return ERR_CORRUPT;
+    *meta = (struct checkpoint_meta){.version = version, .node_id = -1};
+    if (version > 1)
+        return ERR_UNSUPPORTED;
+    for (at = text.data; next_pair(&at, end, '=', &key, &value);) {
         if (slice_equal_string(key, "broker.id") && slice_equal_string(value, JOURNAL_ID)) {
             meta->has_journal = true;
             continue;
@@ -251,7 +254,6 @@ enum err checkpoint_read_meta(struct slice text, struct checkpoint_meta *meta)
             return ERR_CORRUPT;
     }
     meta->node_id = (int32_t)node;
-    meta->has_journal |= version == 2;
     return version < 0 || node < 0 || meta->cluster_id[0] == '\0' ? ERR_CORRUPT : ERR_OK;
 }
 

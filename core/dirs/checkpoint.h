@@ -7,7 +7,7 @@
  *   partition.metadata:       "version: 0\n" "topic_id: <22 characters>\n"
  *   meta.properties:          version=1, node.id, cluster.id (any text), directory.id; with the escapes of Java's
  *     Properties.store
- *     version=0 with broker.id=-2, or version=2: a journal has to be replayed first
+ *     version=0 with broker.id=-2: a journal has to be replayed first
  *   .kafka_cleanshutdown:     {"version":0,"brokerEpoch":-1}
  *
  * Core: pure, any thread. Memory: what is read points into the text; made texts come from a mem. Errors: ERR_CORRUPT
@@ -51,11 +51,13 @@ enum err checkpoint_next(struct checkpoint_reader *reader, struct checkpoint_ent
 enum err checkpoint_next_epoch(struct checkpoint_reader *reader, int32_t *epoch, int64_t *start_offset) MUST_CHECK;
 
 struct checkpoint_meta {
+    int64_t version; /* as read */
     int32_t node_id;
     char cluster_id[CHECKPOINT_CLUSTER_ID_SIZE];
     struct uuid directory_id; /* zero: an older file has none */
     bool has_journal;         /* that may have to be replayed */
 };
+/* ERR_UNSUPPORTED: meta->version is unknown, and the other fields are not set. */
 enum err checkpoint_read_meta(struct slice text, struct checkpoint_meta *meta) MUST_CHECK;
 enum err checkpoint_read_topic_id(struct slice text, struct uuid *topic_id) MUST_CHECK;
 /* The broker's epoch at a clean stop; -1: none, or it is not readable. */

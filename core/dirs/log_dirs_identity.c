@@ -78,6 +78,10 @@ static enum err read_meta(struct log_dirs *dirs, struct fs *fs, struct log_dir *
         return ERR_INVALID;
     if (err == ERR_OK)
         return check_meta(dirs, dir, &meta, why);
+    if (err == ERR_UNSUPPORTED) {
+        snprintf(why, 512, "%.400s has version %lld, which this release does not know", path, (long long)meta.version);
+        return ERR_INVALID;
+    }
     snprintf(why, 512,
              "%.200s is not a valid meta.properties file; restore it with the lines version=1, node.id=%d and "
              "cluster.id=%.60s",

@@ -1,5 +1,53 @@
-/* core/meta/features.c -- finalized feature levels in the metadata image (KIP-584; Kafka's FeaturesImage). */
+/* core/meta/features.c -- the supported feature levels, and the finalized ones in the image (Kafka's FeaturesImage). */
+#include "core/meta/features.h"
+
 #include "core/meta/internal.h"
+#include "core/wire/text.h"
+
+#include <stdio.h>
+
+static const struct feature features_table[] = {
+    {METADATA_VERSION_FEATURE, 7, 33, 33},         /* 3.3-IV3 to 4.4-IV2 */
+    {"transaction.version", 0, 2, 2},              /* KIP-890 */
+    {"eligible.leader.replicas.version", 0, 1, 1}, /* KIP-966 */
+    {"group.version", 0, 1, 1},                    /* KIP-848 */
+    {"share.version", 0, 2, 2},                    /* KIP-932; level 2 has dead-letter queues (KIP-1191) */
+    {"streams.version", 0, 1, 1},                  /* KIP-1071 */
+    {"kraft.version", 0, 1, 0},                    /* KIP-853; must be last */
+};
+
+const struct feature *features(int *count)
+{
+    *count = (int)COUNT_OF(features_table) - 1;
+    return features_table;
+}
+
+const struct feature *features_to_join(int *count)
+{
+    *count = (int)COUNT_OF(features_table);
+    return features_table;
+}
+
+bool features_support(struct slice name, int16_t level, char why[FEATURES_WHY_SIZE])
+{
+    char text[100];
+    for (size_t i = 0; i < COUNT_OF(features_table); i++) {
+        const struct feature *known = &features_table[i];
+        if (!slice_equal_string(name, known->name))
+            continue;
+        if (level >= known->min && level <= known->max)
+            return true;
+        snprintf(why, FEATURES_WHY_SIZE, "%s %d, but this release supports levels %d to %d", known->name, level,
+                 known->min, known->max);
+        return false;
+    }
+    if (level != 0)
+        snprintf(why, FEATURES_WHY_SIZE, "%.100s %d, but this release does not know that feature",
+                 text_quotable(name, text, sizeof text), level);
+    return level == 0;
+}
+
+/* ---- the image --------------------------------------------------------------------------------------------------- */
 
 static bool features_own(struct image_builder *builder)
 {
@@ -43,6 +91,14 @@ static enum err features_fold(struct image_builder *builder, const struct meta_r
     }
     feature->level = record->feature_level;
     return ERR_OK;
+}
+
+void image_builder_check_levels(const struct image_builder *builder, char why[FEATURES_WHY_SIZE])
+{
+    why[0] = '\0';
+    for (int32_t i = 0; i < builder->_feature_count; i++)
+        if (!features_support(slice_from_string(builder->_features[i].name), builder->_features[i].level, why))
+            return;
 }
 
 static enum err features_copy(struct image_builder *builder, struct image *image)

@@ -54,6 +54,14 @@ const struct image_broker *image_broker_by_id(const struct image *image, int32_t
     return NULL;
 }
 
+const struct image_broker *image_controller_by_id(const struct image *image, int32_t id)
+{
+    for (int32_t i = 0; i < image->controller_count; i++)
+        if (image->controllers[i].id == id)
+            return &image->controllers[i];
+    return NULL;
+}
+
 bool image_broker_is_cordoned(const struct image_broker *broker)
 {
     for (int32_t i = 0; i < broker->log_dir_count; i++) {

@@ -137,6 +137,7 @@ const struct image_topic *image_topic_by_id(const struct image *image, struct uu
 const struct image_partition *image_partition_at(const struct image_topic *topic, int32_t partition); /* NULL */
 bool image_partition_has_replica(const struct image_partition *partition, int32_t broker_id);
 const struct image_broker *image_broker_by_id(const struct image *image, int32_t id);
+const struct image_broker *image_controller_by_id(const struct image *image, int32_t id); /* NULL: not registered */
 /* All of its online log directories are cordoned: it gets no new replicas. */
 bool image_broker_is_cordoned(const struct image_broker *broker);
 /* Where the other nodes reach this broker: under their own inter.broker.listener.name, so all need the same one. NULL:

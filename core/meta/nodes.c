@@ -130,6 +130,18 @@ static enum err controller_fold_registration(struct image_builder *builder,
     return ERR_OK;
 }
 
+static enum err controller_fold_unregistration(struct image_builder *builder, int32_t id)
+{
+    if (!controllers_own(builder))
+        return ERR_NO_MEMORY;
+    int32_t kept = 0;
+    for (int32_t i = 0; i < builder->_controller_count; i++)
+        if (builder->_controllers[i].id != id)
+            builder->_controllers[kept++] = builder->_controllers[i];
+    builder->_controller_count = kept;
+    return ERR_OK;
+}
+
 static enum err broker_fold_unregistration(struct image_builder *builder, int32_t id)
 {
     if (!brokers_own(builder))
@@ -183,6 +195,8 @@ static enum err nodes_fold(struct image_builder *builder, const struct meta_reco
         return broker_fold_registration(builder, &record->register_broker);
     case META_REGISTER_CONTROLLER:
         return controller_fold_registration(builder, &record->register_controller);
+    case META_UNREGISTER_CONTROLLER:
+        return controller_fold_unregistration(builder, record->unregister_controller.controller_id);
     case META_UNREGISTER_BROKER:
         return broker_fold_unregistration(builder, record->unregister_broker.broker_id);
     case META_FENCE_BROKER:

@@ -1,5 +1,7 @@
 #include "core/meta/record.h"
 
+#include <stdio.h>
+
 enum { FRAME_VERSION = 1 };
 
 struct kind {
@@ -128,7 +130,6 @@ static bool is_stored_as_bytes(uint64_t key)
 enum err meta_record_decode(struct slice value, struct arena *arena, struct meta_record *record)
 {
     uint64_t frame, key, version;
-    size_t consumed;
     const struct slice whole = value;
     if (!take_uvarint(&value, &frame) || !take_uvarint(&value, &key) || !take_uvarint(&value, &version))
         return ERR_CORRUPT;
@@ -139,8 +140,23 @@ enum err meta_record_decode(struct slice value, struct arena *arena, struct meta
     record->version = (int16_t)version;
     if (is_stored_as_bytes(key))
         record->verbatim = whole;
-    enum err err = wire_decode(kind.schema, (int16_t)version, value, arena, &record->topic, &consumed);
-    if (err == ERR_OK && consumed != value.length)
-        return ERR_CORRUPT;
-    return err;
+    return wire_decode_whole(kind.schema, (int16_t)version, value, arena, &record->topic, &record->skipped);
+}
+
+void meta_record_name_unknown(struct slice value, char *text, size_t size)
+{
+    uint64_t frame, key = 0, version = 0;
+    bool has_header = take_uvarint(&value, &frame) && take_uvarint(&value, &key) && take_uvarint(&value, &version);
+    const struct wire_schema *schema = kind_of(key).schema;
+    if (!has_header || frame != FRAME_VERSION)
+        snprintf(text, size, "this release does not know frame version %lld of metadata records", (long long)frame);
+    else if (schema == NULL)
+        snprintf(text, size, "this release does not know metadata record type %lld", (long long)key);
+    else
+        snprintf(text, size, "this release does not know version %lld of %s", (long long)version, schema->name);
+}
+
+const char *meta_record_name(enum meta_record_type type)
+{
+    return kind_of(type).schema->name;
 }

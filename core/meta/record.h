@@ -41,7 +41,8 @@
     R(25, ABORT_TRANSACTION, transaction_record, abort_transaction, none, 13)                                     \
     R(26, REMOVE_DELEGATION_TOKEN, remove_delegation_token_record, remove_delegation_token, tokens, 14)           \
     R(27, REGISTER_CONTROLLER, register_controller_record, register_controller, nodes, 15)                        \
-    R(28, CLEAR_ELR, clear_elr_record, clear_elr, topics, 23)
+    R(28, CLEAR_ELR, clear_elr_record, clear_elr, topics, 23)                                                     \
+    R(29, UNREGISTER_CONTROLLER, unregister_controller_record, unregister_controller, nodes, 33)
 
 enum meta_record_type {
 #define R(key, name, prefix, member, ...) META_##name = key,
@@ -52,6 +53,7 @@ enum meta_record_type {
 struct meta_record {
     enum meta_record_type type;
     int16_t version;       /* in which it is encoded */
+    struct wire_skipped skipped; /* by meta_record_decode */
     struct slice verbatim; /* not null: these bytes are encoded instead of the fields, with any unknown tagged fields */
     union {
 #define R(key, name, prefix, member, ...) struct prefix member;
@@ -83,5 +85,8 @@ enum err meta_record_encode(const struct meta_record *record, struct wire_writer
 /* ERR_UNSUPPORTED: a kind or version that this build does not know; ERR_CORRUPT: bytes that match none.
  * Records of the kinds that the image stores as bytes (table.h) have `verbatim` set to `value`. */
 enum err meta_record_decode(struct slice value, struct arena *arena, struct meta_record *record) MUST_CHECK;
+/* After ERR_UNSUPPORTED: names the frame version, type or version of `value` that is unknown. */
+void meta_record_name_unknown(struct slice value, char *text, size_t size);
+const char *meta_record_name(enum meta_record_type type); /* "TopicRecord" */
 
 #endif

@@ -1,8 +1,8 @@
 /* core/wire/api.h -- every API of the protocol that has a table: key, name, versions.
  *
- * `listed` is the lowest version that ApiVersions shows, `lowest` the lowest that is served: Produce is listed from 0 so
- * that old librdkafka keeps its features on (KAFKA-18659) and refused below 3. What is advertised is decided where the
- * handlers are (net/handlers): an API without a handler does not appear to clients.
+ * `listed` is the lowest version that ApiVersions shows, `lowest` the lowest that is served: Produce is listed from 0
+ * so that old librdkafka keeps its features on (KAFKA-18659) and refused below 3. What is advertised is decided where
+ * the handlers are (net/handlers): an API without a handler does not appear to clients.
  */
 #ifndef RINGMAIN_CORE_WIRE_API_H
 #define RINGMAIN_CORE_WIRE_API_H
@@ -97,7 +97,8 @@
     A(89, StreamsGroupDescribe, streams_group_describe, 0, 0, 0)                  \
     A(90, DescribeShareGroupOffsets, describe_share_group_offsets, 0, 0, 1)       \
     A(91, AlterShareGroupOffsets, alter_share_group_offsets, 0, 0, 0)             \
-    A(92, DeleteShareGroupOffsets, delete_share_group_offsets, 0, 0, 0)
+    A(92, DeleteShareGroupOffsets, delete_share_group_offsets, 0, 0, 0)           \
+    A(94, UnregisterController, unregister_controller, 0, 0, 0)
 
 enum wire_api_key {
     API_PRODUCE = 0,
@@ -187,6 +188,7 @@ enum wire_api_key {
     API_DESCRIBE_SHARE_GROUP_OFFSETS = 90,
     API_ALTER_SHARE_GROUP_OFFSETS = 91,
     API_DELETE_SHARE_GROUP_OFFSETS = 92,
+    API_UNREGISTER_CONTROLLER = 94,
 };
 
 struct wire_api {

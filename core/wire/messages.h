@@ -93,6 +93,7 @@
 #include "core/wire/schema/txns/transaction_records.h"
 #include "core/wire/schema/txns/txn_offset_commit.h"
 #include "core/wire/schema/cluster/unregister_broker.h"
+#include "core/wire/schema/cluster/unregister_controller.h"
 #include "core/wire/schema/cluster/update_features.h"
 #include "core/wire/schema/quorum/update_raft_voter.h"
 #include "core/wire/schema/quorum/vote.h"

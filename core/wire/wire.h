@@ -158,6 +158,13 @@ enum { WIRE_ARRAY_MAX = 1000000, WIRE_TAGS_MAX = 10000 };
 /* *consumed: bytes read; the caller decides what trailing bytes mean. */
 enum err wire_decode(const struct wire_schema *schema, int16_t version, struct slice in, struct arena *arena,
                      void *message, size_t *consumed) MUST_CHECK;
+/* The tagged fields, at any depth, that the table does not have. */
+struct wire_skipped {
+    uint32_t count, last_tag;
+};
+/* For stored records: trailing bytes are ERR_CORRUPT, and unknown tagged fields are reported. */
+enum err wire_decode_whole(const struct wire_schema *schema, int16_t version, struct slice in, struct arena *arena,
+                           void *message, struct wire_skipped *skipped) MUST_CHECK;
 /* Gives every field its default (numbers 0 unless the table says otherwise, strings empty, arrays empty). */
 void wire_set_defaults(const struct wire_struct *of, void *message);
 #define WIRE_DEFAULTS(schema, message) wire_set_defaults((schema).root, (message))

@@ -8,6 +8,7 @@ struct reader {
     struct arena *arena;
     int16_t version;
     bool flexible;
+    struct wire_skipped skipped;
 };
 
 static size_t left(const struct reader *r)
@@ -240,10 +241,12 @@ static enum err read_tag(struct reader *r, const struct wire_struct *of, uint32_
         r->end = end;
         if (err == ERR_OK && r->next != after)
             err = ERR_CORRUPT;
-        break;
+        r->next = after;
+        return err;
     }
+    r->skipped = (struct wire_skipped){r->skipped.count + 1, tag};
     r->next = after;
-    return err;
+    return ERR_OK;
 }
 
 static enum err read_tags(struct reader *r, const struct wire_struct *of, void *out)
@@ -279,17 +282,34 @@ static enum err read_struct(struct reader *r, const struct wire_struct *of, void
     return r->flexible ? read_tags(r, of, out) : ERR_OK;
 }
 
+static struct reader reader_of(const struct wire_schema *schema, int16_t version, struct slice in, struct arena *arena)
+{
+    if (slice_is_null(in))
+        in = SLICE_LITERAL(""); /* no arithmetic on a null pointer */
+    return (struct reader){in.data, in.data + in.length, arena, version, version >= schema->flexible_from, {0}};
+}
+
 enum err wire_decode(const struct wire_schema *schema, int16_t version, struct slice in, struct arena *arena,
                      void *message, size_t *consumed)
 {
     if (version < schema->lowest || version > schema->highest)
         return ERR_UNSUPPORTED;
-    if (slice_is_null(in))
-        in = SLICE_LITERAL(""); /* no arithmetic on a null pointer */
-    struct reader r = {in.data, in.data + in.length, arena, version, version >= schema->flexible_from};
+    struct reader r = reader_of(schema, version, in, arena);
+    size_t length = left(&r);
     enum err err = read_struct(&r, schema->root, message);
-    *consumed = (size_t)(r.next - in.data);
+    *consumed = length - left(&r);
     return err;
+}
+
+enum err wire_decode_whole(const struct wire_schema *schema, int16_t version, struct slice in, struct arena *arena,
+                           void *message, struct wire_skipped *skipped)
+{
+    if (version < schema->lowest || version > schema->highest)
+        return ERR_UNSUPPORTED;
+    struct reader r = reader_of(schema, version, in, arena);
+    enum err err = read_struct(&r, schema->root, message);
+    *skipped = r.skipped;
+    return err == ERR_OK && left(&r) > 0 ? ERR_CORRUPT : err;
 }
 
 enum err wire_decode_header(struct slice in, struct wire_request_header *header, size_t *consumed)
@@ -298,7 +318,7 @@ enum err wire_decode_header(struct slice in, struct wire_request_header *header,
         return ERR_CORRUPT;
     *header = (struct wire_request_header){
         .api_key = get_i16(in.data), .version = get_i16(in.data + 2), .correlation_id = get_i32(in.data + 4)};
-    struct reader r = {in.data + 8, in.data + in.length, NULL, header->version, false};
+    struct reader r = {in.data + 8, in.data + in.length, NULL, header->version, false, {0}};
     const struct wire_api *api = wire_api_find(header->api_key);
     if (api == NULL)
         return ERR_UNSUPPORTED;

@@ -1,10 +1,10 @@
 /* ApiVersions (KIP-35, KIP-511, KIP-584): which APIs, versions and features this broker has. */
+#include "core/meta/features.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "net/conn/refusals.h"
 #include "net/handlers/api.h"
 #include "net/broker/control.h"
-#include "net/broker/features.h"
 #include "net/broker/shard.h"
 
 /* KIP-511: a client that does not know us gets the oldest layout, with the one range that it needs to ask again. */

@@ -64,7 +64,7 @@ struct boot {
     struct arena arena;
     struct controller_feature levels[BOOT_LEVELS_MAX]; /* the supported levels, and those of a new cluster */
     int level_count;
-    struct meta_records credentials;   /* SCRAM credentials that formatting left for a fresh cluster */
+    struct meta_records credentials;   /* the bootstrap records other than levels, such as SCRAM credentials */
     struct arena formatted;            /* holds them */
     struct meta_records initial_users; /* ringmain.initial.scram.users */
     struct arena secrets; /* holds those, and the credentials of broker.to_brokers and broker.to_controllers */
@@ -128,5 +128,8 @@ static inline struct boot *boot_of(struct broker *broker)
 {
     return CONTAINER_OF(broker, struct boot, broker);
 }
+
+/* levels.c: sets `levels` and `credentials`, from the bootstrap records if the cluster is new. Blocks. */
+enum err boot_read_levels(struct boot *boot, struct io *io, char why[512]) MUST_CHECK;
 
 #endif

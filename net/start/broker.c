@@ -9,7 +9,6 @@
 #include "net/handlers/api.h"
 #include "net/handlers/pipeline.h"
 #include "net/broker/authorizer.h"
-#include "net/broker/features.h"
 #include "net/broker/node_tls.h"
 #include "net/broker/share/service.h"
 #include "net/auth/authenticator.h"
@@ -18,7 +17,6 @@
 #include "net/start/missing_dirs.h"
 #include "replication/tier/bucket/bucket.h"
 #include "replication/follower/fetchers.h"
-#include "replication/quorum/formatted.h"
 #include "replication/tier/segments/tiering.h"
 
 #include <stdio.h>
@@ -369,76 +367,6 @@ static enum err admit_dirs(struct boot *boot, struct io *io, char why[512])
     return err;
 }
 
-/* A cluster does not begin at levels of a later release: nobody of this one could join it. */
-static enum err check_levels(const struct boot *boot, char why[512])
-{
-    int count;
-    const struct feature *known = features_to_join(&count);
-    for (int i = 0; i < boot->level_count; i++)
-        for (int k = 0; k < count; k++)
-            if (strcmp(known[k].name, boot->levels[i].name) == 0 && boot->levels[i].fresh > known[k].max) {
-                snprintf(why, 512, "%s is formatted for %s %d, but this release supports at most %d",
-                         boot->config->metadata_dir, known[k].name, boot->levels[i].fresh, known[k].max);
-                return ERR_UNSUPPORTED;
-            }
-    return ERR_OK;
-}
-
-/* Apache Kafka 4.4 writes no bootstrap.checkpoint; its records are in the first snapshot (KIP-1170). */
-static bool find_bootstrap_records(const struct boot *boot, struct fs *fs, char path[FS_PATH_MAX])
-{
-    static const char *const names[] = {FORMATTED_BOOTSTRAP, "__cluster_metadata-0/" FORMATTED_VOTERS};
-    struct fs_info info;
-    for (size_t i = 0; i < COUNT_OF(names); i++) {
-        int used = snprintf(path, FS_PATH_MAX, "%s/%s", boot->config->metadata_dir, names[i]);
-        if (used > 0 && used < FS_PATH_MAX && fs_info(fs, path, &info) == ERR_OK)
-            return true;
-    }
-    return false;
-}
-
-/* Formatting may have chosen the levels that a fresh cluster begins with. */
-static enum err read_levels(struct boot *boot, struct io *io, char why[512])
-{
-    enum { BOOTSTRAP_BYTES = 1 << 20 };
-    const struct feature *known = features(&boot->level_count);
-    struct meta_records records = {0};
-    char path[FS_PATH_MAX];
-    void *bytes;
-    size_t length;
-    ASSERT(boot->level_count <= BOOT_LEVELS_MAX);
-    for (int i = 0; i < boot->level_count; i++)
-        boot->levels[i] = (struct controller_feature){
-            .name = known[i].name, .min = known[i].min, .max = known[i].max, .fresh = known[i].fresh};
-    if (metadata_latest(boot->control.metadata)->feature_count > 0 || !find_bootstrap_records(boot, io_fs(io), path))
-        return ERR_OK;
-    enum err err = fs_read_file(io_fs(io), io_mem(io), path, BOOTSTRAP_BYTES, &bytes, &length);
-    if (err != ERR_OK) {
-        snprintf(why, 512, "cannot read %.400s: %s", path, err_text(err));
-        return err;
-    }
-    arena_init(&boot->formatted, io_mem(io), (size_t)BOOTSTRAP_BYTES * 16);
-    const void *kept = arena_copy(&boot->formatted, bytes, length + 1);
-    bool is_whole =
-        kept != NULL && formatted_read_bootstrap(slice_of(kept, length), &boot->formatted, &records) == ERR_OK;
-    boot->credentials.items = records.items;
-    for (int i = 0; is_whole && records.count > 0 && i < boot->level_count; i++) {
-        boot->levels[i].fresh = 0;
-        for (int k = 0; k < records.count; k++)
-            if (records.items[k].type == META_FEATURE_LEVEL &&
-                slice_equal_string(records.items[k].feature_level.name, boot->levels[i].name))
-                boot->levels[i].fresh = records.items[k].feature_level.feature_level;
-    }
-    for (int k = 0; is_whole && k < records.count; k++)
-        if (records.items[k].type == META_SCRAM_CREDENTIAL)
-            boot->credentials.items[boot->credentials.count++] = records.items[k];
-    if (!is_whole)
-        DIAG(io, DIAG_WARN, "bootstrap.checkpoint is corrupt; the cluster starts with the default feature levels",
-             "path=%s", path);
-    mem_free(io_mem(io), bytes, length + 1);
-    return ERR_OK;
-}
-
 static enum err open_metadata(struct boot *boot, const struct broker_options *options, struct io *io, char why[512])
 {
     struct metadata_options metadata = {
@@ -458,7 +386,7 @@ static enum err open_metadata(struct boot *boot, const struct broker_options *op
     control_begin(&boot->control, boot->datas);
     boot->control.member.channel.find_api = handler_controller_api;
     boot->control.member.active.initial_users = boot->initial_users;
-    err = read_levels(boot, io, why);
+    err = boot_read_levels(boot, io, why);
     if (err != ERR_OK && boot->config->is_controller) /* only a controller uses them */
         return err;
     if (metadata_latest(boot->control.metadata)->feature_count == 0) { /* the users of formatting come last, and win */
@@ -468,7 +396,7 @@ static enum err open_metadata(struct boot *boot, const struct broker_options *op
             return ERR_NO_MEMORY;
         boot->credentials = first.records;
     }
-    return boot->config->is_controller ? check_levels(boot, why) : ERR_OK;
+    return ERR_OK;
 }
 
 /* Runs on any data shard: one call, one line. */

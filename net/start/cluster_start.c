@@ -2,9 +2,9 @@
 #include "net/start/boot.h"
 
 #include "core/controller/node_ids.h"
+#include "core/meta/features.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
-#include "net/broker/features.h"
 #include "net/start/missing_dirs.h"
 
 enum { JOIN_ARENA_BYTES = 1 << 20 };

@@ -1,8 +1,8 @@
 #include "net/start/format_dirs.h"
 
+#include "core/meta/features.h"
 #include "io/base/prefix.h"
 #include "io/reactor/fs.h"
-#include "net/broker/features.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +15,7 @@ static enum err format_dirs_scan_one(struct format_dirs *format, int index, char
     struct io *io = format->io;
     const char *path = format->paths[index];
     char name[FS_PATH_MAX];
-    struct checkpoint_meta meta;
+    struct checkpoint_meta meta = {0};
     void *data;
     size_t length;
     int used = snprintf(name, sizeof name, "%s/meta.properties", path);
@@ -28,7 +28,9 @@ static enum err format_dirs_scan_one(struct format_dirs *format, int index, char
         err = checkpoint_read_meta(slice_of(data, length), &meta);
         mem_free(io_mem(io), data, length + 1);
     }
-    if (err != ERR_OK) {
+    if (err == ERR_UNSUPPORTED) {
+        snprintf(why, 512, "%.400s has version %lld, which this release does not know", name, (long long)meta.version);
+    } else if (err != ERR_OK) {
         snprintf(why, 512, "%.300s/meta.properties cannot be read: %s", path, err_text(err));
     } else if (meta.node_id != format->config->node) {
         snprintf(why, 512, "%.300s is formatted for node.id %d, and this is node %d", path, meta.node_id,
@@ -240,6 +242,11 @@ bool format_levels(int16_t version, const char *const *wanted, int count, struct
         if (level < known[i].min || level > known[i].max) {
             snprintf(why, 512, "%s must be between %d and %d in this release", known[i].name, known[i].min,
                      known[i].max);
+            return false;
+        }
+        if (level > 0 && version < METADATA_VERSION_ELR &&
+            strcmp(known[i].name, "eligible.leader.replicas.version") == 0) {
+            snprintf(why, 512, "%s needs metadata.version 4.0-IV1 or later", known[i].name);
             return false;
         }
         struct meta_record *record = level == 0 ? NULL : meta_records_add(levels, arena, META_FEATURE_LEVEL);

@@ -71,6 +71,13 @@ static enum err register_controller_decide(struct controller_call *call, struct 
     return controller_register_controller(controller, body, out);
 }
 
+static enum err unregister_controller_decide(struct controller_call *call, struct controller *controller,
+                                             const void *body, void *out)
+{
+    const struct unregister_controller_request *request = body;
+    return controller_unregister_controller(controller, request->controller_id, out);
+}
+
 const struct controller_api broker_registration_api = {.decide = register_decide, .when = RESPOND_WHEN_COMMITTED};
 const struct controller_api broker_heartbeat_api = {.decide = heartbeat_decide, .when = RESPOND_AT_ONCE};
 const struct controller_api unregister_broker_api = {.decide = unregister_decide, .when = RESPOND_WHEN_APPLIED};
@@ -80,3 +87,5 @@ const struct controller_api assign_replicas_to_dirs_api = {.decide = assign_dire
                                                            .when = RESPOND_WHEN_COMMITTED};
 const struct controller_api controller_registration_api = {.decide = register_controller_decide,
                                                            .when = RESPOND_WHEN_COMMITTED};
+const struct controller_api unregister_controller_api = {.decide = unregister_controller_decide,
+                                                         .when = RESPOND_WHEN_APPLIED};

@@ -9,6 +9,7 @@
 
 /* Each has its row in net/handlers/table.c. */
 extern const struct controller_api broker_registration_api, broker_heartbeat_api, unregister_broker_api,
-    alter_partition_api, allocate_producer_ids_api, assign_replicas_to_dirs_api, controller_registration_api;
+    alter_partition_api, allocate_producer_ids_api, assign_replicas_to_dirs_api, controller_registration_api,
+    unregister_controller_api;
 
 #endif

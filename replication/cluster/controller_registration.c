@@ -5,7 +5,6 @@
 
 enum {
     REGISTRATION_ARENA_BYTES = 1 << 20,
-    REGISTRATION_SINCE = 15, /* metadata.version: 3.7-IV0 */
     REGISTRATION_RETRY_MS = 1000,
 };
 
@@ -44,7 +43,8 @@ void controller_registrar_stop(struct controller_registrar *registrar)
 void controller_registrar_apply(struct controller_registrar *registrar, const struct image *image)
 {
     const struct image_feature *level = image_feature_named(image, "metadata.version");
-    if (registrar->request == NULL || registrar->_is_in_flight || level == NULL || level->level < REGISTRATION_SINCE)
+    if (registrar->request == NULL || registrar->_is_in_flight || level == NULL ||
+        level->level < METADATA_VERSION_REGISTER_CONTROLLER)
         return;
     for (int32_t i = 0; i < image->controller_count; i++)
         if (image->controllers[i].id == registrar->request->controller_id &&

@@ -71,7 +71,7 @@ static void event_compare_broker(struct io *io, const struct image_broker *befor
         event_write_broker(io, &stopping, after);
 }
 
-static void event_compare_brokers(struct io *io, const struct image *before, const struct image *after)
+static void event_compare_nodes(struct io *io, const struct image *before, const struct image *after)
 {
     static const struct diag_site unregistered = {"a broker was unregistered", DIAG_INFO};
     for (int32_t i = 0; i < before->broker_count; i++)
@@ -79,6 +79,9 @@ static void event_compare_brokers(struct io *io, const struct image *before, con
             event_write_broker(io, &unregistered, &before->brokers[i]);
     for (int32_t i = 0; i < after->broker_count; i++)
         event_compare_broker(io, image_broker_by_id(before, after->brokers[i].id), &after->brokers[i]);
+    for (int32_t i = 0; i < before->controller_count; i++)
+        if (image_controller_by_id(after, before->controllers[i].id) == NULL)
+            DIAG(io, DIAG_INFO, "a controller was unregistered", "controller=%d", (int)before->controllers[i].id);
 }
 
 /* ---- partitions -------------------------------------------------------------------------------------------------- */
@@ -156,7 +159,7 @@ void event_log_write(struct io *io, const struct image *before, const struct ima
 {
     struct event_scan scan = {.differ.topic = event_compare_topic, .io = io};
     bool has_lines = false;
-    event_compare_brokers(io, before, after);
+    event_compare_nodes(io, before, after);
     image_diff(before, after, &scan.differ);
     for (int kind = 0; kind < EVENT_KINDS; kind++) {
         const struct event_count *count = &scan.counts[kind];

@@ -42,7 +42,7 @@ static struct reader read_bytes(struct reader *reader, int64_t *length)
 
 static bool is_data(struct reader *value, int64_t key_length)
 {
-    enum { HIGHEST_TYPE = 28 }; /* that Kafka 4.3 knows */
+    enum { HIGHEST_TYPE = 29 }; /* that Kafka 4.4 knows */
     uint64_t frame = read_uvarint(value), type = read_uvarint(value), version = read_uvarint(value);
     return key_length == -1 && frame == 1 && type <= HIGHEST_TYPE && version <= INT16_MAX;
 }

@@ -57,7 +57,11 @@ enum err quorum_read_election(struct quorum *quorum, struct fs *fs, struct quoru
         return err;
     json_t *root = json_loadb(data, length, JSON_REJECT_DUPLICATES, NULL);
     parse_voters(json_object_get(root, "currentVoters"), &state->voters);
-    if (!parse_election(root, &state->election)) {
+    json_int_t version = json_integer_value(json_object_get(root, "data_version"));
+    if (version > 1) {
+        snprintf(why, 512, "%.400s has data_version %lld, which this release does not know", path, (long long)version);
+        err = ERR_UNSUPPORTED;
+    } else if (!parse_election(root, &state->election)) {
         snprintf(why, 512, "%.400s is corrupt; without it this node could vote twice in one epoch", path);
         err = ERR_CORRUPT;
     }

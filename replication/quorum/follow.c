@@ -70,7 +70,7 @@ void quorum_take_records(struct quorum *quorum, struct slice records)
         MEM_DELETE(quorum->mem, batches);
     quorum->next_offset = log_end_offset(quorum->log);
     quorum->failed |= log_is_sealed(quorum->log);
-    if (err != ERR_OK)
+    if (err != ERR_OK && quorum->refusal != QUORUM_UNSUPPORTED)
         DIAG(quorum->io, DIAG_WARN, "fetched metadata records could not be appended; the fetch is retried",
              "offset=%lld error=\"%s\"", (long long)log_end_offset(quorum->log), err_text(err));
     raft_log_appended(&quorum->raft);
@@ -143,6 +143,7 @@ static void load_failed(struct quorum *quorum, const char *why)
     quorum->failed = true; /* the log or the image is incomplete until a restart */
     quorum->follower.load->is_busy = false;
     free_load(quorum);
+    quorum_event(quorum);
 }
 
 /* The log is now empty and starts at the snapshot's end. The snapshot replaces everything that was applied. */

@@ -3,7 +3,16 @@
 #include "core/wire/batch.h"
 #include "core/wire/schema/quorum/quorum_records.h"
 
-enum { KEY_BYTES = 4, CONTROL_HEADER = 3, CONTROL_FOOTER = 4, CONTROL_KRAFT_VERSION = 5, CONTROL_VOTERS = 6 };
+#include <stdio.h>
+
+enum { KEY_BYTES = 4 };
+enum {
+    CONTROL_LEADER_CHANGE = 2,
+    CONTROL_HEADER = 3,
+    CONTROL_FOOTER = 4,
+    CONTROL_KRAFT_VERSION = 5,
+    CONTROL_VOTERS = 6
+};
 
 /* Records of one batch: their values follow each other. */
 struct gathered {
@@ -129,8 +138,39 @@ enum err formatted_put_voters(struct slice listener, const struct formatted_vote
 
 /* ---- reading ----------------------------------------------------------------------------------------------------- */
 
+enum err formatted_check_control(struct slice key, struct slice value, char why[FEATURES_WHY_SIZE])
+{
+    static const struct wire_schema *const schemas[] = {
+        [CONTROL_LEADER_CHANGE] = &leader_change_message_schema,
+        [CONTROL_HEADER] = &snapshot_header_record_schema,
+        [CONTROL_FOOTER] = &snapshot_footer_record_schema,
+        [CONTROL_KRAFT_VERSION] = &kraft_version_record_schema,
+        [CONTROL_VOTERS] = &voters_record_schema,
+    };
+    if (key.length < KEY_BYTES)
+        return ERR_CORRUPT;
+    uint16_t key_version = get_u16(key.data), type = get_u16(key.data + 2);
+    if (key_version != 0 || type >= COUNT_OF(schemas) || schemas[type] == NULL) {
+        snprintf(why, FEATURES_WHY_SIZE, "this release does not know control record type %d with key version %d", type,
+                 key_version);
+        return ERR_UNSUPPORTED;
+    }
+    if (value.length < 2)
+        return ERR_CORRUPT;
+    if (get_u16(value.data) > schemas[type]->highest) {
+        snprintf(why, FEATURES_WHY_SIZE, "this release does not know version %d of %s", get_u16(value.data),
+                 schemas[type]->name);
+        return ERR_UNSUPPORTED;
+    }
+    if (type != CONTROL_KRAFT_VERSION)
+        return ERR_OK;
+    if (value.length < 4)
+        return ERR_CORRUPT;
+    return features_support(SLICE_LITERAL("kraft.version"), get_i16(value.data + 2), why) ? ERR_OK : ERR_UNSUPPORTED;
+}
+
 static enum err read_records(const struct batch_header *header, const uint8_t *data, struct arena *arena,
-                             struct meta_records *records, bool *has_footer)
+                             struct meta_records *records, bool *has_footer, char why[FEATURES_WHY_SIZE])
 {
     struct batch_records in_batch;
     struct batch_record record;
@@ -139,14 +179,16 @@ static enum err read_records(const struct batch_header *header, const uint8_t *d
                        header->record_count);
     while ((err = batch_records_next(&in_batch, &record)) == ERR_OK) {
         if ((header->attributes & BATCH_CONTROL) != 0) {
-            *has_footer =
-                *has_footer || (record.key.length >= KEY_BYTES && get_i16(record.key.data + 2) == CONTROL_FOOTER);
+            err = formatted_check_control(record.key, record.value, why);
+            if (err != ERR_OK)
+                return err;
+            *has_footer |= get_i16(record.key.data + 2) == CONTROL_FOOTER;
             continue;
         }
         struct meta_record decoded;
         err = meta_record_decode(record.value, arena, &decoded);
-        if (err == ERR_UNSUPPORTED) /* a record type of a later version */
-            continue;
+        if (err == ERR_UNSUPPORTED)
+            meta_record_name_unknown(record.value, why, FEATURES_WHY_SIZE);
         struct meta_record *added = err == ERR_OK ? meta_records_add(records, arena, decoded.type) : NULL;
         if (added == NULL)
             return err == ERR_OK ? ERR_NO_MEMORY : err;
@@ -155,7 +197,8 @@ static enum err read_records(const struct batch_header *header, const uint8_t *d
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-enum err formatted_read_bootstrap(struct slice bytes, struct arena *arena, struct meta_records *records)
+enum err formatted_read_bootstrap(struct slice bytes, struct arena *arena, struct meta_records *records,
+                                  char why[FEATURES_WHY_SIZE])
 {
     bool has_footer = false;
     for (size_t at = 0; at < bytes.length;) {
@@ -164,7 +207,7 @@ enum err formatted_read_bootstrap(struct slice bytes, struct arena *arena, struc
         if (err != ERR_OK || header.magic != BATCH_MAGIC || header.size > bytes.length - at ||
             !batch_crc_matches(bytes.data + at, &header) || (header.attributes & BATCH_CODEC_MASK) != 0)
             return ERR_CORRUPT;
-        err = read_records(&header, bytes.data + at, arena, records, &has_footer);
+        err = read_records(&header, bytes.data + at, arena, records, &has_footer, why);
         if (err != ERR_OK)
             return err;
         at += header.size;

@@ -282,6 +282,9 @@ struct replay_place {
 /* Tells the records of one batch whose bytes are whole, those below `from` left out. */
 enum err quorum_tell_batch(struct quorum *quorum, const struct batch_header *header, const uint8_t *data,
                            struct arena *arena, struct replay_place *place, char why[512]) MUST_CHECK;
+/* Fails the quorum with QUORUM_UNSUPPORTED and returns ERR_UNSUPPORTED. The reason names replay->unsupported and
+ * `unknown`, one of which may be empty. */
+enum err quorum_refuse_unsupported(struct quorum *quorum, const char *unknown);
 /* Snapshot, then log. Sets committed, next_offset. */
 enum err quorum_replay_all(struct quorum *quorum, struct fs *fs, char why[512]) MUST_CHECK;
 /* A snapshot in memory, after replay->restart(). */

@@ -30,6 +30,7 @@ struct metadata {
     struct quorum_snapshot snapshot;
     struct io_timer revival_timer; /* the log has failed */
     struct histogram change_times;
+    uint64_t warned_types; /* one bit for each record type whose unknown tagged fields were logged */
 };
 
 /* ---- images
@@ -387,6 +388,19 @@ static enum err take_bounds(struct metadata *metadata, enum meta_record_type typ
     return err;
 }
 
+/* Tagged fields are optional by definition, and Kafka's own images drop those that they do not know. */
+static void warn_of_unknown_tags(struct metadata *metadata, const struct meta_record *record, int64_t offset)
+{
+    ASSERT(record->type < 64);
+    uint64_t bit = (uint64_t)1 << record->type;
+    if (record->skipped.count == 0 || !slice_is_null(record->verbatim) || (metadata->warned_types & bit) != 0)
+        return;
+    metadata->warned_types |= bit;
+    DIAG(metadata->io, DIAG_WARN, "a metadata record has an unknown tagged field, which this node's snapshots omit",
+         "record=%s version=%d tag=%u offset=%lld", meta_record_name(record->type), record->version,
+         (unsigned)record->skipped.last_tag, (long long)offset);
+}
+
 static enum err take_record(struct quorum_replay *replay, const struct meta_record *record, int64_t offset,
                             int32_t epoch)
 {
@@ -399,7 +413,11 @@ static enum err take_record(struct quorum_replay *replay, const struct meta_reco
     if (!metadata->is_building)
         build_on(metadata, metadata->committed);
     metadata->builder.offset = offset;
-    return image_builder_apply(&metadata->builder, record);
+    warn_of_unknown_tags(metadata, record, offset);
+    enum err err = image_builder_apply(&metadata->builder, record);
+    if (err == ERR_OK && record->type == META_FEATURE_LEVEL)
+        image_builder_check_levels(&metadata->builder, replay->unsupported);
+    return err;
 }
 
 static enum err finish_image(struct metadata *metadata, int64_t offset, int32_t epoch)
@@ -430,6 +448,7 @@ static enum err take_restart(struct quorum_replay *replay)
 {
     struct metadata *metadata = CONTAINER_OF(replay, struct metadata, replay);
     ASSERT(!metadata->is_building || metadata->is_in_transaction || metadata->quorum == NULL);
+    replay->unsupported[0] = '\0';
     drop_building(metadata);
     if (metadata->quorum == NULL) { /* at the start: what was read before the damage */
         image_release(metadata->mem, metadata->committed);

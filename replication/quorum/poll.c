@@ -25,7 +25,7 @@ static void poll_apply_entry(struct quorum *quorum, const struct quorum_entry *e
     arena_init(&arena, quorum->mem, (size_t)64 << 20);
     enum err err = quorum_tell_batch(quorum, &entry->header, entry->data, &arena, &place, why);
     arena_fini(&arena);
-    if (err != ERR_OK) /* continuing would make this node's metadata diverge */
+    if (err != ERR_OK && quorum->refusal == QUORUM_NOT_REFUSED) /* continuing would make this node's metadata diverge */
         DIAG(quorum->io, DIAG_ERROR,
              "a committed metadata record cannot be applied; restart the node to replay the metadata log",
              "reason=\"%s\" error=\"%s\"", why, err_text(err));
@@ -250,5 +250,7 @@ void quorum_turn_end(struct io_hook *hook)
     raft_check(raft);
     quorum_report(quorum);
     set_timer(quorum);
+    if (!quorum->failed && quorum->replay->unsupported[0] != '\0' && quorum_current_ns(quorum, quorum->committed) >= 0)
+        quorum_refuse_unsupported(quorum, "");
     note_failure(quorum);
 }

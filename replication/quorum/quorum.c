@@ -119,6 +119,10 @@ static enum err open_log(struct quorum *quorum, struct fs *fs, char why[512])
         err = quorum_first_voters(quorum, fs);
     if (err == ERR_OK)
         err = quorum_replay_all(quorum, fs, why);
+    if (err == ERR_OK && quorum->replay->unsupported[0] != '\0' && quorum_is_only_voter(quorum))
+        err = quorum_refuse_unsupported(quorum, "");
+    if (quorum->refusal == QUORUM_UNSUPPORTED)
+        snprintf(why, 512, "%s", quorum->refusal_text);
     if (err != ERR_OK || quorum->options.is_offline)
         return err;
     err = quorum_check_voters(quorum, fs, why);

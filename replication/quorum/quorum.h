@@ -30,6 +30,7 @@
 #include "core/config/config.h"
 #include "core/log/log.h"
 #include "core/meta/builder.h"
+#include "core/meta/features.h"
 #include "core/peer/node_link.h"
 #include "core/wire/schema/cluster/api_versions.h"
 #include "io/reactor/fs.h"
@@ -50,6 +51,9 @@ struct quorum_replay {
     enum err (*restart)(struct quorum_replay *replay);
     /* After quorum_open: leader, epoch or quorum_is_active have changed; proposals that were open are over. */
     void (*changed)(struct quorum_replay *replay);
+    /* Set by the owner while the records have finalized a level that this build lacks (features_support). A later
+     * record may lower it again, so the quorum fails only once it has caught up. */
+    char unsupported[FEATURES_WHY_SIZE];
 };
 
 /* Where a controller is reached. */
@@ -130,6 +134,7 @@ enum quorum_refusal {
     QUORUM_NOT_REFUSED,
     QUORUM_OTHER_HISTORY, /* the active controller's log does not continue this node's */
     QUORUM_OTHER_CLUSTER, /* this node's log is empty, and another voter has a different cluster id */
+    QUORUM_UNSUPPORTED,   /* the log has a feature level or a record that this build does not know */
 };
 enum quorum_refusal quorum_refusal(const struct quorum *quorum, const char **text);
 bool quorum_is_only_voter(const struct quorum *quorum);

@@ -51,6 +51,17 @@ static bool is_footer(const struct batch_record *record)
     return record->key.length >= 4 && get_i16(record->key.data + 2) == SNAPSHOT_FOOTER_TYPE;
 }
 
+enum err quorum_refuse_unsupported(struct quorum *quorum, const char *unknown)
+{
+    const char *level = quorum->replay->unsupported;
+    snprintf(quorum->refusal_text, sizeof quorum->refusal_text, "the metadata in %.140s cannot be used: %s%s%s%.120s",
+             quorum->directory, level[0] != '\0' ? "the cluster is at " : "", level,
+             level[0] != '\0' && unknown[0] != '\0' ? "; " : "", unknown);
+    quorum->refusal = QUORUM_UNSUPPORTED;
+    quorum->failed = true;
+    return ERR_UNSUPPORTED;
+}
+
 /* Control batches carry nothing for the image. */
 enum err quorum_tell_batch(struct quorum *quorum, const struct batch_header *header, const uint8_t *data,
                            struct arena *arena, struct replay_place *place, char why[512])
@@ -76,6 +87,10 @@ enum err quorum_tell_batch(struct quorum *quorum, const struct batch_header *hea
             continue;
         arena_reset(arena);
         err = meta_record_decode(record.value, arena, &decoded);
+        if (err == ERR_UNSUPPORTED) {
+            meta_record_name_unknown(record.value, why, 512);
+            return quorum_refuse_unsupported(quorum, why);
+        }
         if (err == ERR_OK)
             err = quorum->replay->record(quorum->replay, &decoded, place->needs_footer ? place->last : offset,
                                          header->leader_epoch);

@@ -47,7 +47,7 @@ void quorum_note_leader_change(struct quorum *quorum, struct slice value, int32_
 {
     struct leader_change_message message;
     size_t consumed;
-    if (wire_decode(&leader_change_message_schema, 0, value, arena, &message, &consumed) != ERR_OK)
+    if (wire_decode(&leader_change_message_schema, get_i16(value.data), value, arena, &message, &consumed) != ERR_OK)
         return;
     quorum->previous.voters.count = 0;
     quorum->previous.epoch = epoch;

@@ -3,6 +3,7 @@
 #include "replication/quorum/internal.h"
 
 #include "core/wire/schema/quorum/quorum_records.h"
+#include "replication/quorum/formatted.h"
 
 #include <stdio.h>
 
@@ -117,8 +118,14 @@ enum err quorum_note_control(struct quorum *quorum, const struct batch_header *h
     batch_records_init(&records, slice_of(data + BATCH_HEADER_BYTES, header->size - BATCH_HEADER_BYTES),
                        header->record_count);
     while ((err = batch_records_next(&records, &record)) == ERR_OK) {
-        int16_t type = record.key.length >= 4 ? get_i16(record.key.data + 2) : -1;
-        if (type == CONTROL_KRAFT_VERSION && record.value.length >= 4)
+        char why[FEATURES_WHY_SIZE];
+        err = formatted_check_control(record.key, record.value, why);
+        if (err == ERR_UNSUPPORTED)
+            quorum_refuse_unsupported(quorum, why);
+        if (err != ERR_OK)
+            break;
+        int16_t type = get_i16(record.key.data + 2);
+        if (type == CONTROL_KRAFT_VERSION)
             quorum->kraft_version = get_i16(record.value.data + 2);
         struct raft_point at = {header->base_offset + record.offset_delta, header->leader_epoch};
         if (type == CONTROL_LEADER_CHANGE && !quorum->is_started)

@@ -1,7 +1,7 @@
 /* The requests that nodes send to the active controller: BrokerRegistration, BrokerHeartbeat, UnregisterBroker
  * (KIP-631), AlterPartition (KIP-497), AllocateProducerIds (KIP-730), AssignReplicasToDirs (KIP-858),
- * ControllerRegistration (KIP-919). Their rows in the table name what executes them: replication/cluster/broker_apis.c.
- * */
+ * ControllerRegistration (KIP-919), UnregisterController. Their rows in the table name what executes them:
+ * replication/cluster/broker_apis.c. */
 #include "net/broker/control_change.h"
 #include "net/handlers/api.h"
 

@@ -61,6 +61,7 @@ def the_log_of_an_apache_broker_is_compared(cluster: Cluster) -> list[str]:
 @scenario(Tier.ALL, nodes="Rc,Rb,Rb", needs=[Need.PREVIOUS_RELEASE], start=False)
 def the_log_of_the_previous_release_is_compared(cluster: Cluster) -> list[str]:
     cluster.node(3).binary = programs.previous_release()
+    cluster.format_options = ["--release-version", "4.2"]
     cluster.start()
     return restore_the_last_leader(cluster)
 

@@ -91,7 +91,7 @@ def check_features(commands: Commands) -> None:
     commands.run("features upgrade --release-version 4.1")
     commands.run("features downgrade --feature transaction.version=1")
     commands.expect("the new levels", wait_for(lambda: levels() == [27, 1, 1], 60), True)
-    commands.shows("features downgrade --feature metadata.version=4.0", "INVALID_UPDATE_VERSION", 1)
+    commands.shows("features downgrade --feature metadata.version=3.9", "INVALID_UPDATE_VERSION", 1)
 
 
 @scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL | STABLE_LEADERS, start=False)

@@ -164,6 +164,11 @@ WIRE_STRUCT(clear_elr_record, CLEAR_ELR_RECORD)
 
 WIRE_SCHEMA(clear_elr_record, ClearElrRecord, 28, 0, 0, 0)
 
+#define UNREGISTER_CONTROLLER_RECORD(ONE, LIST, MANY, PART, M) ONE(M, i32, controller_id, 0, LAST, NEVER, UNTAGGED, 0)
+WIRE_STRUCT(unregister_controller_record, UNREGISTER_CONTROLLER_RECORD)
+
+WIRE_SCHEMA(unregister_controller_record, UnregisterControllerRecord, 29, 0, 0, 0)
+
 #define ACCESS_CONTROL_ENTRY_RECORD(ONE, LIST, MANY, PART, M) \
     ONE(M, uuid, id, 0, LAST, NEVER, UNTAGGED, 0)             \
     ONE(M, i8, resource_type, 0, LAST, NEVER, UNTAGGED, 0)    \

@@ -32,6 +32,8 @@ static const struct cluster_subcommand cluster_subcommands[] = {
     {"add-voter", "NODE HOST:PORT", "Add a running controller to the voters.", .run = cluster_add_voter,
      .argument_count = 2},
     {"remove-voter", "NODE", "Remove a controller from the voters.", .run = cluster_remove_voter, .argument_count = 1},
+    {"unregister-controller", "NODE", "Unregister a controller that is stopped and no longer a voter.",
+     .run = cluster_unregister_controller, .argument_count = 1},
     {"preflight", "", "List what an Apache Kafka cluster uses that this build lacks.", .run = cluster_preflight},
 };
 

@@ -31,6 +31,7 @@ int cluster_show_voters(struct cli *cli, const struct cluster_options *options);
 int cluster_upgrade_voters(struct cli *cli, const struct cluster_options *options);
 int cluster_add_voter(struct cli *cli, const struct cluster_options *options);
 int cluster_remove_voter(struct cli *cli, const struct cluster_options *options);
+int cluster_unregister_controller(struct cli *cli, const struct cluster_options *options);
 int cluster_preflight(struct cli *cli, const struct cluster_options *options);
 int cluster_elect_command(int argc, char **argv);
 

@@ -236,3 +236,24 @@ int cluster_remove_voter(struct cli *cli, const struct cluster_options *options)
     return cluster_view_read_quorum(&view, cli) && cluster_require_quorum(&view) ? voters_remove(&view, options->node)
                                                                                  : CLI_FAILED;
 }
+
+int cluster_unregister_controller(struct cli *cli, const struct cluster_options *options)
+{
+    const struct unregister_controller_request request = {.controller_id = options->node};
+    struct unregister_controller_response response;
+    struct cluster_view view;
+    if (!cluster_view_read_quorum(&view, cli) || !cluster_require_quorum(&view))
+        return CLI_FAILED;
+    if (find_voter(&view, options->node) != NULL)
+        return refuse(options->node, "is still a voter. Remove it with `ringmain cluster remove-voter` first.");
+    if (!cli_call(cli, CLIENT_ANY_BROKER, API_UNREGISTER_CONTROLLER, &request, &response))
+        return CLI_FAILED;
+    if (response.error_code != KAFKA_ERROR_NONE)
+        cli_refused("Cannot unregister controller", slice_from_string(cli->words[1]), response.error_code,
+                    response.error_message);
+    else if (cli->json)
+        cli_print_json(json_pack("{s:i}", "unregistered", options->node));
+    else
+        printf("Controller %d was unregistered.\n", options->node);
+    return response.error_code == KAFKA_ERROR_NONE ? CLI_OK : CLI_FAILED;
+}

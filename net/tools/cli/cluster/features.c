@@ -131,13 +131,13 @@ static bool features_add_release(struct features *features)
     return true;
 }
 
-static bool features_send(struct features *features, features_update *updates, int32_t count)
+static bool features_apply(struct features *features)
 {
     struct update_features_request request = {.timeout_ms = features->cli.client.timeout_ms,
-                                              .feature_updates = {updates, count},
+                                              .feature_updates = features->request.feature_updates,
                                               .validate_only = features->is_dry_run};
     struct update_features_response response;
-    if (count == 0)
+    if (request.feature_updates.count == 0)
         return true;
     if (!cli_call(&features->cli, CLIENT_ANY_BROKER, API_UPDATE_FEATURES, &request, &response))
         return false;
@@ -148,18 +148,6 @@ static bool features_send(struct features *features, features_update *updates, i
             ok = cli_refused("Cannot change feature", response.results.items[i].feature,
                              response.results.items[i].error_code, response.results.items[i].error_message);
     return ok;
-}
-
-/* The other features of a release depend on its metadata.version, and the controller checks them against the finalized
- * level. So that one goes first, and a dry run cannot validate what follows it. */
-static bool features_apply(struct features *features)
-{
-    features_update *updates = features->request.feature_updates.items;
-    int32_t count = features->request.feature_updates.count;
-    if (features->wanted_count > 0 || count < 2 || !features_is_metadata(updates[0].feature))
-        return features_send(features, updates, count);
-    return features_send(features, updates, 1) &&
-           (features->is_dry_run || features_send(features, updates + 1, count - 1));
 }
 
 /* The bootstrap broker learns of the change a moment after the controller has committed it. */

@@ -1,10 +1,10 @@
 /* `ringmain cluster preflight`: lists what a running Apache Kafka cluster uses that would not work under this build. */
 #include "net/tools/cli/cluster/preflight.h"
 
+#include "core/meta/features.h"
 #include "core/meta/image.h"
 #include "core/wire/error.h"
 #include "core/wire/text.h"
-#include "net/broker/features.h"
 #include "net/tools/cli/cluster/cluster.h"
 
 #include <stdarg.h>

@@ -99,10 +99,11 @@ static void every_change_is_made_or_refused_as_kafka_does(void **state)
         {"transaction.version", 2, 4, "The controller does not support the given upgrade type."},
         {"no.such", 1, 1, "Local controller 1 does not support this feature."},
         {"metadata.version", 30, 1, "Local controller 1 only supports versions 7-29"},
-        {"metadata.version", 28, 2, "because it might delete metadata information."},
+        {"metadata.version", 23, 2, NULL},
+        {"metadata.version", 22, 2, "because it might delete metadata information."},
         {CONTROLLER_ELR_FEATURE, 0, 2, NULL},
         {CONTROLLER_ELR_FEATURE, 2, 1, "Local controller 1 only supports versions 0-1"},
-        {"metadata.version", 28, 3, "Unsafe metadata downgrade is not supported in this version."},
+        {"metadata.version", 22, 3, "Unsafe metadata downgrade is not supported in this version."},
     };
     struct update_features_response response;
     for (size_t i = 0; i < COUNT_OF(table); i++) {
@@ -227,10 +228,28 @@ static void raising_the_level_makes_the_least_in_sync_the_clusters(void **state)
     assert_string_equal(least_of(cluster, ""), "7"); /* what is set stays */
 }
 
+static void set_metadata_version(struct cluster *cluster, int16_t level)
+{
+    struct meta_record record = {.type = META_FEATURE_LEVEL,
+                                 .feature_level = {.name = SLICE_LITERAL("metadata.version"), .feature_level = level}};
+    commit(cluster, &(struct meta_records){.items = &record, .count = 1});
+}
+
+static void a_dependency_may_be_met_by_the_same_request(void **state)
+{
+    struct update_features_response response;
+    const struct asked both[] = {{CONTROLLER_ELR_FEATURE, 1, 1, NULL}, {"metadata.version", 23, 1, NULL}};
+    set_metadata_version(*state, 22);
+    assert_int_equal(update(*state, both, 1, false, &response), 0);
+    assert_int_equal(response.error_code, KAFKA_ERROR_INVALID_UPDATE_VERSION);
+    assert_int_equal(update(*state, both, 2, false, &response), 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(every_change_is_made_or_refused_as_kafka_does, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_dependency_may_be_met_by_the_same_request, set_up, tear_down),
         cmocka_unit_test_setup_teardown(several_changes_are_all_made_or_none, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_least_in_sync_is_the_clusters_alone_while_leaders_are_chosen_by_it, set_up,
                                         tear_down),

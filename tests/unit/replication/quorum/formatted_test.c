@@ -20,6 +20,7 @@ struct fixture {
     struct arena arena;
     uint8_t bytes[sizeof of_kafka / 2];
     struct slice file;
+    char why[FEATURES_WHY_SIZE];
 };
 
 static struct fixture *begin(void)
@@ -45,7 +46,7 @@ static void what_kafka_has_formatted_is_read(void **state)
 {
     struct fixture *f = begin();
     struct meta_records records = {0};
-    assert_int_equal(formatted_read_bootstrap(f->file, &f->arena, &records), ERR_OK);
+    assert_int_equal(formatted_read_bootstrap(f->file, &f->arena, &records, f->why), ERR_OK);
     assert_int_equal(records.count, 6);
     assert_int_equal(records.items[0].type, META_FEATURE_LEVEL);
     assert_true(slice_equal_string(records.items[0].feature_level.name, "metadata.version"));
@@ -61,11 +62,11 @@ static void a_file_that_is_not_whole_is_noticed(void **state)
     for (size_t i = 0; i < f->file.length; i++) {
         struct meta_records records = {0};
         arena_reset(&f->arena);
-        assert_int_equal(formatted_read_bootstrap(slice_of(f->bytes, i), &f->arena, &records), ERR_CORRUPT);
+        assert_int_equal(formatted_read_bootstrap(slice_of(f->bytes, i), &f->arena, &records, f->why), ERR_CORRUPT);
         bool is_offset_or_epoch = i < 8 || (i >= 83 && i < 91) || (i >= 336 && i < 344) || (i >= 12 && i < 16) ||
                                   (i >= 95 && i < 99) || (i >= 348 && i < 352); /* not under the checksum */
         f->bytes[i] ^= 0x10;
-        enum err err = formatted_read_bootstrap(f->file, &f->arena, &records);
+        enum err err = formatted_read_bootstrap(f->file, &f->arena, &records, f->why);
         if (!is_offset_or_epoch && err != ERR_CORRUPT)
             fail_msg("byte %zu: %s", i, err_text(err));
         f->bytes[i] ^= 0x10;
@@ -79,7 +80,7 @@ static void ours_is_kafkas_but_for_the_time(void **state)
     struct meta_records records = {0};
     struct wire_writer out;
     wire_writer_init(&out, f->mem);
-    assert_int_equal(formatted_read_bootstrap(f->file, &f->arena, &records), ERR_OK);
+    assert_int_equal(formatted_read_bootstrap(f->file, &f->arena, &records, f->why), ERR_OK);
     assert_int_equal(formatted_put_bootstrap(records.items, records.count, 5, &out), ERR_OK);
     assert_int_equal(out.length, f->file.length);
     for (size_t i = 0; i < out.length; i++) {
@@ -88,7 +89,7 @@ static void ours_is_kafkas_but_for_the_time(void **state)
         assert_true(is_crc_or_time || out.data[i] == f->bytes[i]);
     }
     struct meta_records again = {0};
-    assert_int_equal(formatted_read_bootstrap(slice_of(out.data, out.length), &f->arena, &again), ERR_OK);
+    assert_int_equal(formatted_read_bootstrap(slice_of(out.data, out.length), &f->arena, &again, f->why), ERR_OK);
     assert_int_equal(again.count, records.count);
     wire_writer_fini(&out);
     end(f);

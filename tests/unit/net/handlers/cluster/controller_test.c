@@ -273,6 +273,27 @@ static void controllers_are_found_on_their_own_listener(void **state)
     assert_int_equal(describe(BROKERS_PORT, BROKERS).brokers.items[0].port, BROKERS_PORT);
 }
 
+static int16_t unregister_controller(uint16_t port, int32_t id)
+{
+    const struct unregister_controller_request request = {.controller_id = id};
+    struct unregister_controller_response response;
+    assert_int_equal(try_at(port, API_UNREGISTER_CONTROLLER, &request, &response), ERR_OK);
+    return response.error_code;
+}
+
+static void only_another_registered_controller_can_be_unregistered(void **state)
+{
+    struct controller_registration_response response;
+    for (int32_t id = 2; id <= 4; id++)
+        ask(API_CONTROLLER_REGISTRATION, &(struct controller_registration_request){.controller_id = id}, &response);
+    assert_int_equal(unregister_controller(BROKERS_PORT, 1), KAFKA_ERROR_INVALID_REQUEST);
+    assert_int_equal(unregister_controller(BROKERS_PORT, 3), KAFKA_ERROR_NONE);
+    assert_int_equal(unregister_controller(CONTROLLERS_PORT, 3), KAFKA_ERROR_CONTROLLER_ID_NOT_REGISTERED);
+    assert_int_equal(unregister_controller(CONTROLLERS_PORT, 2), KAFKA_ERROR_NONE);
+    assert_null(image_controller_by_id(image_now(), 2));
+    assert_non_null(image_controller_by_id(image_now(), 4));
+}
+
 /* Controllers register since 3.7: before that a client that was told of none would look for them for ever. */
 static void clusters_of_an_older_level_have_no_controllers_to_find(void **state)
 {
@@ -374,6 +395,7 @@ int main(void)
         TEST(a_broker_whose_process_has_ended_is_fenced_at_once),
         TEST(a_broker_with_several_directories_says_where_replicas_lie),
         TEST(controllers_are_found_on_their_own_listener),
+        TEST(only_another_registered_controller_can_be_unregistered),
         TEST(clusters_of_an_older_level_have_no_controllers_to_find),
         TEST(each_listener_serves_its_own_apis),
         TEST(what_an_envelope_carries_is_carried_out),
