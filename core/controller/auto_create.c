@@ -140,11 +140,3 @@ enum err controller_auto_request(struct controller *controller, struct slice nam
     *request = (struct create_topics_request){.topics = {topic, 1}, .timeout_ms = INT32_MAX};
     return ERR_OK;
 }
-
-enum err controller_auto_create(struct controller *controller, struct slice name,
-                                struct create_topics_response *response)
-{
-    struct create_topics_request request;
-    enum err err = controller_auto_request(controller, name, &request);
-    return err == ERR_OK ? controller_create_topics(controller, &request, response) : err;
-}

@@ -63,10 +63,7 @@ enum err controller_delete_topics(struct controller *controller, int16_t version
 enum err controller_create_partitions(struct controller *controller, const struct create_partitions_request *request,
                                       struct create_partitions_response *response) MUST_CHECK;
 /* One topic that somebody needs and nobody has made, with the node's defaults; the coordinators' own topics with their
- * own settings. The answer's only topic holds the result. */
-enum err controller_auto_create(struct controller *controller, struct slice name,
-                                struct create_topics_response *response) MUST_CHECK;
-/* The request for it, in the arena: for another node that decides. */
+ * own settings. The request is in the arena. */
 enum err controller_auto_request(struct controller *controller, struct slice name,
                                  struct create_topics_request *request) MUST_CHECK;
 

@@ -97,11 +97,19 @@ static int16_t create(struct cluster *cluster, struct create_topics_request_crea
     return response.topics.items[0].error_code;
 }
 
+static enum err try_auto_create(struct controller *controller, struct slice name,
+                                struct create_topics_response *response)
+{
+    struct create_topics_request request;
+    enum err err = controller_auto_request(controller, name, &request);
+    return err == ERR_OK ? controller_create_topics(controller, &request, response) : err;
+}
+
 static const struct image_topic *auto_create(struct cluster *cluster, const char *name)
 {
     struct controller controller = controller_of(cluster);
     struct create_topics_response response;
-    assert_int_equal(controller_auto_create(&controller, slice_from_string(name), &response), ERR_OK);
+    assert_int_equal(try_auto_create(&controller, slice_from_string(name), &response), ERR_OK);
     assert_int_equal(response.topics.items[0].error_code, 0);
     commit(cluster, &controller.records);
     return image_topic_by_name(cluster->image, slice_from_string(name));
@@ -150,7 +158,7 @@ static void the_coordinators_topics_wait_for_the_brokers_that_are_named(void **s
     later.layers = layers;
     struct controller controller = controller_of(cluster);
     controller.image = &later;
-    assert_int_equal(controller_auto_create(&controller, SLICE_LITERAL(CONTROLLER_GROUP_TOPIC), &response), ERR_OK);
+    assert_int_equal(try_auto_create(&controller, SLICE_LITERAL(CONTROLLER_GROUP_TOPIC), &response), ERR_OK);
     assert_int_equal(response.topics.items[0].error_code, KAFKA_ERROR_INVALID_REPLICATION_FACTOR);
     assert_int_equal(controller.records.count, 0);
 }
