@@ -147,6 +147,13 @@ static bool group_config_refuse(const struct config_setting *setting, const char
     return false;
 }
 
+/* These select one of Kafka's thread pools, and have no effect here. */
+static bool group_key_is_offload(const char *name)
+{
+    return strcmp(name, "consumer.assignor.offload.enable") == 0 ||
+           strcmp(name, "share.assignor.offload.enable") == 0 || strcmp(name, "streams.assignor.offload.enable") == 0;
+}
+
 /* A number outside its bounds is clamped, and false all the same. Other invalid settings change nothing. */
 static bool group_config_set(const struct broker_config *broker, struct group_config *group,
                              const struct config_setting *setting, char why[CONFIG_WHY_SIZE])
@@ -176,7 +183,7 @@ static bool group_config_set(const struct broker_config *broker, struct group_co
     if (strcmp(setting->name, "share.auto.offset.reset") == 0)
         return group_parse_offset_reset(text, group) ||
                group_config_refuse(setting, "It must be earliest, latest or by_duration:PnDTnHnMn.nS", why);
-    if (strcmp(setting->name, "consumer.assignor.offload.enable") == 0) /* it selects one of Kafka's thread pools */
+    if (group_key_is_offload(setting->name))
         return words_equal(text, "true") || words_equal(text, "false") ||
                group_config_refuse(setting, "Expected value to be either true or false", why);
     if (strcmp(setting->name, "share.isolation.level") == 0) {
