@@ -50,6 +50,7 @@ bool group_bounds_names_plugin(const char *key, const char *value)
         {"group.consumer.assignors", "uniform", "org.apache.kafka.coordinator.group.assignor.UniformAssignor"},
         {"group.consumer.assignors", "range", "org.apache.kafka.coordinator.group.assignor.RangeAssignor"},
         {"group.share.assignors", "simple", "org.apache.kafka.coordinator.group.assignor.SimpleAssignor"},
+        {"group.streams.assignors", "sticky", "org.apache.kafka.coordinator.group.streams.assignor.StickyTaskAssignor"},
     };
     for (struct slice item; value != NULL && config_next_item(&value, &item);) {
         bool is_assignor = false, is_built_in = false;
@@ -89,7 +90,10 @@ enum err group_bounds_check(const struct broker_config *config, struct arena *ar
     GROUP_BOUNDS_CHECK_RANGE(&bounds, "share", "partition.max.record.locks");
     group_bounds_check_order(&bounds, "share", "max.size", "max.share.sessions", 0);
     group_bounds_check_order(&bounds, "streams", "num.standby.replicas", "max.standby.replicas", 0);
+    group_bounds_check_order(&bounds, "streams", "num.warmup.replicas", "max.warmup.replicas", 0);
+    group_bounds_check_order(&bounds, "streams", "min.task.offset.interval.ms", "task.offset.interval.ms", 0);
     group_bounds_check_assignors(&bounds, "group.consumer.assignors", config->group_consumer_assignors);
     group_bounds_check_assignors(&bounds, "group.share.assignors", config->group_share_assignors);
+    group_bounds_check_assignors(&bounds, "group.streams.assignors", config->group_streams_assignors);
     return bounds.err;
 }

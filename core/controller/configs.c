@@ -91,8 +91,9 @@ static struct verdict find_resource(struct alter *alter)
 
 static const struct config_key *key_of(const struct alter *alter, struct slice name)
 {
-    if (alter->type == CONFIG_RESOURCE_GROUP)
-        return NULL; /* only lists are looked up, and a group has none */
+    static const struct config_key rack_tags = {.name = "streams.rack.aware.assignment.tags", .type = CONFIG_LIST};
+    if (alter->type == CONFIG_RESOURCE_GROUP) /* only lists are looked up */
+        return slice_equal_string(name, rack_tags.name) ? &rack_tags : NULL;
     return alter->type == CONFIG_RESOURCE_TOPIC ? config_topic_key(name) : config_broker_key(name);
 }
 
@@ -197,6 +198,8 @@ static const char *list_before(const struct alter *alter, const struct config_ke
     int at = find_setting(alter->before, alter->before_count, slice_from_string(key->name));
     if (at >= 0)
         return alter->before[at].value;
+    if (alter->type == CONFIG_RESOURCE_GROUP)
+        return "";
     const char *value = alter->type == CONFIG_RESOURCE_TOPIC
                             ? topic_value(&image->layers, &image->config->topic_defaults, alter->controller->arena, key,
                                           NULL, 0, &source)

@@ -28,11 +28,16 @@ static const struct default_setting group_settings[] = {
     {"share.record.lock.duration.ms", "group.share.record.lock.duration.ms", NULL, CONFIG_INT},
     {"share.renew.acknowledge.enable", NULL, "true", CONFIG_BOOL},
     {"share.session.timeout.ms", "group.share.session.timeout.ms", NULL, CONFIG_INT},
+    {"streams.acceptable.recovery.lag", "group.streams.acceptable.recovery.lag", NULL, CONFIG_LONG},
     {"streams.assignment.interval.ms", "group.streams.assignment.interval.ms", NULL, CONFIG_INT},
+    {"streams.assignor.name", "group.streams.assignors", NULL, CONFIG_STRING},
     {"streams.heartbeat.interval.ms", "group.streams.heartbeat.interval.ms", NULL, CONFIG_INT},
     {"streams.initial.rebalance.delay.ms", "group.streams.initial.rebalance.delay.ms", NULL, CONFIG_INT},
     {"streams.num.standby.replicas", "group.streams.num.standby.replicas", NULL, CONFIG_INT},
+    {"streams.num.warmup.replicas", "group.streams.num.warmup.replicas", NULL, CONFIG_INT},
+    {"streams.rack.aware.assignment.tags", "group.streams.rack.aware.assignment.tags", NULL, CONFIG_LIST},
     {"streams.session.timeout.ms", "group.streams.session.timeout.ms", NULL, CONFIG_INT},
+    {"streams.task.offset.interval.ms", "group.streams.task.offset.interval.ms", NULL, CONFIG_INT},
 };
 
 static const struct default_setting metrics_settings[] = {
@@ -49,6 +54,16 @@ static bool is_requested(const struct describe_configs_request_describe_configs_
     return requested->configuration_keys.count <= 0;
 }
 
+/* An internal key is listed only if the group or the broker sets it. */
+static bool is_listed(const struct image *image, const struct default_setting *setting, const char *own)
+{
+    const struct config_key *twin = setting->twin == NULL ? NULL : config_broker_key(slice_from_string(setting->twin));
+    enum config_source source = CONFIG_SOURCE_DEFAULT;
+    if (own != NULL || twin == NULL || !twin->internal)
+        return true;
+    return config_effective(&image->layers, twin, &source) != NULL && source != CONFIG_SOURCE_DEFAULT;
+}
+
 /* `own`: the value that is set for this group, or NULL. */
 static bool describe_default(const struct image *image, struct arena *arena, const struct default_setting *setting,
                              const char *own, bool has_synonyms, entry *reported)
@@ -62,7 +77,7 @@ static bool describe_default(const struct image *image, struct arena *arena, con
                         .config_type = (int8_t)setting->type};
     if (!has_synonyms)
         return true;
-    reported->synonyms.items = ARENA_ARRAY(arena, synonym, 2);
+    reported->synonyms.items = ARENA_ARRAY(arena, synonym, 3);
     if (reported->synonyms.items == NULL)
         return false;
     if (own != NULL)
@@ -72,6 +87,10 @@ static bool describe_default(const struct image *image, struct arena *arena, con
         (synonym){.name = slice_from_string(twin == NULL ? setting->name : setting->twin),
                   .value = slice_from_string(value),
                   .source = (int8_t)source};
+    if (twin != NULL && source != CONFIG_SOURCE_DEFAULT)
+        reported->synonyms.items[reported->synonyms.count++] = (synonym){.name = slice_from_string(twin->name),
+                                                                         .value = slice_from_string(twin->fallback),
+                                                                         .source = CONFIG_SOURCE_DEFAULT};
     return true;
 }
 
@@ -89,11 +108,12 @@ struct verdict describe_defaults(const struct image *image, struct arena *arena,
     const struct image_resource *own =
         is_group ? image_resource_of(image, CONFIG_RESOURCE_GROUP, requested->resource_name) : NULL;
     result->configs.items = ARENA_ARRAY(arena, entry, count);
-    for (size_t i = 0; result->configs.items != NULL && i < count; i++)
-        if (is_requested(requested, settings[i].name) &&
-            !describe_default(image, arena, &settings[i],
-                              own == NULL ? NULL : config_setting(&own->settings, settings[i].name),
-                              with_synonyms && is_group, &result->configs.items[result->configs.count++]))
+    for (size_t i = 0; result->configs.items != NULL && i < count; i++) {
+        const char *value = own == NULL ? NULL : config_setting(&own->settings, settings[i].name);
+        if (is_requested(requested, settings[i].name) && is_listed(image, &settings[i], value) &&
+            !describe_default(image, arena, &settings[i], value, with_synonyms && is_group,
+                              &result->configs.items[result->configs.count++]))
             return NO_MEMORY;
+    }
     return result->configs.items == NULL ? NO_MEMORY : GOOD;
 }

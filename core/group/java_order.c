@@ -17,10 +17,10 @@ void java_order_sort(struct java_key *keys, size_t count)
     java_order_sort_sized(keys, count, JAVA_DEFAULT_BUCKETS);
 }
 
-void java_order_sort_sized(struct java_key *keys, size_t count, size_t initial_capacity)
+static void java_order_sort_buckets(struct java_key *keys, size_t count, size_t initial_capacity, size_t grown_for)
 {
     size_t buckets = 1;
-    while (buckets < initial_capacity || count > buckets * 3 / 4)
+    while (buckets < initial_capacity || grown_for > buckets * 3 / 4)
         buckets *= 2;
     for (size_t i = 0; i < count; i++) {
         uint32_t hash = (uint32_t)keys[i].hash;
@@ -28,6 +28,20 @@ void java_order_sort_sized(struct java_key *keys, size_t count, size_t initial_c
     }
     if (count > 1)
         qsort(keys, count, sizeof *keys, java_compare_keys);
+}
+
+void java_order_sort_sized(struct java_key *keys, size_t count, size_t initial_capacity)
+{
+    java_order_sort_buckets(keys, count, initial_capacity, count);
+}
+
+void java_order_sort_computed(struct java_key *keys, size_t count, size_t initial_capacity, size_t count_before_last)
+{
+    for (size_t i = 0; i < count; i++)
+        keys[i].index = -keys[i].index;
+    java_order_sort_buckets(keys, count, initial_capacity, count_before_last);
+    for (size_t i = 0; i < count; i++)
+        keys[i].index = -keys[i].index;
 }
 
 void java_order_sort_timeline(struct java_key *keys, size_t count)

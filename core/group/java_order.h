@@ -20,6 +20,9 @@ struct java_key {
 /* Sorts the keys as a map of the default capacity does after they were added. */
 void java_order_sort(struct java_key *keys, size_t count);
 void java_order_sort_sized(struct java_key *keys, size_t count, size_t initial_capacity); /* new HashMap<>(that) */
+/* The same for a map that was filled with computeIfAbsent, which puts a key first in its bucket, and grows the map only
+ * at the start of a call. `count_before_last`: the map's size before the last call. */
+void java_order_sort_computed(struct java_key *keys, size_t count, size_t initial_capacity, size_t count_before_last);
 /* The order of the buckets of Kafka's TimelineHashMap, in which it keeps the members of a group. */
 void java_order_sort_timeline(struct java_key *keys, size_t count);
 int32_t java_hash_uuid(struct uuid id);

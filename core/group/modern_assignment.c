@@ -53,10 +53,8 @@ static void assignment_free(struct assignment *assignment)
 
 /* ---- the input --------------------------------------------------------------------------------------------------- */
 
-static struct slice assignment_retain(struct assignment *assignment, const struct modern_group *group,
-                                      enum modern_kind kind, struct slice name)
+static struct slice assignment_retain(struct assignment *assignment, struct modern_stored *stored)
 {
-    struct modern_stored *stored = modern_stored_find(group, kind, name);
     if (stored == NULL)
         return SLICE_NULL;
     if (modern_stored_retain(stored))
@@ -80,20 +78,26 @@ static bool assignment_prepare(struct assignment *assignment, const struct moder
     struct arena *arena = &assignment->arena;
     size_t count = (size_t)group->member_count, buffer_bytes = task_bytes;
     struct modern_assignment_member *members = ARENA_ARRAY(arena, struct modern_assignment_member, count);
-    assignment->retained = ARENA_ARRAY(arena, struct modern_stored *, 2 * count + 1);
+    assignment->retained = ARENA_ARRAY(arena, struct modern_stored *, 4 * count + 1);
     assignment->records = ARENA_ARRAY(arena, struct machine_record, count);
     assignment->members = ARENA_ARRAY(arena, int32_t, count);
     assignment->group_id = group_copy(arena, group->id);
     if (arena->failed)
         return false;
     assignment->input.members = members;
-    assignment->input.shared = assignment_retain(assignment, group, assignor->shared_kind, SLICE_NULL);
+    assignment->input.shared =
+        assignment_retain(assignment, modern_stored_find(group, assignor->shared_kind, SLICE_NULL));
     MODERN_MEMBER_EACH(each, group)
     {
         struct modern_assignment_member *member = &members[assignment->input.member_count++];
         member->id = group_copy(arena, each->id);
-        member->metadata = assignment_retain(assignment, group, assignor->member_kind, each->id);
-        member->target = assignment_retain(assignment, group, assignor->target_kind, each->id);
+        member->metadata = assignment_retain(assignment, modern_stored_find(group, assignor->member_kind, each->id));
+        member->target = assignment_retain(assignment, modern_stored_find(group, assignor->target_kind, each->id));
+        if (assignor->report != NULL) {
+            member->current =
+                assignment_retain(assignment, modern_stored_find(group, assignor->current_kind, each->id));
+            member->report = assignment_retain(assignment, assignor->report(each));
+        }
         buffer_bytes += group->id.length + each->id.length + member->target.length + ASSIGNMENT_MEMBER_BYTES;
     }
     return !arena->failed && assignment_reserve(assignment, buffer_bytes + assignment->input.shared.length);

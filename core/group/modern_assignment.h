@@ -15,6 +15,8 @@
 
 #include "core/group/modern.h"
 
+struct modern_stored;
+
 /* Soft state in the type's group. */
 struct modern_assignment_state {
     int64_t job;         /* the number of the one that is running, or 0 */
@@ -23,7 +25,8 @@ struct modern_assignment_state {
 
 struct modern_assignment_member {
     struct slice id;
-    struct slice metadata, target; /* the values of its records; null: it has none */
+    struct slice metadata, target, current; /* the values of its records; null: it has none */
+    struct slice report;                    /* see modern_assignor */
 };
 
 struct modern_assignment {
@@ -37,6 +40,9 @@ struct modern_assignment {
 struct modern_assignor {
     enum group_type type;
     enum modern_kind member_kind, target_kind, shared_kind;
+    /* Optional: the member's soft state, or NULL. Only with this function does `compute` get `current` and `report`. */
+    struct modern_stored *(*report)(const struct modern_member *member);
+    enum modern_kind current_kind;
     const struct wire_schema *target_schema;
     struct modern_assignment_state *(*state)(struct modern_group *group);
     /* On any thread. Calls modern_assignment_set for each member. False: no memory. */

@@ -64,6 +64,7 @@ bool modern_store_tombstones(struct group_append *append) MUST_CHECK;
 
 /* ---- modern_stored.c --------------------------------------------------------------------------------------------- */
 
+struct modern_stored *modern_stored_new(struct mem *mem, const struct modern_record *record); /* NULL: no memory */
 struct modern_stored *modern_stored_find(const struct modern_group *group, enum modern_kind kind, struct slice name);
 bool modern_stored_retain(struct modern_stored *stored) MUST_CHECK;        /* false: it has too many references */
 void modern_stored_release(struct mem *mem, struct modern_stored *stored); /* NULL is allowed */

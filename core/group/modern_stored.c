@@ -1,7 +1,7 @@
 /* The live records of a modern group, by kind and name. */
 #include "core/group/internal.h"
 
-static struct modern_stored *modern_stored_new(struct mem *mem, const struct modern_record *record)
+struct modern_stored *modern_stored_new(struct mem *mem, const struct modern_record *record)
 {
     struct slice name = record->name, value = record->value;
     struct modern_stored *stored = mem_alloc(mem, sizeof *stored + name.length + value.length);

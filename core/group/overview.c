@@ -1,5 +1,8 @@
 #include "core/group/overview.h"
 
+#include "core/group/streams/tasks.h"
+#include "core/meta/group_config.h"
+
 /* The three schemas name these fields alike. */
 #define OVERVIEW_OF(type_, group, assignor)                                                                            \
     (struct group_overview)                                                                                            \
@@ -94,10 +97,29 @@ static void overview_add_inputs(struct group_overview_member *member, const stru
     }
 }
 
+/* Merges the two lists, which coordinators send sorted. */
+static void overview_add_reported(struct group_overview_member *out,
+                                  const struct streams_group_describe_response_member *member, struct arena *arena)
+{
+    const struct streams_task_offset *offsets = member->task_offsets.items, *ends = member->task_end_offsets.items;
+    int32_t count = member->task_offsets.count, end_count = member->task_end_offsets.count;
+    for (int32_t i = 0, e = 0; (i < count || e < end_count) && !arena->failed;) {
+        int order = i >= count ? 1 : e >= end_count ? -1 : streams_task_offset_compare(&offsets[i], &ends[e]);
+        const struct streams_task_offset *first = order <= 0 ? &offsets[i] : &ends[e];
+        struct group_overview_task task = {
+            .name = arena_printf(arena, "%.*s_%d", SLICE_ARG(first->subtopology_id), first->partition),
+            .offset = order <= 0 ? offsets[i++].offset : -1,
+            .end_offset = order >= 0 ? ends[e++].offset : -1};
+        ARRAY_APPEND(arena, out->reported, out->reported_count, &task);
+    }
+}
+
 bool group_overview_of_streams(const struct streams_group_describe_response_group *group, struct arena *arena,
                                struct group_overview *out)
 {
-    *out = OVERVIEW_OF(GROUP_TYPE_STREAMS, group, SLICE_LITERAL("sticky"));
+    struct slice assignor =
+        slice_is_null(group->assignor_name) ? SLICE_LITERAL(GROUP_STREAMS_ASSIGNOR) : group->assignor_name;
+    *out = OVERVIEW_OF(GROUP_TYPE_STREAMS, group, assignor);
     if (!overview_reserve(out, arena))
         return false;
     for (int32_t i = 0; i < group->members.count; i++) {
@@ -107,7 +129,9 @@ bool group_overview_of_streams(const struct streams_group_describe_response_grou
         out->members[i] = (struct group_overview_member){
             .epoch = member->member_epoch,
             .active_tasks = overview_name_tasks(tasks->active_tasks.items, tasks->active_tasks.count, arena),
-            .standby_tasks = overview_name_tasks(tasks->standby_tasks.items, tasks->standby_tasks.count, arena)};
+            .standby_tasks = overview_name_tasks(tasks->standby_tasks.items, tasks->standby_tasks.count, arena),
+            .warmup_tasks = overview_name_tasks(tasks->warmup_tasks.items, tasks->warmup_tasks.count, arena)};
+        overview_add_reported(&out->members[i], member, arena);
         for (int32_t t = 0; t < tasks->active_tasks.count; t++)
             overview_add_inputs(&out->members[i], &tasks->active_tasks.items[t], group->topology, arena);
     }

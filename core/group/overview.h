@@ -9,12 +9,20 @@
 #include "core/group/group.h"
 #include "io/base/array.h"
 
+/* As a streams member last reported them: the sums over the task's changelogs. -1: not reported. */
+struct group_overview_task {
+    const char *name;
+    int64_t offset, end_offset;
+};
+
 struct group_overview_member {
     int32_t epoch;
     /* Of a streams member: what its active tasks read. A topic may have fewer partitions than that. */
     struct group_named_partitions *topics;
     int32_t topic_count;
-    struct names active_tasks, standby_tasks; /* as Kafka Streams names them: "0_3" */
+    struct names active_tasks, standby_tasks, warmup_tasks; /* as Kafka Streams names them: "0_3" */
+    struct group_overview_task *reported;
+    int32_t reported_count;
 };
 
 struct group_overview {

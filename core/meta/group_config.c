@@ -3,11 +3,14 @@
 #include "io/base/words.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
-enum { GROUP_NUMBER_COUNT = 14, GROUP_DURATION_DIGITS_MAX = 12 };
+#define GROUP_RACK_TAGS_KEY "streams.rack.aware.assignment.tags"
+
+enum { GROUP_NUMBER_COUNT = 16, GROUP_DURATION_DIGITS_MAX = 12, GROUP_RACK_TAGS_MAX = 100 };
 
 /* A numeric key, with the bounds that the broker's configuration gives it. */
 struct group_number {
@@ -29,6 +32,10 @@ static struct group_config group_config_defaults(const struct broker_config *con
         .share_delivery_count_limit = config->group_share_delivery_count_limit,
         .share_partition_max_record_locks = config->group_share_partition_max_record_locks,
         .share_renew_acknowledge_enable = true,
+        .streams_task_offset_interval_ms = config->group_streams_task_offset_interval_ms,
+        .streams_num_warmup_replicas = config->group_streams_num_warmup_replicas,
+        .streams_acceptable_recovery_lag = config->group_streams_acceptable_recovery_lag,
+        .streams_rack_aware_tags = config->group_streams_rack_aware_assignment_tags,
         .streams_num_standby_replicas = config->group_streams_num_standby_replicas,
         .streams_initial_rebalance_delay_ms = config->group_streams_initial_rebalance_delay_ms};
 }
@@ -65,6 +72,10 @@ static bool group_number_named(const struct broker_config *config, struct group_
         {"streams.num.standby.replicas", &group->streams_num_standby_replicas, 0,
          config->group_streams_max_standby_replicas},
         {"streams.initial.rebalance.delay.ms", &group->streams_initial_rebalance_delay_ms, 0, INT32_MAX},
+        {"streams.task.offset.interval.ms", &group->streams_task_offset_interval_ms,
+         config->group_streams_min_task_offset_interval_ms, INT32_MAX},
+        {"streams.num.warmup.replicas", &group->streams_num_warmup_replicas, 0,
+         config->group_streams_max_warmup_replicas},
     };
     for (size_t i = 0; i < COUNT_OF(numbers); i++) {
         if (strcmp(numbers[i].name, name) == 0) {
@@ -77,12 +88,12 @@ static bool group_number_named(const struct broker_config *config, struct group_
 
 /* ---- values ------------------------------------------------------------------------------------------------------ */
 
-static bool group_parse_number(struct slice text, int32_t *number)
+static bool group_parse_number(struct slice text, int64_t *number)
 {
     char *end;
-    long long value = strtoll((const char *)text.data, &end, 10);
-    *number = (int32_t)value;
-    return text.length > 0 && end == (const char *)text.data + text.length && value == *number;
+    errno = 0;
+    *number = strtoll((const char *)text.data, &end, 10);
+    return text.length > 0 && end == (const char *)text.data + text.length && errno == 0;
 }
 
 /* Takes one part of a duration, such as "12H", from the front of *text if it has this unit. Only seconds may have a
@@ -154,17 +165,38 @@ static bool group_key_is_offload(const char *name)
            strcmp(name, "share.assignor.offload.enable") == 0 || strcmp(name, "streams.assignor.offload.enable") == 0;
 }
 
+static bool group_config_set_streams(struct group_config *group, const struct config_setting *setting,
+                                     struct slice text, char why[CONFIG_WHY_SIZE])
+{
+    if (strcmp(setting->name, "streams.acceptable.recovery.lag") == 0) {
+        int64_t lag;
+        if (!group_parse_number(text, &lag) || lag < 0)
+            return group_config_refuse(setting, "It must be a number of type LONG and at least 0", why);
+        group->streams_acceptable_recovery_lag = lag;
+        return true;
+    }
+    if (strcmp(setting->name, GROUP_RACK_TAGS_KEY) == 0) {
+        group->streams_rack_aware_tags = setting->value;
+        return true;
+    }
+    if (strcmp(setting->name, "streams.assignor.name") == 0)
+        return slice_equal_string(text, GROUP_STREAMS_ASSIGNOR) ||
+               group_config_refuse(setting, "The only task assignor is " GROUP_STREAMS_ASSIGNOR, why);
+    snprintf(why, CONFIG_WHY_SIZE, "Unknown group config name: %.128s", setting->name);
+    return false;
+}
+
 /* A number outside its bounds is clamped, and false all the same. Other invalid settings change nothing. */
 static bool group_config_set(const struct broker_config *broker, struct group_config *group,
                              const struct config_setting *setting, char why[CONFIG_WHY_SIZE])
 {
     struct slice text = slice_trim(slice_from_string(setting->value));
     struct group_number number;
-    int32_t value;
+    int64_t value;
     if (group_number_named(broker, group, setting->name, &number)) {
-        if (!group_parse_number(text, &value))
+        if (!group_parse_number(text, &value) || value != (int32_t)value)
             return group_config_refuse(setting, "Not a number of type INT", why);
-        *number.value = value < number.min ? number.min : value > number.max ? number.max : value;
+        *number.value = value < number.min ? number.min : value > number.max ? number.max : (int32_t)value;
         snprintf(why, CONFIG_WHY_SIZE, "%s must be %s than or equal to %d", setting->name,
                  value < number.min ? "greater" : "less", *number.value);
         return *number.value == value;
@@ -196,8 +228,7 @@ static bool group_config_set(const struct broker_config *broker, struct group_co
         return !group->share_renew_acknowledge_enable || words_equal(text, "true") ||
                group_config_refuse(setting, "Expected value to be either true or false", why);
     }
-    snprintf(why, CONFIG_WHY_SIZE, "Unknown group config name: %.128s", setting->name);
-    return false;
+    return group_config_set_streams(group, setting, text, why);
 }
 
 /* ---- a whole group ----------------------------------------------------------------------------------------------- */
@@ -220,6 +251,22 @@ static bool group_check_timing(const char *type, struct group_timing timing, cha
     return timing.session_timeout_ms > timing.heartbeat_interval_ms;
 }
 
+/* `list` may be NULL. */
+static bool group_check_rack_tags(const char *list, char why[CONFIG_WHY_SIZE])
+{
+    struct slice tags[GROUP_RACK_TAGS_MAX];
+    int count = 0, comma_count = 0;
+    snprintf(why, CONFIG_WHY_SIZE, GROUP_RACK_TAGS_KEY " must list at most %d tags, none of them empty or repeated",
+             GROUP_RACK_TAGS_MAX);
+    for (const char *at = list; at != NULL && *at != '\0'; at++)
+        comma_count += *at == ',';
+    for (; list != NULL && count < GROUP_RACK_TAGS_MAX && words_next_item(&list, &tags[count]); count++)
+        for (int i = 0; i < count; i++)
+            if (slice_equal(tags[i], tags[count]))
+                return false;
+    return comma_count == 0 || count == comma_count + 1;
+}
+
 bool group_config_check(const struct broker_config *broker, const struct config_settings *settings,
                         char why[CONFIG_WHY_SIZE])
 {
@@ -228,5 +275,6 @@ bool group_config_check(const struct broker_config *broker, const struct config_
         if (!group_config_set(broker, &group, &settings->items[i], why))
             return false;
     return group_check_timing("consumer", group.consumer, why) && group_check_timing("share", group.share, why) &&
-           group_check_timing("streams", group.streams, why);
+           group_check_timing("streams", group.streams, why) &&
+           group_check_rack_tags(config_setting(settings, GROUP_RACK_TAGS_KEY), why);
 }

@@ -11,6 +11,8 @@
 
 #include "core/meta/image.h"
 
+#define GROUP_STREAMS_ASSIGNOR "sticky"
+
 struct group_timing {
     int32_t session_timeout_ms, heartbeat_interval_ms, assignment_interval_ms;
 };
@@ -26,6 +28,9 @@ struct group_config {
     int64_t share_reset_duration_ms; /* of GROUP_RESET_BY_DURATION */
     bool share_read_committed, share_renew_acknowledge_enable;
     int32_t streams_num_standby_replicas, streams_initial_rebalance_delay_ms;
+    int32_t streams_task_offset_interval_ms, streams_num_warmup_replicas;
+    int64_t streams_acceptable_recovery_lag;
+    const char *streams_rack_aware_tags; /* a comma-separated list in the image; may be NULL */
 };
 
 /* The values in force. Costs one binary search, plus parsing the keys that are set for this group. */

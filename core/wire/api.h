@@ -93,11 +93,12 @@
     A(85, WriteShareGroupState, write_share_group_state, 0, 0, 1)                 \
     A(86, DeleteShareGroupState, delete_share_group_state, 0, 0, 0)               \
     A(87, ReadShareGroupStateSummary, read_share_group_state_summary, 0, 0, 1)    \
-    A(88, StreamsGroupHeartbeat, streams_group_heartbeat, 0, 0, 0)                \
-    A(89, StreamsGroupDescribe, streams_group_describe, 0, 0, 0)                  \
+    A(88, StreamsGroupHeartbeat, streams_group_heartbeat, 0, 0, 1)                \
+    A(89, StreamsGroupDescribe, streams_group_describe, 0, 0, 1)                  \
     A(90, DescribeShareGroupOffsets, describe_share_group_offsets, 0, 0, 1)       \
     A(91, AlterShareGroupOffsets, alter_share_group_offsets, 0, 0, 0)             \
     A(92, DeleteShareGroupOffsets, delete_share_group_offsets, 0, 0, 0)           \
+    A(93, StreamsGroupTopologyDescriptionUpdate, streams_description_update, 0, 0, 0) \
     A(94, UnregisterController, unregister_controller, 0, 0, 0)
 
 enum wire_api_key {
@@ -188,6 +189,7 @@ enum wire_api_key {
     API_DESCRIBE_SHARE_GROUP_OFFSETS = 90,
     API_ALTER_SHARE_GROUP_OFFSETS = 91,
     API_DELETE_SHARE_GROUP_OFFSETS = 92,
+    API_STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE = 93,
     API_UNREGISTER_CONTROLLER = 94,
 };
 

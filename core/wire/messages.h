@@ -89,6 +89,7 @@
 #include "core/wire/schema/groups/streams_group_describe.h"
 #include "core/wire/schema/groups/streams_group_heartbeat.h"
 #include "core/wire/schema/groups/streams_group_records.h"
+#include "core/wire/schema/groups/streams_topology_description.h"
 #include "core/wire/schema/groups/sync_group.h"
 #include "core/wire/schema/txns/transaction_records.h"
 #include "core/wire/schema/txns/txn_offset_commit.h"

@@ -79,6 +79,7 @@ void handle_share_group_heartbeat(struct request *request);
 void handle_share_group_describe(struct request *request);
 void handle_streams_group_heartbeat(struct request *request);
 void handle_streams_group_describe(struct request *request);
+void handle_streams_description_update(struct request *request);
 void handle_offset_delete(struct request *request);
 void handle_share_fetch(struct request *request);       /* and ShareAcknowledge */
 void handle_share_group_state(struct request *request); /* the five APIs of the share coordinator */

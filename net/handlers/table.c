@@ -210,6 +210,8 @@ static const struct handler table[] = {
      ACLS(NAMED(READ, GROUP, "group_id"), EACH(READ, TOPIC, "topics", "responses"))},
     {API_DELETE_SHARE_GROUP_OFFSETS, AT_BROKERS, ON_CONTROL, handle_delete_share_group_offsets,
      ACLS(NAMED(DELETE, GROUP, "group_id"), EACH(READ, TOPIC, "topics", "responses"))},
+    {API_STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE, AT_BROKERS, ON_CONTROL, handle_streams_description_update,
+     ACLS(NAMED(READ, GROUP, "group_id"))},
     {API_UNREGISTER_CONTROLLER, AT_BOTH, ADMIN, handle_controller_api, ACLS(CLUSTER(ALTER)),
      &unregister_controller_api},
 };

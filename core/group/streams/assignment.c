@@ -24,9 +24,9 @@ bool streams_member_hold_tasks(struct streams_member *member)
     return true;
 }
 
-static bool streams_holder_is(const void *holder, const void *member)
+bool streams_member_is(const void *member, const void *other)
 {
-    return holder == member;
+    return member == other;
 }
 
 void streams_member_release_tasks(struct streams_member *member)
@@ -34,7 +34,7 @@ void streams_member_release_tasks(struct streams_member *member)
     struct streams_group *group = STREAMS_GROUP_OF(member->base.group);
     for (int32_t i = -member->revoking.count; i < member->assigned.count; i++)
         map_remove(&group->holders, streams_holder_hash(&group->base, streams_member_held(member, i)),
-                   streams_holder_is, member);
+                   streams_member_is, member);
 }
 
 struct streams_claim {
@@ -42,7 +42,8 @@ struct streams_claim {
     const struct streams_task *task;
 };
 
-/* A task has one active holder, and one holder in each process, whose members share its state directory. */
+/* A task has one active holder, and one holder in each process, whose members share its state directory. That
+ * holder may change its role, except from active to warm-up. */
 static bool streams_holder_blocks(const void *value, const void *wanted)
 {
     const struct streams_member *holder = value;
@@ -51,43 +52,74 @@ static bool streams_holder_blocks(const void *value, const void *wanted)
     if (!is_same_process && claim->task->role != STREAMS_ACTIVE)
         return false;
     struct streams_task key = *claim->task;
-    for (key.role = 0; key.role < (is_same_process ? STREAMS_ROLE_COUNT : STREAMS_ACTIVE + 1); key.role++)
-        if (streams_tasks_find(&holder->assigned, &key) != NULL || streams_tasks_find(&holder->revoking, &key) != NULL)
+    for (key.role = 0; key.role < (is_same_process ? STREAMS_ROLE_COUNT : STREAMS_ACTIVE + 1); key.role++) {
+        bool may_convert =
+            holder == claim->member && (key.role != STREAMS_ACTIVE || claim->task->role != STREAMS_WARMUP);
+        if ((!may_convert && streams_tasks_find(&holder->assigned, &key) != NULL) ||
+            streams_tasks_find(&holder->revoking, &key) != NULL)
             return true;
+    }
     return false;
+}
+
+static bool streams_member_may_take(const struct streams_member *member, const struct streams_task *task)
+{
+    const struct streams_group *group = STREAMS_GROUP_OF(member->base.group);
+    struct streams_claim claim = {member, task};
+    return map_find(&group->holders, streams_holder_hash(&group->base, task), streams_holder_blocks, &claim) == NULL;
 }
 
 /* ---- reconciliation ---------------------------------------------------------------------------------------------- */
 
-/* Adds the tasks of the target that the member lacks and that are free to `next`. False: some are not free. */
-static bool streams_member_take_released(const struct streams_member *member, const struct streams_tasks *target,
-                                         struct streams_tasks *next)
+static const struct streams_task *streams_tasks_find_as(const struct streams_tasks *tasks, struct streams_task task,
+                                                        enum streams_role role)
 {
-    const struct streams_group *group = STREAMS_GROUP_OF(member->base.group);
-    bool has_all = true;
-    for (int32_t i = 0; i < target->count; i++) {
-        struct streams_claim claim = {member, &target->items[i]};
-        if (streams_tasks_find(&member->assigned, claim.task) != NULL)
-            continue;
-        if (map_find(&group->holders, streams_holder_hash(&group->base, claim.task), streams_holder_blocks, &claim) !=
-            NULL) {
-            has_all = false;
+    task.role = role;
+    return streams_tasks_find(tasks, &task);
+}
+
+/* Sorts the member's tasks into `kept` and `revoking`. A task that only changes its role is never absent from the
+ * assignment, because the client would close it and lose its in-memory stores. */
+static void streams_member_split(const struct streams_member *member, const struct streams_tasks *target,
+                                 struct streams_tasks *kept, struct streams_tasks *revoking)
+{
+    for (int32_t i = 0; i < member->assigned.count; i++) {
+        struct streams_task task = member->assigned.items[i];
+        if (streams_tasks_find(target, &task) != NULL || streams_tasks_find_as(target, task, STREAMS_ACTIVE) != NULL) {
+            kept->items[kept->count++] = task;
             continue;
         }
-        next->items[next->count] = *claim.task;
-        next->items[next->count++].epoch = group->base.assignment_epoch;
+        const struct streams_task *converted =
+            streams_tasks_find_as(target, task, task.role == STREAMS_STANDBY ? STREAMS_WARMUP : STREAMS_STANDBY);
+        bool is_converted = converted != NULL && streams_member_may_take(member, converted);
+        if (is_converted)
+            kept->items[kept->count++] = *converted;
+        if (!is_converted || task.role == STREAMS_ACTIVE)
+            revoking->items[revoking->count++] = task;
+    }
+    streams_tasks_sort(kept);
+}
+
+/* Fills `next` with the tasks of the target that are kept or free. False: some are not, and in place of those the
+ * member keeps its standby or warm-up task. */
+static bool streams_member_take_released(const struct streams_member *member, const struct streams_tasks *target,
+                                         const struct streams_tasks *kept, struct streams_tasks *next)
+{
+    bool has_all = true;
+    for (int32_t i = 0; i < target->count; i++) {
+        struct streams_task wanted = target->items[i];
+        wanted.epoch = member->base.group->assignment_epoch;
+        const struct streams_task *task = streams_tasks_find(kept, &wanted);
+        if (task == NULL && streams_member_may_take(member, &wanted))
+            task = &wanted;
+        has_all &= task != NULL;
+        for (enum streams_role role = STREAMS_STANDBY; task == NULL && role < STREAMS_ROLE_COUNT; role++)
+            task = streams_tasks_find_as(kept, wanted, role);
+        if (task != NULL)
+            next->items[next->count++] = *task;
     }
     streams_tasks_sort(next);
     return has_all;
-}
-
-/* Appends the tasks of `from` that are not in `except`. */
-static void streams_tasks_add_difference(struct streams_tasks *to, const struct streams_tasks *from,
-                                         const struct streams_tasks *except)
-{
-    for (int32_t i = 0; i < from->count; i++)
-        if (streams_tasks_find(except, &from->items[i]) == NULL)
-            to->items[to->count++] = from->items[i];
 }
 
 static bool streams_member_put_current(struct streams_member *member, int32_t epoch, enum streams_member_state state,
@@ -121,17 +153,17 @@ bool streams_member_reconcile(struct streams_member *member, const struct stream
         (was_revoking && (owned == NULL || streams_tasks_contain_any(owned, &member->revoking))))
         return true;
     struct streams_tasks next = streams_tasks_reserve(arena, (size_t)target->count);
+    struct streams_tasks kept = streams_tasks_reserve(arena, (size_t)member->assigned.count);
     struct streams_tasks revoking = streams_tasks_reserve(arena, (size_t)member->assigned.count);
     if (arena->failed)
         return false;
-    streams_tasks_add_difference(&revoking, &member->assigned, target);
-    streams_tasks_add_difference(&next, &member->assigned, &revoking);
+    streams_member_split(member, target, &kept, &revoking);
     if (revoking.count > 0 && (owned == NULL || streams_tasks_contain_any(owned, &revoking))) {
         *is_changed = true;
-        return streams_member_put_current(member, member->base.epoch + was_revoking, STREAMS_UNREVOKED_TASKS, &next,
+        return streams_member_put_current(member, member->base.epoch + was_revoking, STREAMS_UNREVOKED_TASKS, &kept,
                                           &revoking, arena);
     }
-    bool has_all = streams_member_take_released(member, target, &next);
+    bool has_all = streams_member_take_released(member, target, &kept, &next);
     *is_changed = !streams_tasks_equal(&next, &member->assigned);
     return streams_member_put_current(member, target_epoch, has_all ? STREAMS_STABLE : STREAMS_UNRELEASED_TASKS, &next,
                                       &(struct streams_tasks){0}, arena);

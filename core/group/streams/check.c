@@ -1,18 +1,8 @@
 /* The checks of a StreamsGroupHeartbeat that need no group, in Kafka's order. */
 #include "core/group/streams/internal.h"
 
-enum { STREAMS_STATIC_LEAVE_EPOCH = -2 };
-
 static const char *streams_check_supported(const struct streams_group_heartbeat_request *request)
 {
-    if (!slice_is_null(request->instance_id))
-        return "Static membership is not yet supported.";
-    if (request->task_offsets.count >= 0)
-        return "TaskOffsets are not supported yet.";
-    if (request->task_end_offsets.count >= 0)
-        return "TaskEndOffsets are not supported yet.";
-    if (request->warmup_tasks.count > 0)
-        return "WarmupTasks are not supported yet.";
     for (int32_t i = 0; request->topology != NULL && i < request->topology->subtopologies.count; i++)
         if (request->topology->subtopologies.items[i].source_topic_regex.count > 0)
             return "Regular expressions for source topics are not supported yet.";
@@ -30,13 +20,15 @@ static const char *streams_check_fields(const struct streams_group_heartbeat_req
     } rules[] = {
         {modern_is_blank(request->member_id), "MemberId can't be empty."},
         {modern_is_blank(request->group_id), "GroupId can't be empty."},
+        {modern_is_blank(request->instance_id), "InstanceId can't be empty."},
         {modern_is_blank(request->rack_id), "RackId can't be empty."},
         {is_joining && request->rebalance_timeout_ms == -1, "RebalanceTimeoutMs must be provided in first request."},
         {is_joining && request->active_tasks.count != 0, "ActiveTasks must be empty when (re-)joining."},
         {is_joining && request->standby_tasks.count != 0, "StandbyTasks must be empty when (re-)joining."},
         {is_joining && request->warmup_tasks.count != 0, "WarmupTasks must be empty when (re-)joining."},
         {is_joining && request->topology == NULL, "Topology must be non-null when (re-)joining."},
-        {request->member_epoch == STREAMS_STATIC_LEAVE_EPOCH, "InstanceId can't be null."},
+        {request->member_epoch == STREAMS_STATIC_LEAVE_EPOCH && slice_is_null(request->instance_id),
+         "InstanceId can't be null."},
         {request->member_epoch < STREAMS_STATIC_LEAVE_EPOCH, "MemberEpoch must be greater than or equal to -2."},
         {list_count != 0 && list_count != STREAMS_ROLE_COUNT, "If one task-type is non-null, all must be non-null."},
         {!is_joining && request->topology != NULL, "Topology can only be provided when (re-)joining."},

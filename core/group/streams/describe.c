@@ -71,6 +71,8 @@ static void streams_describe_member(const struct streams_member *member, struct 
                                                            .process_id = metadata.process_id,
                                                            .user_endpoint = metadata.user_endpoint,
                                                            .client_tags = STREAMS_LIST(metadata.client_tags)};
+    STREAMS_SET_LIST(out->task_offsets, streams_offsets_read, member->offsets, arena);
+    STREAMS_SET_LIST(out->task_end_offsets, streams_offsets_read, member->end_offsets, arena);
     STREAMS_SET_ROLE_LISTS(&out->assignment, streams_tasks_to_ids, &member->assigned, arena);
     STREAMS_SET_ROLE_LISTS(&out->target_assignment, streams_tasks_to_ids, &member->target, arena);
 }
@@ -87,6 +89,7 @@ bool streams_group_describe(const struct group_machine *machine, struct slice gr
         return !arena->failed;
     }
     out->group_state = slice_from_string(streams_group_state(group));
+    out->assignor_name = SLICE_LITERAL(GROUP_STREAMS_ASSIGNOR);
     out->group_epoch = group->epoch;
     out->assignment_epoch = group->assignment_epoch;
     out->topology = streams_describe_topology(STREAMS_GROUP_OF(group), arena);
@@ -143,7 +146,7 @@ static struct streams_topic_partitions *streams_endpoint_partitions(const struct
     return topics;
 }
 
-/* Kafka 4.3 sends one entry for each member, of which clients keep only one for each endpoint (KAFKA-20782). */
+/* Kafka sends one entry for each member, of which 4.3 clients keep only one for each endpoint (KAFKA-20782). */
 static void streams_endpoint_add(const struct streams_topology *topology, const struct streams_endpoint_member *members,
                                  int count, struct arena *arena, struct streams_group_heartbeat_response *response)
 {
@@ -154,6 +157,9 @@ static void streams_endpoint_add(const struct streams_topology *topology, const 
     for (int i = 0; i < count && tasks.items != NULL; i++)
         for (int32_t t = 0; t < members[i].member->assigned.count; t++)
             tasks.items[tasks.count++] = members[i].member->assigned.items[t];
+    for (int32_t i = 0; i < tasks.count; i++)
+        if (tasks.items[i].role == STREAMS_WARMUP)
+            tasks.items[i].role = STREAMS_STANDBY;
     streams_tasks_sort(&tasks);
     struct streams_group_heartbeat_response_endpoint_to_partitions entry = {.user_endpoint = *members[0].endpoint};
     STREAMS_SET_LIST(entry.active_partitions, streams_endpoint_partitions, topology, &tasks, STREAMS_ACTIVE, arena);

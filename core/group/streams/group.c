@@ -4,7 +4,8 @@
 #include "core/group/internal.h"
 #include "core/group/streams/internal.h"
 
-#define STREAMS_STANDBY_KEY "num.standby.replicas"
+#define STREAMS_STANDBY_KEY   "num.standby.replicas"
+#define STREAMS_RACK_TAGS_KEY "rack.aware.assignment.tags"
 
 enum { STREAMS_FIRST_COMMIT_VERSION = 9 };
 
@@ -22,7 +23,8 @@ static enum err streams_replay_member(struct streams_member *member, struct slic
     member->rebalance_timeout_ms = value.rebalance_timeout_ms;
     member->has_endpoint = value.user_endpoint != NULL;
     group_disown(mem, &member->process_id);
-    return group_own(mem, value.process_id, &member->process_id) ? ERR_OK : ERR_NO_MEMORY;
+    bool is_indexed = streams_static_index(member, value.instance_id);
+    return is_indexed && group_own(mem, value.process_id, &member->process_id) ? ERR_OK : ERR_NO_MEMORY;
 }
 
 static enum err streams_replay_target(struct streams_member *member, struct slice bytes)
@@ -79,11 +81,17 @@ static enum err streams_replay_epoch(struct streams_group *group, struct slice b
         return err;
     group->base.epoch = slice_is_null(bytes) ? 1 : value.epoch;
     group->base.metadata_hash = value.metadata_hash;
-    group->validated_topology_epoch = value.validated_topology_epoch;
-    group->standby_count = -1;
-    for (int32_t i = 0; i < value.last_assignment_configs.count; i++)
-        if (slice_equal_string(value.last_assignment_configs.items[i].key, STREAMS_STANDBY_KEY))
-            group->standby_count = streams_parse_count(value.last_assignment_configs.items[i].value);
+    group->stored_description_epoch = value.stored_description_topology_epoch;
+    group->failed_description_epoch = value.failed_description_topology_epoch;
+    group->inputs =
+        (struct streams_inputs){.validated_topology_epoch = value.validated_topology_epoch, .standby_count = -1};
+    for (int32_t i = 0; i < value.last_assignment_configs.count; i++) {
+        const struct streams_key_value *config = &value.last_assignment_configs.items[i];
+        if (slice_equal_string(config->key, STREAMS_STANDBY_KEY))
+            group->inputs.standby_count = streams_parse_count(config->value);
+        if (slice_equal_string(config->key, STREAMS_RACK_TAGS_KEY))
+            group->inputs.rack_tags = config->value;
+    }
     return ERR_OK;
 }
 
@@ -143,7 +151,9 @@ static enum err streams_replay(struct modern_group *group, struct modern_member 
 
 static void streams_init(struct modern_group *group)
 {
-    STREAMS_GROUP_OF(group)->validated_topology_epoch = STREAMS_GROUP_OF(group)->standby_count = -1;
+    STREAMS_GROUP_OF(group)->inputs = (struct streams_inputs){.validated_topology_epoch = -1, .standby_count = -1};
+    STREAMS_GROUP_OF(group)->stored_description_epoch = STREAMS_GROUP_OF(group)->failed_description_epoch = -1;
+    map_init(&STREAMS_GROUP_OF(group)->by_instance, group->machine->mem);
     map_init(&STREAMS_GROUP_OF(group)->holders, group->machine->mem);
 }
 
@@ -156,11 +166,14 @@ static void streams_free_member(struct modern_member *base)
     streams_tasks_free(mem, &member->assigned);
     streams_tasks_free(mem, &member->revoking);
     streams_tasks_free(mem, &member->target);
+    modern_stored_release(mem, member->offsets);
+    modern_stored_release(mem, member->end_offsets);
 }
 
 static void streams_free_group(struct modern_group *group)
 {
     streams_topology_close(STREAMS_GROUP_OF(group)->topology);
+    map_fini(&STREAMS_GROUP_OF(group)->by_instance);
     map_fini(&STREAMS_GROUP_OF(group)->holders);
 }
 
@@ -169,7 +182,7 @@ static void streams_loaded(struct modern_group *group)
     /* Clients remember the endpoint epoch of the previous coordinator, which must not be mistaken for ours. */
     STREAMS_GROUP_OF(group)->endpoint_epoch = (int32_t)(group->machine->wall_ms & (INT32_MAX / 2));
     MODERN_MEMBER_EACH(member, group)
-    if (STREAMS_MEMBER_OF(member)->state == STREAMS_UNREVOKED_TASKS)
+    if (STREAMS_MEMBER_OF(member)->state == STREAMS_UNREVOKED_TASKS && member->epoch != STREAMS_STATIC_LEAVE_EPOCH)
         modern_rebalance_start(member, STREAMS_MEMBER_OF(member)->rebalance_timeout_ms);
 }
 
@@ -184,16 +197,20 @@ const struct streams_topology *streams_group_configured(struct streams_group *gr
     return group->topology;
 }
 
-bool streams_group_bump(struct streams_group *group, int64_t metadata_hash, int32_t validated_topology_epoch,
-                        int32_t standby_count)
+bool streams_group_bump(struct streams_group *group, int64_t metadata_hash, struct streams_inputs inputs)
 {
     char number[16];
-    snprintf(number, sizeof number, "%d", standby_count);
-    struct streams_key_value config = {.key = SLICE_LITERAL(STREAMS_STANDBY_KEY), .value = slice_from_string(number)};
+    snprintf(number, sizeof number, "%d", inputs.standby_count);
+    struct streams_key_value configs[] = {
+        {.key = SLICE_LITERAL(STREAMS_STANDBY_KEY), .value = slice_from_string(number)},
+        {.key = SLICE_LITERAL(STREAMS_RACK_TAGS_KEY), .value = inputs.rack_tags}};
+    int32_t config_count = inputs.standby_count < 0 ? 0 : 1 + (inputs.rack_tags.length > 0);
     struct streams_group_metadata_value value = {.epoch = group->base.epoch + 1,
                                                  .metadata_hash = metadata_hash,
-                                                 .validated_topology_epoch = validated_topology_epoch,
-                                                 .last_assignment_configs = {&config, standby_count >= 0}};
+                                                 .validated_topology_epoch = inputs.validated_topology_epoch,
+                                                 .last_assignment_configs = {configs, config_count},
+                                                 .stored_description_topology_epoch = group->stored_description_epoch,
+                                                 .failed_description_topology_epoch = group->failed_description_epoch};
     return modern_put(&group->base, STREAMS_RECORD_GROUP, SLICE_NULL, &streams_group_metadata_value_schema, &value);
 }
 
@@ -201,10 +218,15 @@ bool streams_group_remove(struct modern_member *member)
 {
     struct streams_group *group = STREAMS_GROUP_OF(member->group);
     group->endpoint_epoch += STREAMS_MEMBER_OF(member)->has_endpoint;
-    if (group->base.member_count == 1)
-        group->shutdown_requester[0] = '\0';
-    return modern_remove_member(member) &&
-           streams_group_bump(group, group->base.metadata_hash, group->validated_topology_epoch, group->standby_count);
+    if (!modern_remove_member(member) || !streams_group_bump(group, group->base.metadata_hash, group->inputs))
+        return false;
+    if (group->base.member_count > 0)
+        return true;
+    group->shutdown_requester[0] = '\0';
+    group->assignment.job = 0; /* its result would lower the assignment epoch */
+    struct streams_group_target_assignment_metadata_value value = {.assignment_epoch = group->base.epoch};
+    return modern_put(&group->base, STREAMS_RECORD_TARGET_EPOCH, SLICE_NULL,
+                      &streams_group_target_assignment_metadata_value_schema, &value);
 }
 
 static void streams_fence(struct modern_member *member)
@@ -226,7 +248,7 @@ const char *streams_group_state(const struct modern_group *base)
     const struct streams_group *group = STREAMS_GROUP_OF(base);
     if (base->member_count == 0)
         return "Empty";
-    if (group->topology == NULL || group->topology->value.epoch != group->validated_topology_epoch)
+    if (group->topology == NULL || group->topology->value.epoch != group->inputs.validated_topology_epoch)
         return "NotReady";
     if (base->epoch > base->assignment_epoch)
         return "Assigning";

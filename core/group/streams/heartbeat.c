@@ -4,8 +4,10 @@
 
 #include "core/group/internal.h"
 #include "core/group/streams/internal.h"
+#include "io/base/array.h"
+#include "io/base/words.h"
 
-enum { STREAMS_LEAVE_EPOCH = -1, STREAMS_STATUSES_MAX = 4 };
+enum { STREAMS_STATUSES_MAX = 5 };
 
 struct streams_heartbeat {
     const struct streams_group_heartbeat_request *request;
@@ -17,7 +19,9 @@ struct streams_heartbeat {
     struct streams_member *member;     /* NULL until a new one has its record */
     struct streams_topology *topology; /* the request's, or NULL */
     struct streams_tasks owned;
-    bool has_owned, is_bumped;
+    struct streams_task_offsets offsets, end_offsets;
+    struct streams_group_member_metadata_value metadata; /* as it has been put; its tags are sorted */
+    bool has_owned, is_bumped, is_replacing;
     struct group_config config;
 };
 
@@ -27,12 +31,36 @@ struct streams_heartbeat {
 
 /* ---- checks ------------------------------------------------------------------------------------------------------ */
 
+static int16_t streams_heartbeat_check_instance(struct streams_heartbeat *beat)
+{
+    const struct streams_group_heartbeat_request *request = beat->request;
+    if (slice_is_null(request->instance_id))
+        return KAFKA_ERROR_NONE;
+    struct streams_member *owner = streams_static_find(beat->group, request->instance_id);
+    if (owner == NULL && request->member_epoch != 0)
+        return STREAMS_REFUSE(beat, UNKNOWN_MEMBER_ID, "The instance id is not in the streams group.");
+    if (owner == NULL || (owner == beat->member && request->member_epoch != 0))
+        return KAFKA_ERROR_NONE;
+    char owner_id[GROUP_NEWS_ID_BYTES];
+    group_printable_id(owner->base.id, owner_id);
+    if (request->member_epoch != 0)
+        return STREAMS_REFUSE(beat, FENCED_INSTANCE_ID, "The instance id now belongs to member %s.", owner_id);
+    if (owner->base.epoch != STREAMS_STATIC_LEAVE_EPOCH)
+        return STREAMS_REFUSE(beat, UNRELEASED_INSTANCE_ID,
+                              "The instance id belongs to member %s, which has not left the group.", owner_id);
+    /* Tasks lose their owner if another member is overwritten, or if a running job assigns them to the old id. */
+    beat->is_bumped = (beat->member != NULL && beat->member != owner) || beat->group->assignment.job != 0;
+    beat->is_replacing = true;
+    beat->member = owner;
+    return KAFKA_ERROR_NONE;
+}
+
 static int16_t streams_heartbeat_check_member(struct streams_heartbeat *beat)
 {
     const struct streams_member *member = beat->member;
     int32_t epoch = beat->request->member_epoch;
     int32_t max_size = beat->machine->catalog->image->config->group_streams_max_size;
-    if (epoch == 0 && beat->group->base.member_count >= max_size)
+    if (member == NULL && epoch == 0 && beat->group->base.member_count >= max_size)
         return STREAMS_REFUSE(beat, GROUP_MAX_SIZE_REACHED,
                               "The streams group has reached its maximum capacity of %d members.", max_size);
     if (member == NULL && epoch != 0)
@@ -100,6 +128,18 @@ static int16_t streams_heartbeat_check_topology(struct streams_heartbeat *beat)
     return KAFKA_ERROR_NONE;
 }
 
+static int16_t streams_heartbeat_check_offsets(struct streams_heartbeat *beat)
+{
+    beat->offsets = (struct streams_task_offsets){.tasks = STREAMS_LIST(beat->request->task_offsets)};
+    beat->end_offsets = (struct streams_task_offsets){.tasks = STREAMS_LIST(beat->request->task_end_offsets)};
+    const char *problem = streams_offsets_sort(&beat->offsets, &beat->arena);
+    if (problem == NULL)
+        problem = streams_offsets_sort(&beat->end_offsets, &beat->arena);
+    if (problem != NULL)
+        return STREAMS_REFUSE(beat, INVALID_REQUEST, "%s", problem);
+    return beat->arena.failed ? KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE : KAFKA_ERROR_NONE;
+}
+
 static int16_t streams_heartbeat_check(struct streams_heartbeat *beat)
 {
     const struct streams_id_list lists[] = STREAMS_ROLE_LISTS(beat->request);
@@ -110,10 +150,13 @@ static int16_t streams_heartbeat_check(struct streams_heartbeat *beat)
         beat->owned = streams_tasks_from_ids(lists, &beat->arena);
     if (beat->arena.failed)
         return KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
-    int16_t error = streams_heartbeat_check_member(beat);
-    if (error != KAFKA_ERROR_NONE || beat->request->member_epoch == STREAMS_LEAVE_EPOCH)
+    int16_t error = streams_heartbeat_check_instance(beat);
+    if (error == KAFKA_ERROR_NONE)
+        error = streams_heartbeat_check_member(beat);
+    if (error != KAFKA_ERROR_NONE || beat->request->member_epoch < 0)
         return error;
-    return streams_heartbeat_check_topology(beat);
+    error = streams_heartbeat_check_topology(beat);
+    return error != KAFKA_ERROR_NONE ? error : streams_heartbeat_check_offsets(beat);
 }
 
 /* ---- records ----------------------------------------------------------------------------------------------------- */
@@ -140,18 +183,47 @@ static void streams_heartbeat_set_tags(struct streams_heartbeat *beat,
             tags[value->client_tags.count++] = tags[i];
 }
 
+static const struct streams_key_value *streams_heartbeat_find_tag(const struct streams_heartbeat *beat,
+                                                                  struct slice key)
+{
+    struct streams_key_value wanted = {.key = key};
+    if (beat->metadata.client_tags.count == 0)
+        return NULL;
+    return bsearch(&wanted, beat->metadata.client_tags.items, (size_t)beat->metadata.client_tags.count, sizeof wanted,
+                   streams_heartbeat_compare_tags);
+}
+
+/* A static member may change its host, client id, endpoint and timeout without a rebalance. */
+static bool streams_heartbeat_needs_rebalance(const struct streams_heartbeat *beat,
+                                              const struct streams_group_member_metadata_value *old)
+{
+    const struct streams_group_member_metadata_value *new = &beat->metadata;
+    if (slice_is_null(beat->request->instance_id) || old->topology_epoch != new->topology_epoch ||
+        !slice_equal(old->rack_id, new->rack_id) || !slice_equal(old->process_id, new->process_id) ||
+        old->client_tags.count != new->client_tags.count)
+        return true;
+    for (int32_t i = 0; i < old->client_tags.count; i++) {
+        const struct streams_key_value *tag = streams_heartbeat_find_tag(beat, old->client_tags.items[i].key);
+        if (tag == NULL || !slice_equal(tag->value, old->client_tags.items[i].value))
+            return true;
+    }
+    return false;
+}
+
 static bool streams_heartbeat_put_member(struct streams_heartbeat *beat)
 {
     const struct streams_group_heartbeat_request *request = beat->request;
     struct modern_group *group = &beat->group->base;
-    struct streams_group_member_metadata_value value;
+    struct streams_group_member_metadata_value old;
     struct slice before = modern_copy(&beat->arena, modern_value(group, STREAMS_RECORD_MEMBER, request->member_id));
-    modern_read(group, STREAMS_RECORD_MEMBER, request->member_id, &streams_group_member_metadata_value_schema,
-                &beat->arena, &value);
+    modern_read_value(before, &streams_group_member_metadata_value_schema, &beat->arena, &old);
+    struct streams_group_member_metadata_value value = old;
     if (slice_is_null(before))
         value.instance_id = value.rack_id = SLICE_NULL;
     value.client_id = beat->call->client_id;
     value.client_host = beat->call->client_host;
+    if (!slice_is_null(request->instance_id))
+        value.instance_id = request->instance_id;
     if (!slice_is_null(request->rack_id))
         value.rack_id = request->rack_id;
     if (request->rebalance_timeout_ms != -1)
@@ -160,7 +232,7 @@ static bool streams_heartbeat_put_member(struct streams_heartbeat *beat)
         value.topology_epoch = request->topology->epoch;
     if (!slice_is_null(request->process_id))
         value.process_id = request->process_id;
-    if (request->user_endpoint != NULL)
+    if (request->user_endpoint != NULL || request->member_epoch == 0)
         value.user_endpoint = request->user_endpoint;
     if (request->client_tags.count >= 0)
         streams_heartbeat_set_tags(beat, &value);
@@ -168,9 +240,38 @@ static bool streams_heartbeat_put_member(struct streams_heartbeat *beat)
                                           &streams_group_member_metadata_value_schema, &value))
         return false;
     struct slice after = modern_value(group, STREAMS_RECORD_MEMBER, request->member_id);
-    beat->is_bumped = !slice_equal(before, after);
+    value.client_tags.count =
+        ARRAY_SORT_UNIQUE(value.client_tags.items, value.client_tags.count, streams_heartbeat_compare_tags);
+    beat->metadata = value;
+    if (!slice_equal(before, after)) {
+        beat->is_bumped |= slice_is_null(before) || streams_heartbeat_needs_rebalance(beat, &old);
+        beat->group->endpoint_epoch += old.user_endpoint != NULL || value.user_endpoint != NULL;
+    }
     beat->member = STREAMS_MEMBER_OF(modern_member_find(group, request->member_id));
     return after.length <= before.length || group_may_grow(beat->machine);
+}
+
+static bool streams_heartbeat_lacks_tag(const struct streams_heartbeat *beat, struct slice key)
+{
+    return streams_heartbeat_find_tag(beat, key) == NULL;
+}
+
+/* The configured rack-aware tags that pass the filter, which may be NULL, with commas between them. */
+static struct slice streams_heartbeat_rack_tags(struct streams_heartbeat *beat,
+                                                bool (*filter)(const struct streams_heartbeat *, struct slice))
+{
+    const char *rest = beat->config.streams_rack_aware_tags;
+    char *text = rest == NULL || rest[0] == '\0' ? NULL : ARENA_ARRAY(&beat->arena, char, strlen(rest));
+    size_t length = 0;
+    for (struct slice tag; text != NULL && words_next_item(&rest, &tag);) {
+        if (filter != NULL && !filter(beat, tag))
+            continue;
+        if (length > 0)
+            text[length++] = ',';
+        memcpy(text + length, tag.data, tag.length);
+        length += tag.length;
+    }
+    return length == 0 ? SLICE_NULL : slice_of(text, length);
 }
 
 static bool streams_heartbeat_put_group(struct streams_heartbeat *beat)
@@ -183,11 +284,15 @@ static bool streams_heartbeat_put_group(struct streams_heartbeat *beat)
     if (!modern_metadata_hash(&group->base, &hash))
         return false;
     const struct streams_topology *topology = streams_group_configured(group);
-    int32_t validated_epoch = topology->status == STREAMS_READY ? topology->value.epoch : -1;
-    int32_t standby_count = beat->config.streams_num_standby_replicas;
+    struct streams_inputs inputs = {.validated_topology_epoch =
+                                        topology->status == STREAMS_READY ? topology->value.epoch : -1,
+                                    .standby_count = beat->config.streams_num_standby_replicas,
+                                    .rack_tags = streams_heartbeat_rack_tags(beat, NULL)};
     bool is_changed = beat->is_bumped || hash != group->base.metadata_hash ||
-                      validated_epoch != group->validated_topology_epoch || standby_count != group->standby_count;
-    return !is_changed || streams_group_bump(group, hash, validated_epoch, standby_count);
+                      inputs.validated_topology_epoch != group->inputs.validated_topology_epoch ||
+                      inputs.standby_count != group->inputs.standby_count ||
+                      !slice_equal(inputs.rack_tags, group->inputs.rack_tags);
+    return !beat->arena.failed && (!is_changed || streams_group_bump(group, hash, inputs));
 }
 
 /* ---- the response ------------------------------------------------------------------------------------------------ */
@@ -241,6 +346,12 @@ static void streams_heartbeat_report(struct streams_heartbeat *beat)
         streams_heartbeat_add_status(
             beat, STREAMS_SHUTDOWN_APPLICATION,
             arena_printf(arena, "Member %s requested a shutdown of the application.", group->shutdown_requester));
+    struct slice missing_tags = streams_heartbeat_rack_tags(beat, streams_heartbeat_lacks_tag);
+    if (missing_tags.length > 0 && beat->call->version >= 1)
+        streams_heartbeat_add_status(
+            beat, STREAMS_MISSING_CLIENT_TAGS,
+            arena_printf(arena, "The group expects client.tag.NAME to be set for these names: %.*s",
+                         (int)size_min(missing_tags.length, STREAMS_DETAIL_BYTES), (const char *)missing_tags.data));
     /* A member that is told its own epoch again asks for the endpoints with its next heartbeat. */
     beat->result->response.endpoint_information_epoch = beat->request->endpoint_information_epoch;
     if (beat->request->endpoint_information_epoch == group->endpoint_epoch ||
@@ -292,14 +403,20 @@ static bool streams_heartbeat_apply(struct streams_heartbeat *beat)
     response->member_epoch = request->member_epoch;
     if (request->shutdown_application && group->shutdown_requester[0] == '\0')
         group_printable_id(request->member_id, group->shutdown_requester);
-    if (request->member_epoch == STREAMS_LEAVE_EPOCH)
+    if (request->member_epoch == STREAMS_STATIC_LEAVE_EPOCH)
+        return streams_static_leave(beat->member, &beat->arena);
+    if (request->member_epoch < 0)
         return streams_group_remove(&beat->member->base);
     beat->config = group_config_of(beat->machine->catalog->image, request->group_id);
     if (group->base.member_count == 0 && beat->config.streams_initial_rebalance_delay_ms > 0 &&
         !modern_timer_is_running(&group->base))
         modern_timer_start(&group->base, beat->config.streams_initial_rebalance_delay_ms);
+    if (beat->is_replacing && !streams_static_replace(beat->member, request->member_id, &beat->arena))
+        return false;
     if (!streams_heartbeat_put_member(beat) || !streams_heartbeat_put_group(beat))
         return false;
+    streams_offsets_store(beat->machine, &beat->member->offsets, &beat->offsets);
+    streams_offsets_store(beat->machine, &beat->member->end_offsets, &beat->end_offsets);
     if (beat->member->topology_epoch < group->topology->value.epoch)
         streams_heartbeat_add_status(
             beat, STREAMS_STALE_TOPOLOGY,
@@ -310,6 +427,8 @@ static bool streams_heartbeat_apply(struct streams_heartbeat *beat)
     modern_session_start(&beat->member->base, beat->config.streams.session_timeout_ms);
     response->member_epoch = beat->member->base.epoch;
     response->heartbeat_interval_ms = beat->config.streams.heartbeat_interval_ms;
+    response->task_offset_interval_ms = beat->config.streams_task_offset_interval_ms;
+    response->acceptable_recovery_lag = beat->config.streams_acceptable_recovery_lag;
     streams_heartbeat_report(beat);
     return !beat->call->arena->failed;
 }

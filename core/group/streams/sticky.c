@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "core/group/java_order.h"
-#include "io/base/array.h"
 
 /* Of indexes, least load first. Equal loads leave it in the order that java.util.PriorityQueue gives them. */
 struct sticky_heap {
@@ -17,10 +16,17 @@ struct sticky_process {
     struct sticky_heap heap; /* of its members; empty when it must be built again */
 };
 
+/* A member that has state of a task. */
+struct sticky_candidate {
+    int64_t offset;
+    int32_t task, member;
+    bool is_standby;
+};
+
 struct sticky_task {
     int32_t subtopology, partition;
     int32_t previous_owner; /* -1: none */
-    int32_t *previous_standbys, previous_standby_count;
+    int32_t first_candidate, candidate_count;
     int32_t *holders, holder_count; /* members; the first is the active one */
 };
 
@@ -42,6 +48,9 @@ struct sticky {
     int32_t *skipped;           /* processes that were taken from that heap */
     struct sticky_task *tasks;  /* by subtopology, then partition */
     struct sticky_task **by_partition;
+    int32_t *first_tasks; /* by subtopology */
+    struct sticky_candidate *candidates;
+    int32_t candidate_count;
     struct sticky_quota active, total;
 };
 
@@ -147,9 +156,12 @@ static bool sticky_add_members(struct sticky *sticky, struct sticky_member *memb
             end++;
         sticky_add_process(sticky, named + first, end - first, keys);
     }
-    if (!arena->failed)
-        java_order_sort_sized(sticky->process_order, (size_t)sticky->process_count, count);
-    return !arena->failed;
+    if (arena->failed)
+        return false;
+    size_t process_count = (size_t)sticky->process_count;
+    bool is_last_new = sticky->processes[sticky->process_of[count - 1]].member_count == 1;
+    java_order_sort_computed(sticky->process_order, process_count, count, process_count - is_last_new);
+    return true;
 }
 
 static int32_t sticky_wanted_standbys(const struct sticky *sticky, int32_t subtopology)
@@ -164,20 +176,78 @@ static int sticky_compare_partitions(const void *left, const void *right)
     return a->partition != b->partition ? a->partition - b->partition : a->subtopology - b->subtopology;
 }
 
-static void sticky_add_previous(struct sticky *sticky, int32_t member, const int32_t *first_tasks)
+/* -1: the topology has no such task. */
+static int32_t sticky_find_task(const struct sticky *sticky, const struct streams_task *task)
 {
-    const struct streams_tasks *previous = sticky->members[member]->previous;
-    for (int32_t i = 0; i < previous->count; i++) {
-        const struct streams_task *had = &previous->items[i];
-        int32_t subtopology = streams_topology_find(sticky->topology, had->subtopology);
-        if (subtopology < 0 || had->partition < 0 || had->partition >= sticky->topology->task_counts[subtopology])
-            continue;
-        struct sticky_task *task = &sticky->tasks[first_tasks[subtopology] + had->partition];
-        if (had->role == STREAMS_ACTIVE)
-            task->previous_owner = member;
-        else if (had->role == STREAMS_STANDBY)
-            ARRAY_APPEND(sticky->arena, task->previous_standbys, task->previous_standby_count, &member);
+    int32_t subtopology = streams_topology_find(sticky->topology, task->subtopology);
+    if (subtopology < 0 || task->partition < 0 || task->partition >= sticky->topology->task_counts[subtopology])
+        return -1;
+    return sticky->first_tasks[subtopology] + task->partition;
+}
+
+static bool sticky_has_reported(const struct sticky_member *member, const struct streams_task *task)
+{
+    struct streams_task_offset key = {.subtopology_id = task->subtopology, .partition = task->partition};
+    size_t count = (size_t)member->offsets.tasks.count;
+    return count > 0 &&
+           bsearch(&key, member->offsets.tasks.items, count, sizeof key, streams_task_offset_compare) != NULL;
+}
+
+static void sticky_add_previous(struct sticky *sticky, int32_t index)
+{
+    const struct sticky_member *member = sticky->members[index];
+    for (int32_t i = 0; i < member->previous->count; i++) {
+        const struct streams_task *had = &member->previous->items[i];
+        int32_t task = sticky_find_task(sticky, had);
+        if (task >= 0 && had->role == STREAMS_ACTIVE)
+            sticky->tasks[task].previous_owner = index;
+        if (task >= 0 && had->role == STREAMS_STANDBY && !sticky_has_reported(member, had))
+            sticky->candidates[sticky->candidate_count++] =
+                (struct sticky_candidate){.task = task, .member = index, .is_standby = true};
     }
+    for (int32_t i = 0; i < member->offsets.tasks.count; i++) {
+        const struct streams_task_offset *reported = &member->offsets.tasks.items[i];
+        struct streams_task standby = {
+            .subtopology = reported->subtopology_id, .partition = reported->partition, .role = STREAMS_STANDBY};
+        struct sticky_candidate candidate = {.offset = reported->offset,
+                                             .task = sticky_find_task(sticky, &standby),
+                                             .member = index,
+                                             .is_standby = streams_tasks_find(member->previous, &standby) != NULL};
+        if (candidate.task >= 0)
+            sticky->candidates[sticky->candidate_count++] = candidate;
+    }
+}
+
+/* For each task, the standbys come first, and then the higher offsets. */
+static int sticky_compare_candidates(const void *left, const void *right)
+{
+    const struct sticky_candidate *a = left, *b = right;
+    if (a->task != b->task)
+        return a->task - b->task;
+    if (a->is_standby != b->is_standby)
+        return a->is_standby ? -1 : 1;
+    if (a->offset != b->offset)
+        return a->offset > b->offset ? -1 : 1;
+    return a->member - b->member;
+}
+
+static bool sticky_add_candidates(struct sticky *sticky)
+{
+    size_t capacity = 1;
+    for (int32_t i = 0; i < sticky->member_count; i++)
+        capacity += (size_t)sticky->members[i]->previous->count + (size_t)sticky->members[i]->offsets.tasks.count;
+    sticky->candidates = ARENA_ARRAY(sticky->arena, struct sticky_candidate, capacity);
+    if (sticky->candidates == NULL)
+        return false;
+    for (int32_t i = 0; i < sticky->member_count; i++)
+        sticky_add_previous(sticky, i);
+    qsort(sticky->candidates, (size_t)sticky->candidate_count, sizeof *sticky->candidates, sticky_compare_candidates);
+    for (int32_t i = 0; i < sticky->candidate_count; i++) {
+        struct sticky_task *task = &sticky->tasks[sticky->candidates[i].task];
+        if (task->candidate_count++ == 0)
+            task->first_candidate = i;
+    }
+    return true;
 }
 
 static bool sticky_add_tasks(struct sticky *sticky)
@@ -191,13 +261,13 @@ static bool sticky_add_tasks(struct sticky *sticky)
     }
     sticky_quota_set(&sticky->active, sticky->task_count, sticky->member_count);
     sticky_quota_set(&sticky->total, with_standbys, sticky->member_count);
-    int32_t *first_tasks = ARENA_ARRAY(sticky->arena, int32_t, (size_t)subtopology_count + 1);
+    sticky->first_tasks = ARENA_ARRAY(sticky->arena, int32_t, (size_t)subtopology_count + 1);
     sticky->tasks = ARENA_ARRAY(sticky->arena, struct sticky_task, (size_t)sticky->task_count + 1);
     sticky->by_partition = ARENA_ARRAY(sticky->arena, struct sticky_task *, (size_t)sticky->task_count + 1);
     for (int32_t s = 0, at = 0; s < subtopology_count && !sticky->arena->failed; s++) {
         size_t holders_max = size_min((size_t)sticky_wanted_standbys(sticky, s) + 1, (size_t)sticky->process_count);
         int32_t *holders = ARENA_ARRAY(sticky->arena, int32_t, holders_max * (size_t)topology->task_counts[s]);
-        first_tasks[s] = at;
+        sticky->first_tasks[s] = at;
         for (int32_t p = 0; p < topology->task_counts[s] && holders != NULL; p++, at++) {
             sticky->tasks[at] = (struct sticky_task){
                 .subtopology = s, .partition = p, .previous_owner = -1, .holders = holders + holders_max * (size_t)p};
@@ -207,9 +277,7 @@ static bool sticky_add_tasks(struct sticky *sticky)
     if (sticky->arena->failed)
         return false;
     qsort(sticky->by_partition, (size_t)sticky->task_count, sizeof(struct sticky_task *), sticky_compare_partitions);
-    for (int32_t member = 0; member < sticky->member_count; member++)
-        sticky_add_previous(sticky, member, first_tasks);
-    return !sticky->arena->failed;
+    return sticky_add_candidates(sticky);
 }
 
 /* ---- giving out tasks -------------------------------------------------------------------------------------------- */
@@ -246,13 +314,15 @@ static bool sticky_offer(struct sticky *sticky, int32_t member, struct sticky_ta
     return true;
 }
 
-static int32_t sticky_least_loaded_standby(const struct sticky *sticky, const struct sticky_task *task)
+static int32_t sticky_best_candidate(const struct sticky *sticky, const struct sticky_task *task)
 {
-    int32_t best = task->previous_standby_count > 0 ? task->previous_standbys[0] : -1;
-    for (int32_t i = 1; i < task->previous_standby_count; i++) {
-        int32_t member = task->previous_standbys[i], process = sticky->process_of[member];
-        if (sticky->process_loads[process] < sticky->process_loads[sticky->process_of[best]] &&
-            sticky->member_loads[member] < sticky->member_loads[best] && !sticky_process_has(sticky, process, task))
+    int32_t best = -1;
+    for (int32_t i = 0; i < task->candidate_count; i++) {
+        int32_t member = sticky->candidates[task->first_candidate + i].member, process = sticky->process_of[member];
+        if (sticky_process_has(sticky, process, task))
+            continue;
+        if (best < 0 || (sticky->process_loads[process] < sticky->process_loads[sticky->process_of[best]] &&
+                         sticky->member_loads[member] < sticky->member_loads[best]))
             best = member;
     }
     return best;
@@ -296,7 +366,7 @@ static void sticky_assign_active(struct sticky *sticky)
         sticky_offer(sticky, sticky->by_partition[i]->previous_owner, sticky->by_partition[i]);
     for (int32_t i = 0; i < sticky->task_count; i++)
         if (sticky->by_partition[i]->holder_count == 0)
-            sticky_offer(sticky, sticky_least_loaded_standby(sticky, sticky->by_partition[i]), sticky->by_partition[i]);
+            sticky_offer(sticky, sticky_best_candidate(sticky, sticky->by_partition[i]), sticky->by_partition[i]);
     sticky_sort_processes(sticky);
     for (int32_t i = 0; i < sticky->task_count; i++)
         if (sticky->tasks[i].holder_count == 0)
@@ -314,7 +384,7 @@ static void sticky_assign_standbys(struct sticky *sticky)
         struct sticky_task *task = sticky->by_partition[i];
         for (bool is_given = true; is_given && sticky_lacks_standby(sticky, task);)
             is_given = sticky_offer(sticky, task->previous_owner, task) ||
-                       sticky_offer(sticky, sticky_least_loaded_standby(sticky, task), task);
+                       sticky_offer(sticky, sticky_best_candidate(sticky, task), task);
     }
     sticky_sort_processes(sticky);
     for (int32_t i = sticky->task_count - 1; i >= 0; i--)

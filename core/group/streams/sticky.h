@@ -1,12 +1,11 @@
 /* core/group/streams/sticky.h -- the task assignor of streams groups.
  *
- * Every task gets one active owner: its previous owner while that is within its quota, otherwise a previous standby,
- * otherwise the least loaded member of the least loaded process. A stateful task also gets `standby_count` standbys on
- * other processes, as far as there are any. There are no warm-up tasks.
+ * Every task gets one active owner: its previous owner while that is within its quota, otherwise a member that has a
+ * standby or has reported an offset for it, otherwise the least loaded member of the least loaded process. A stateful
+ * task also gets `standby_count` standbys on other processes, as far as there are any. There are no warm-up tasks.
  *
  * Core: pure. Memory: the arena; the result points to the topology's ids.
- * Rules: Kafka 4.3's StickyTaskAssignor, whose orders of iteration and of ties it follows. Unlike it
- * (KAFKA-20899), a task's second standby also stays where it was.
+ * Rules: Kafka 4.4's StickyTaskAssignor, whose orders of iteration and of ties it follows.
  */
 #ifndef RINGMAIN_CORE_GROUP_STREAMS_STICKY_H
 #define RINGMAIN_CORE_GROUP_STREAMS_STICKY_H
@@ -16,8 +15,9 @@
 
 struct sticky_member {
     struct slice id, process_id;
-    const struct streams_tasks *previous;
-    struct streams_tasks next; /* the result */
+    const struct streams_tasks *previous; /* its current assignment */
+    struct streams_task_offsets offsets;  /* sorted */
+    struct streams_tasks next;            /* the result */
 };
 
 /* The topology is ready, and there is at least one member. False: no memory. */

@@ -11,12 +11,13 @@
  *
  * Invariants:
  *   1. A task is active on at most one member, counting those that have yet to give it up.
- *   2. The members of a process, which share a state directory, hold a task at most once in any role.
+ *   2. Of the members of a process, which share a state directory, only one is given a task, in whatever role.
  *
- * As in Kafka 4.3, static members, warm-up tasks, regular expressions and topology updates are refused.
+ * A static member that leaves with epoch -2 keeps its tasks until its instance joins again or its session ends.
+ * As in Kafka 4.4, no warm-up tasks are assigned, and regular expressions and topology updates are refused.
  *
  * Core: as the group machine. Memory: responses are in the call's arena. Errors: Kafka's codes, in call->error.
- * Rules: Kafka 4.3's GroupMetadataManager, StreamsGroup and its CurrentAssignmentBuilder.
+ * Rules: Kafka 4.4's GroupMetadataManager, StreamsGroup and its CurrentAssignmentBuilder.
  */
 #ifndef RINGMAIN_CORE_GROUP_STREAMS_STREAMS_GROUP_H
 #define RINGMAIN_CORE_GROUP_STREAMS_STREAMS_GROUP_H

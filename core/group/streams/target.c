@@ -5,14 +5,17 @@
 static struct sticky_member streams_target_member(const struct modern_assignment_member *member, struct arena *arena)
 {
     struct streams_group_member_metadata_value metadata;
-    struct streams_group_target_assignment_member_value target;
+    struct streams_group_current_member_assignment_value current;
+    struct streams_task_offsets offsets;
     struct streams_tasks *previous = ARENA_NEW(arena, struct streams_tasks);
     modern_read_value(member->metadata, &streams_group_member_metadata_value_schema, arena, &metadata);
-    modern_read_value(member->target, &streams_group_target_assignment_member_value_schema, arena, &target);
-    const struct streams_id_list lists[] = STREAMS_ROLE_LISTS(&target);
+    modern_read_value(member->current, &streams_group_current_member_assignment_value_schema, arena, &current);
+    modern_read_value(member->report, &streams_task_offsets_schema, arena, &offsets);
+    const struct streams_assigned_list lists[] = STREAMS_ROLE_LISTS(&current);
     if (previous != NULL)
-        *previous = streams_tasks_from_ids(lists, arena);
-    return (struct sticky_member){.id = member->id, .process_id = metadata.process_id, .previous = previous};
+        *previous = streams_tasks_from_assigned(lists, current.member_epoch, arena);
+    return (struct sticky_member){
+        .id = member->id, .process_id = metadata.process_id, .previous = previous, .offsets = offsets};
 }
 
 /* Nobody gets a task unless the topology is ready. */
@@ -65,12 +68,19 @@ static struct modern_assignment_state *streams_target_state(struct modern_group 
     return &STREAMS_GROUP_OF(group)->assignment;
 }
 
+static struct modern_stored *streams_target_report(const struct modern_member *member)
+{
+    return STREAMS_MEMBER_OF(member)->offsets;
+}
+
 bool streams_group_update_target(struct streams_group *group)
 {
     static const struct modern_assignor assignor = {.type = GROUP_TYPE_STREAMS,
                                                     .member_kind = STREAMS_RECORD_MEMBER,
                                                     .target_kind = STREAMS_RECORD_TARGET,
                                                     .shared_kind = STREAMS_RECORD_TOPOLOGY,
+                                                    .report = streams_target_report,
+                                                    .current_kind = STREAMS_RECORD_CURRENT,
                                                     .target_schema =
                                                         &streams_group_target_assignment_member_value_schema,
                                                     .state = streams_target_state,
@@ -81,5 +91,6 @@ bool streams_group_update_target(struct streams_group *group)
     int64_t task_count = 0;
     for (int32_t i = 0; is_ready && i < topology->value.subtopologies.count; i++)
         task_count += topology->task_counts[i];
-    return modern_assign(&group->base, &assignor, task_count, group->standby_count > 0 ? group->standby_count : 0);
+    return modern_assign(&group->base, &assignor, task_count,
+                         group->inputs.standby_count > 0 ? group->inputs.standby_count : 0);
 }

@@ -154,6 +154,13 @@ bool streams_tasks_equal(const struct streams_tasks *a, const struct streams_tas
     return true;
 }
 
+int streams_task_offset_compare(const void *left, const void *right)
+{
+    const struct streams_task_offset *a = left, *b = right;
+    int order = slice_compare(a->subtopology_id, b->subtopology_id);
+    return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
+}
+
 /* ---- owned sets -------------------------------------------------------------------------------------------------- */
 
 bool streams_tasks_own(struct mem *mem, struct streams_tasks *to, const struct streams_tasks *from)

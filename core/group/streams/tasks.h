@@ -69,6 +69,8 @@ bool streams_tasks_contain_all(const struct streams_tasks *tasks, const struct s
 bool streams_tasks_contain_any(const struct streams_tasks *tasks, const struct streams_tasks *others);
 bool streams_tasks_equal(const struct streams_tasks *a, const struct streams_tasks *b); /* epochs do not count */
 
+int streams_task_offset_compare(const void *left, const void *right); /* by subtopology and partition */
+
 /* Replaces the owned set `to` with a copy of `from`. False: no memory, and `to` is unchanged. */
 bool streams_tasks_own(struct mem *mem, struct streams_tasks *to, const struct streams_tasks *from) MUST_CHECK;
 void streams_tasks_free(struct mem *mem, struct streams_tasks *tasks);

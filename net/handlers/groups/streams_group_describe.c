@@ -1,8 +1,11 @@
-/* StreamsGroupDescribe (KIP-1071): the topology, members and their tasks. */
+/* StreamsGroupDescribe (KIP-1071): the topology, members and their tasks. Kafka keeps topology descriptions
+ * (KIP-1331) only in a Java plugin, so requests for them get the responses of a broker that has none. */
 #include "core/group/streams/streams_group.h"
 #include "net/handlers/api.h"
 #include "net/handlers/authorize.h"
 #include "net/handlers/groups/group_call.h"
+
+enum { STREAMS_DESCRIPTION_NOT_STORED = 1 };
 
 static bool streams_describe_hides_topic(const struct request *request,
                                          const struct streams_group_describe_response_group *group)
@@ -58,9 +61,21 @@ void handle_streams_group_describe(struct request *request)
             wire_set_defaults(&streams_group_describe_response_group_struct, group);
             group->group_id = decoded.group_ids.items[i];
             group->error_code = error;
-        } else if (group->error_code == KAFKA_ERROR_NONE && decoded.include_authorized_operations) {
-            group->authorized_operations = authorize_operations(request, ACL_GROUP, group->group_id);
         }
+        if (group->error_code == KAFKA_ERROR_NONE && decoded.include_authorized_operations)
+            group->authorized_operations = authorize_operations(request, ACL_GROUP, group->group_id);
+        if (group->error_code == KAFKA_ERROR_NONE && decoded.include_topology_description)
+            group->topology_description_status = STREAMS_DESCRIPTION_NOT_STORED;
     }
     request_answer(request, &response);
+}
+
+void handle_streams_description_update(struct request *request)
+{
+    struct streams_description_update_request decoded;
+    struct streams_description_update_response response = {
+        .error_code = KAFKA_ERROR_UNSUPPORTED_VERSION,
+        .error_message = SLICE_LITERAL("Topology descriptions need a Java plugin, which this broker cannot load.")};
+    if (request_decode(request, &decoded))
+        request_answer(request, &response);
 }

@@ -11,7 +11,8 @@ import org.apache.kafka.streams.kstream.*;
 import org.apache.kafka.streams.state.Stores;
 
 /** Instances of a word count with group.protocol=streams, for streams_groups.py. Arguments: bootstrap servers, a directory.
- *  It reads one command a line and prints one line for each. The word "fatal" makes an instance shut the application down. */
+ *  It reads one command a line and prints one line for each. The word "fatal" makes an instance shut the application down.
+ *  An instance whose name starts with "static" is a static member. */
 public class WordCounts {
     private static final Map<String, KafkaStreams> instances = new HashMap<>();
     private static final Map<String, String> failures = new ConcurrentHashMap<>();
@@ -30,6 +31,7 @@ public class WordCounts {
                 case "host" -> host(streams, words[2]);
                 case "close" -> streams.close(CloseOptions.timeout(Duration.ofSeconds(60))
                         .withGroupMembershipOperation(CloseOptions.GroupMembershipOperation.LEAVE_GROUP));
+                case "stop" -> streams.close(Duration.ofSeconds(60));
                 default -> throw new IllegalArgumentException(line);
             });
         }
@@ -39,10 +41,12 @@ public class WordCounts {
     /** The application reads APPLICATION-lines and writes "word count" to APPLICATION-counts. */
     private static String start(String bootstrap, String directory, String name, String application, String guarantee) {
         StreamsBuilder builder = new StreamsBuilder();
+        // Only an application with a persistent store keeps its process id when it restarts.
+        var store = name.startsWith("static") ? Stores.persistentKeyValueStore("store") : Stores.inMemoryKeyValueStore("store");
         builder.stream(application + "-lines", Consumed.with(Serdes.String(), Serdes.String()))
                 .flatMapValues(WordCounts::split)
                 .groupBy((key, word) -> word, Grouped.with("words", Serdes.String(), Serdes.String()))
-                .count(Materialized.<String, Long>as(Stores.inMemoryKeyValueStore("store")).withCachingDisabled())
+                .count(Materialized.<String, Long>as(store).withCachingDisabled())
                 .toStream()
                 .mapValues((word, count) -> word + " " + count)
                 .to(application + "-counts", Produced.with(Serdes.String(), Serdes.String()));
@@ -50,6 +54,8 @@ public class WordCounts {
         settings.putAll(Map.of("bootstrap.servers", bootstrap, "application.id", application, "group.protocol", "streams",
                 "state.dir", directory + "/" + name, "application.server", name + ":80", "client.id", name,
                 "processing.guarantee", guarantee, "commit.interval.ms", "100"));
+        if (name.startsWith("static"))
+            settings.put("group.instance.id", name);
         KafkaStreams streams = new KafkaStreams(builder.build(), settings);
         streams.setUncaughtExceptionHandler(failure -> {
             StringJoiner causes = new StringJoiner(" <- ");

@@ -138,9 +138,8 @@ def compare_histories(cluster: Cluster, kind: str, seed: int) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab", settings=SETTINGS | {"offsets.topic.num.partitions": "2", "group.streams.num.standby.replicas": "1"})
+@scenario(Tier.ALL, nodes="Rbc,Ab", settings=SETTINGS | {"offsets.topic.num.partitions": "2", "group.streams.num.standby.replicas": "2"})
 def share_and_streams_members_are_told_what_apache_kafka_tells_them(cluster: Cluster) -> list[str]:
-    """With one standby: Kafka 4.3.1 moves a second one without need (KAFKA-20899)."""
     for topic in ("orders", "keyed", "totals"):
         cluster.create(topic, partitions=5, replicas=1)
     return [problem for kind in ("share", "streams") for seed in range(4) for problem in compare_histories(cluster, kind, seed)]

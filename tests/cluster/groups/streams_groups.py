@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
+from tests.harness.checks import difference
 from tests.harness.nodes import JAVA, Cluster, Node, end_with_parent, wait_for
 from tests.harness.programs import compile_java
 from tests.harness.scenario import Tier, scenario
@@ -21,6 +22,14 @@ SETTINGS = {
     "group.streams.heartbeat.interval.ms": "500",
     "group.streams.min.heartbeat.interval.ms": "500",
     "group.streams.initial.rebalance.delay.ms": "500",
+}
+STATIC = {
+    "group.streams.session.timeout.ms": "600000",
+    "group.streams.max.session.timeout.ms": "600000",
+    "group.streams.task.offset.interval.ms": "500",
+    "group.streams.min.task.offset.interval.ms": "500",
+    "group.streams.num.standby.replicas": "1",
+    "group.streams.rack.aware.assignment.tags": "zone",  # the instances lack it, and run all the same
 }
 
 
@@ -86,7 +95,8 @@ class WordCounts:
 
 
 def members_of(group: dict[str, Any]) -> list[dict[str, Any]]:
-    return sorted(group["members"], key=lambda member: str(member["id"]))
+    """Without the task offsets, which change, and which a new coordinator does not know."""
+    return sorted((member | {"task_offsets": []} for member in group["members"]), key=lambda member: str(member["id"]))
 
 
 def move_coordinator(cluster: Cluster, to: Node) -> None:
@@ -169,6 +179,37 @@ def a_streams_application_learns_why_it_must_stop(cluster: Cluster) -> list[str]
     cluster.run("produce", "app-lines", text="fatal").check_returncode()
     counts.expect("both instances stop", lambda: {counts.ask(f"state {name}") for name in ("one", "two")} == {"ERROR"})
     return []
+
+
+@scenario(Tier.ALL, nodes="Rbc", settings=SETTINGS | STATIC, seconds=900)
+def a_static_streams_instance_restarts_without_a_rebalance(cluster: Cluster) -> list[str]:
+    def describe() -> dict[str, Any]:
+        return dict(cluster.query("group", "describe", "app")[0])
+
+    def has_standby_offsets(member: dict[str, Any]) -> bool:
+        return any(row["task"] in member["standby_tasks"] and row["offset"] for row in member["task_offsets"])
+
+    counts, names = WordCounts(cluster), ("static-one", "static-two")
+    counts.create_topics("app")
+    for count, name in enumerate(names, 1):
+        counts.ask(f"start {name} app at_least_once")
+        counts.expect_running(*names[:count])
+        counts.count_more()
+    counts.expect("both instances report offsets", lambda: all(map(has_standby_offsets, describe()["members"])))
+    counts.expect("the group is stable", lambda: describe()["state"] == "Stable")
+    before = (describe()["epoch"], counts.tasks("active", *names))
+
+    counts.ask("stop static-one")
+    counts.expect("the member stays in the group", lambda: -2 in [member["epoch"] for member in describe()["members"]])
+    counts.ask("start static-one app at_least_once")
+    counts.expect_running(*names)
+    counts.count_more()
+    problems = difference("the epoch and the tasks", (describe()["epoch"], counts.tasks("active", *names)), before)
+
+    counts.ask("close static-one")
+    counts.expect_running("static-two")
+    counts.count_more()
+    return problems + [f"{name}: {failure}" for name in names if (failure := counts.ask(f"failure {name}")) != "none"]
 
 
 @scenario(Tier.ALL, nodes="Rbc,Ab", settings={**SETTINGS, "offsets.topic.replication.factor": "2"}, seconds=900)

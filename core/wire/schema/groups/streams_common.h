@@ -49,4 +49,10 @@ WIRE_STRUCT(streams_endpoint, STREAMS_ENDPOINT)
     ONE(M, i64, offset, 0, LAST, NEVER, UNTAGGED, 0)
 WIRE_STRUCT(streams_task_offset, STREAMS_TASK_OFFSET)
 
+/* Not one of Kafka's messages: the form in which a coordinator keeps a member's offsets in memory. */
+#define STREAMS_TASK_OFFSETS(ONE, LIST, MANY, PART, M) MANY(M, streams_task_offset, tasks, 0, LAST, NEVER, UNTAGGED)
+WIRE_STRUCT(streams_task_offsets, STREAMS_TASK_OFFSETS)
+
+WIRE_SCHEMA(streams_task_offsets, StreamsTaskOffsets, -1, 0, 0, 0)
+
 #endif

@@ -4,13 +4,15 @@
 #define RINGMAIN_CORE_WIRE_SCHEMA_GROUPS_STREAMS_GROUP_DESCRIBE_H
 
 #include "core/wire/schema/groups/streams_common.h"
+#include "core/wire/schema/groups/streams_topology_description.h"
 
 #define STREAMS_GROUP_DESCRIBE_REQUEST(ONE, LIST, MANY, PART, M)                                                       \
     LIST(M, str, group_ids, 0, LAST, NEVER, UNTAGGED)                                                                  \
-    ONE(M, bool, include_authorized_operations, 0, LAST, NEVER, UNTAGGED, 0)
+    ONE(M, bool, include_authorized_operations, 0, LAST, NEVER, UNTAGGED, 0)                                           \
+    ONE(M, bool, include_topology_description, 1, LAST, NEVER, UNTAGGED, 0)
 WIRE_STRUCT(streams_group_describe_request, STREAMS_GROUP_DESCRIBE_REQUEST)
 
-WIRE_SCHEMA(streams_group_describe_request, StreamsGroupDescribeRequest, 89, 0, 0, 0)
+WIRE_SCHEMA(streams_group_describe_request, StreamsGroupDescribeRequest, 89, 0, 1, 0)
 
 #define STREAMS_GROUP_DESCRIBE_RESPONSE_SUBTOPOLOGY(ONE, LIST, MANY, PART, M)                                          \
     ONE(M, str, subtopology_id, 0, LAST, NEVER, UNTAGGED, 0)                                                           \
@@ -58,7 +60,10 @@ WIRE_STRUCT(streams_group_describe_response_member, STREAMS_GROUP_DESCRIBE_RESPO
     ONE(M, i32, assignment_epoch, 0, LAST, NEVER, UNTAGGED, 0)                                                         \
     PART(M, streams_group_describe_response_topology, topology, 0, LAST, 0, UNTAGGED)                                  \
     MANY(M, streams_group_describe_response_member, members, 0, LAST, NEVER, UNTAGGED)                                 \
-    ONE(M, i32, authorized_operations, 0, LAST, NEVER, UNTAGGED, INT32_MIN)
+    ONE(M, i32, authorized_operations, 0, LAST, NEVER, UNTAGGED, INT32_MIN)                                            \
+    PART(M, streams_description, topology_description, 1, LAST, 1, UNTAGGED)                                           \
+    ONE(M, i8, topology_description_status, 1, LAST, NEVER, UNTAGGED, 0)                                               \
+    ONE(M, str, assignor_name, 1, LAST, 1, UNTAGGED, DEFAULT_NULL)
 WIRE_STRUCT(streams_group_describe_response_group, STREAMS_GROUP_DESCRIBE_RESPONSE_GROUP)
 
 #define STREAMS_GROUP_DESCRIBE_RESPONSE(ONE, LIST, MANY, PART, M)                                                      \
@@ -66,6 +71,6 @@ WIRE_STRUCT(streams_group_describe_response_group, STREAMS_GROUP_DESCRIBE_RESPON
     MANY(M, streams_group_describe_response_group, groups, 0, LAST, NEVER, UNTAGGED)
 WIRE_STRUCT(streams_group_describe_response, STREAMS_GROUP_DESCRIBE_RESPONSE)
 
-WIRE_SCHEMA(streams_group_describe_response, StreamsGroupDescribeResponse, 89, 0, 0, 0)
+WIRE_SCHEMA(streams_group_describe_response, StreamsGroupDescribeResponse, 89, 0, 1, 0)
 
 #endif

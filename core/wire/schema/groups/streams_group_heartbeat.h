@@ -30,7 +30,7 @@ WIRE_STRUCT(streams_group_heartbeat_request_topology, STREAMS_GROUP_HEARTBEAT_RE
     ONE(M, bool, shutdown_application, 0, LAST, NEVER, UNTAGGED, 0)
 WIRE_STRUCT(streams_group_heartbeat_request, STREAMS_GROUP_HEARTBEAT_REQUEST)
 
-WIRE_SCHEMA(streams_group_heartbeat_request, StreamsGroupHeartbeatRequest, 88, 0, 0, 0)
+WIRE_SCHEMA(streams_group_heartbeat_request, StreamsGroupHeartbeatRequest, 88, 0, 1, 0)
 
 #define STREAMS_GROUP_HEARTBEAT_RESPONSE_STATUS(ONE, LIST, MANY, PART, M)                                              \
     ONE(M, i8, status_code, 0, LAST, NEVER, UNTAGGED, 0)                                                               \
@@ -56,16 +56,18 @@ WIRE_STRUCT(streams_group_heartbeat_response_endpoint_to_partitions,
     ONE(M, str, member_id, 0, LAST, NEVER, UNTAGGED, 0)                                                                \
     ONE(M, i32, member_epoch, 0, LAST, NEVER, UNTAGGED, 0)                                                             \
     ONE(M, i32, heartbeat_interval_ms, 0, LAST, NEVER, UNTAGGED, 0)                                                    \
-    ONE(M, i32, acceptable_recovery_lag, 0, LAST, NEVER, UNTAGGED, 0)                                                  \
+    ONE(M, i32, acceptable_recovery_lag_legacy, 0, 0, NEVER, UNTAGGED, 0)                                              \
     ONE(M, i32, task_offset_interval_ms, 0, LAST, NEVER, UNTAGGED, 0)                                                  \
+    ONE(M, i64, acceptable_recovery_lag, 1, LAST, NEVER, UNTAGGED, -1)                                                 \
     MANY(M, streams_group_heartbeat_response_status, status, 0, LAST, 0, UNTAGGED)                                     \
     MANY(M, streams_task_ids, active_tasks, 0, LAST, 0, UNTAGGED)                                                      \
     MANY(M, streams_task_ids, standby_tasks, 0, LAST, 0, UNTAGGED)                                                     \
     MANY(M, streams_task_ids, warmup_tasks, 0, LAST, 0, UNTAGGED)                                                      \
+    ONE(M, bool, topology_description_required, 1, LAST, NEVER, UNTAGGED, 0)                                           \
     ONE(M, i32, endpoint_information_epoch, 0, LAST, NEVER, UNTAGGED, 0)                                               \
     MANY(M, streams_group_heartbeat_response_endpoint_to_partitions, partitions_by_user_endpoint, 0, LAST, 0, UNTAGGED)
 WIRE_STRUCT(streams_group_heartbeat_response, STREAMS_GROUP_HEARTBEAT_RESPONSE)
 
-WIRE_SCHEMA(streams_group_heartbeat_response, StreamsGroupHeartbeatResponse, 88, 0, 0, 0)
+WIRE_SCHEMA(streams_group_heartbeat_response, StreamsGroupHeartbeatResponse, 88, 0, 1, 0)
 
 #endif

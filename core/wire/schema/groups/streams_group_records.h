@@ -15,7 +15,9 @@ WIRE_SCHEMA(streams_group_metadata_key, StreamsGroupMetadataKey, -1, 0, 0, NEVER
     ONE(M, i32, epoch, 0, LAST, NEVER, UNTAGGED, 0)                                                                    \
     ONE(M, i64, metadata_hash, 0, LAST, NEVER, UNTAGGED, 0)                                                            \
     ONE(M, i32, validated_topology_epoch, 0, LAST, NEVER, 0, -1)                                                       \
-    MANY(M, streams_key_value, last_assignment_configs, 0, LAST, 0, 1)
+    MANY(M, streams_key_value, last_assignment_configs, 0, LAST, 0, 1)                                                 \
+    ONE(M, i32, stored_description_topology_epoch, 0, LAST, NEVER, 2, -1)                                              \
+    ONE(M, i32, failed_description_topology_epoch, 0, LAST, NEVER, 3, -1)
 WIRE_STRUCT(streams_group_metadata_value, STREAMS_GROUP_METADATA_VALUE)
 
 WIRE_SCHEMA(streams_group_metadata_value, StreamsGroupMetadataValue, -1, 0, 0, 0)

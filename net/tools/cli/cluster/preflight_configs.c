@@ -22,6 +22,8 @@ static const struct {
     {"alter.config.policy.class.name", "", "Java plugins are not loaded, so the policy would not be enforced."},
     {"create.topic.policy.class.name", "", "Java plugins are not loaded, so the policy would not be enforced."},
     {"client.quota.callback.class", "", "Java plugins are not loaded. Only the quotas in the metadata are enforced."},
+    {"group.streams.topology.description.plugin.class", "",
+     "Java plugins are not loaded, so topology descriptions would be neither stored, shown nor deleted."},
     {"principal.builder.class", "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
      "Java plugins are not loaded, so principals would be built by the default rules."},
     {"metric.reporters", "org.apache.kafka.common.metrics.JmxReporter",

@@ -167,6 +167,28 @@ static struct names partition_names(struct cli *cli, const struct group_overview
     return names;
 }
 
+static json_t *describe_task_offsets(const struct cli *cli, const struct group_overview_member *member)
+{
+    json_t *list = json_array();
+    char text[NAME_SHOWN_BYTES];
+    for (int32_t i = 0; i < member->reported_count; i++) {
+        const struct group_overview_task *task = &member->reported[i];
+        /* Kafka Streams reports the largest number for an end offset that it does not know. */
+        int64_t end_offset = task->end_offset == INT64_MAX ? -1 : task->end_offset;
+        json_array_append_new(list, json_pack("{s:o,s:o,s:o}", "task", cli_json_word(task->name), "offset",
+                                              cli_json_known(task->offset), "end_offset", cli_json_known(end_offset)));
+        if (cli->json)
+            continue;
+        printf("    changelogs of task %s", text_quotable(slice_from_string(task->name), text, sizeof text));
+        if (task->offset >= 0)
+            printf(", offset %lld", (long long)task->offset);
+        if (end_offset >= 0)
+            printf(", end offset %lld", (long long)end_offset);
+        printf("\n");
+    }
+    return list;
+}
+
 static json_t *describe_member(const struct group_view *view, const group_described_member *member,
                                const struct group_overview_member *more)
 {
@@ -187,8 +209,14 @@ static json_t *describe_member(const struct group_view *view, const group_descri
     if (view->type == GROUP_TYPE_SHARE)
         describe_names(cli, json, "assignment", "    partitions:", &shared);
     if (view->type == GROUP_TYPE_STREAMS) {
+        char text[NAME_SHOWN_BYTES];
+        if (!cli->json && member->group_instance_id.length > 0)
+            printf("    instance: %s%s\n", text_quotable(member->group_instance_id, text, sizeof text),
+                   more->epoch < 0 ? " (has left; keeps its tasks until its session ends)" : "");
         describe_names(cli, json, "active_tasks", "    active tasks:", &more->active_tasks);
         describe_names(cli, json, "standby_tasks", "    standby tasks:", &more->standby_tasks);
+        describe_names(cli, json, "warmup_tasks", "    warm-up tasks:", &more->warmup_tasks);
+        json_object_set_new(json, "task_offsets", describe_task_offsets(cli, more));
     }
     return json;
 }

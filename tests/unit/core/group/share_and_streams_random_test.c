@@ -81,6 +81,12 @@ static int16_t random_streams_beat(struct random_run *run, int number, long fail
                                                       .topology = member->epoch == 0 ? &topology : NULL,
                                                       .process_id = endpoint.host,
                                                       .user_endpoint = &endpoint};
+    struct streams_task_offset offset = {.subtopology_id = subtopology.subtopology_id, .partition = number};
+    request.task_offsets.items = &offset;
+    request.task_offsets.count = 1;
+    request.instance_id = number % 2 == 1 ? request.member_id : SLICE_NULL;
+    if (member->epoch < 0 && number % 2 == 1 && prng_below(&run->prng, 2) == 0)
+        request.member_epoch = STREAMS_STATIC_LEAVE_EPOCH;
     struct streams_heartbeat_result result;
     struct asked *asked = ask(run->world, 0);
     STREAMS_SET_ROLE_LISTS(&request, streams_tasks_to_ids, &member->tasks, &asked->arena);
@@ -111,6 +117,8 @@ static void random_beat(struct random_run *run, int number, long failing_allocat
     if (error == KAFKA_ERROR_UNKNOWN_MEMBER_ID || error == KAFKA_ERROR_FENCED_MEMBER_EPOCH ||
         error == KAFKA_ERROR_GROUP_ID_NOT_FOUND || run->members[number].epoch < 0)
         random_forget_member(run, number);
+    else if (error == KAFKA_ERROR_UNRELEASED_INSTANCE_ID) /* its attempt to leave has failed */
+        run->members[number].epoch = -1;
     else
         assert_true(error == KAFKA_ERROR_NONE || kafka_error_retriable(error));
 }
@@ -129,6 +137,10 @@ static void random_check_holders(const struct world *world)
             const struct streams_task *task = i < 0 ? &member->revoking.items[-i - 1] : &member->assigned.items[i];
             active_counts[task->partition] += task->role == STREAMS_ACTIVE;
             assert_true(active_counts[task->partition] <= 1);
+            struct streams_task standby = *task;
+            standby.role = STREAMS_STANDBY;
+            if (i < 0 && task->role == STREAMS_ACTIVE && streams_tasks_find(&member->assigned, &standby) != NULL)
+                continue; /* the member is turning it into that standby */
             assert_int_equal(++process_counts[member->process_id.data[0] - 'a'][task->partition], 1);
         }
     }

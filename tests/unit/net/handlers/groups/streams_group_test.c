@@ -1,8 +1,7 @@
 /* Streams groups through their APIs. The application is a word count: subtopology 0 reads "lines" and writes "words",
  * and subtopology 1 reads "words" and keeps the changelog "counts". */
 #include "core/coordinator/groups.h"
-#include "core/group/streams/streams_group.h"
-#include "core/group/streams/topology.h"
+#include "core/group/streams/internal.h"
 #include "tests/unit/net/handlers/groups/group_fixture.h"
 
 struct application {
@@ -63,6 +62,7 @@ static int16_t beat(struct member *member)
     if (response->active_tasks.count >= 0) {
         memcpy(&next->active_tasks, &response->active_tasks, sizeof next->active_tasks);
         memcpy(&next->standby_tasks, &response->standby_tasks, sizeof next->standby_tasks);
+        memcpy(&next->warmup_tasks, &response->warmup_tasks, sizeof next->warmup_tasks);
     }
     return KAFKA_ERROR_NONE;
 }
@@ -359,7 +359,7 @@ static void invalid_and_unauthorized_heartbeats_are_refused(void **state)
     struct streams_task_ids unknown = {.subtopology_id = SLICE_LITERAL("0"), .partitions = {&beyond, 1}};
     for (int flaw = 0; flaw < 6; flaw++) {
         struct member wrong = a;
-        wrong.request.instance_id = flaw == 0 ? SLICE_LITERAL("static") : SLICE_NULL;
+        wrong.request.instance_id = flaw == 0 ? SLICE_LITERAL(" ") : SLICE_NULL;
         wrong.request.topology = flaw == 1 ? &app.topology : NULL;
         wrong.request.standby_tasks.count = flaw == 2 ? -1 : 0;
         wrong.request.member_epoch = flaw == 3 ? 0 : flaw == 4 ? -2 : a.request.member_epoch;
@@ -380,6 +380,190 @@ static void invalid_and_unauthorized_heartbeats_are_refused(void **state)
     assert_int_equal(beat(&a), KAFKA_ERROR_UNSUPPORTED_VERSION);
 }
 
+static struct member joining_static(const char *id, const char *process)
+{
+    struct member member = joining(id, process);
+    member.request.instance_id = SLICE_LITERAL("pod");
+    return member;
+}
+
+static int16_t leave(struct member member, int32_t epoch)
+{
+    member.request.member_epoch = epoch;
+    return beat(&member);
+}
+
+static void a_static_member_returns_to_its_tasks_without_a_rebalance(void **state)
+{
+    struct topic lines = begin(3);
+    struct member members[] = {joining_static("a", "p"), joining("b", "q"), joining("c", "r")}; /* the group is full */
+    struct member next = joining_static("d", "p"), moved = joining_static("e", "s");
+    settle(members, 1);
+    settle(members, 3);
+    int32_t epoch = describe().group_epoch;
+    assert_int_equal(beat(&next), KAFKA_ERROR_UNRELEASED_INSTANCE_ID);
+    assert_int_equal(leave(members[0], -2), KAFKA_ERROR_NONE);
+    fixture_restart();
+    next.request.user_endpoint = &(struct streams_endpoint){.host = SLICE_LITERAL("elsewhere")};
+    assert_int_equal(beat(&next), KAFKA_ERROR_NONE);
+    assert_string_equal(ACTIVE(next), ACTIVE(members[0]));
+    assert_int_equal(describe().group_epoch, epoch);
+    assert_int_equal(fixture_commit("d", 0, &lines, 0), KAFKA_ERROR_NONE);
+    assert_int_equal(beat(&members[0]), KAFKA_ERROR_FENCED_INSTANCE_ID);
+    assert_int_equal(leave(members[0], -1), KAFKA_ERROR_FENCED_INSTANCE_ID);
+
+    assert_true(leave(next, -2) == KAFKA_ERROR_NONE && beat(&moved) == KAFKA_ERROR_NONE);
+    assert_int_equal(describe().group_epoch, epoch + 1);
+}
+
+static void a_static_member_that_does_not_return_loses_its_tasks_with_its_session(void **state)
+{
+    begin(2);
+    struct member a = joining_static("a", "p"), b = joining("b", "q");
+    settle(&a, 1);
+    assert_true(beat(&b) == KAFKA_ERROR_NONE && beat(&a) == KAFKA_ERROR_NONE && leave(a, -2) == KAFKA_ERROR_NONE);
+    fixture_wait(30000); /* past the rebalance timeout for the tasks that it was revoking */
+    assert_int_equal(beat(&b), KAFKA_ERROR_NONE);
+    assert_string_equal(ACTIVE(b), "0_1 1_1");
+    fixture_wait(16000);
+    settle(&b, 1);
+    assert_string_equal(ACTIVE(b), "0_0 0_1 1_0 1_1");
+    assert_int_equal(beat(&a), KAFKA_ERROR_UNKNOWN_MEMBER_ID);
+}
+
+static void a_task_goes_to_the_member_that_reports_the_highest_offset(void **state)
+{
+    begin(1);
+    struct member members[] = {joining("a", "p"), joining("b", "q"), joining("c", "r")};
+    struct streams_task_offset offsets[3];
+    for (int best = 0; best < 3; best++) {
+        struct member joined[3];
+        for (int i = 0; i < 3; i++) {
+            offsets[i] =
+                (struct streams_task_offset){.subtopology_id = SLICE_LITERAL("1"), .offset = i == best ? 9 : 5};
+            joined[i] = members[i];
+            joined[i].request.task_offsets.items = &offsets[i];
+            joined[i].request.task_offsets.count = 1;
+            assert_int_equal(beat(&joined[i]), KAFKA_ERROR_NONE);
+            joined[i].request.task_offsets.count = -1;
+        }
+        settle(joined, 3);
+        assert_string_equal(ACTIVE(joined[best]), "1_0");
+        assert_int_equal(describe().members.items[best].task_offsets.items[0].offset, 9);
+        joined[0].request.task_offsets.count = 2;
+        assert_int_equal(beat(&joined[0]), KAFKA_ERROR_INVALID_REQUEST);
+        for (int i = 0; i < 3; i++)
+            assert_int_equal(leave(joined[i], -1), KAFKA_ERROR_NONE);
+        assert_int_equal(describe().assignment_epoch, describe().group_epoch);
+    }
+}
+
+static void a_task_changes_between_active_and_standby_in_one_response(void **state)
+{
+    begin(2);
+    struct member members[] = {joining("a", "p"), joining("b", "q")}, *a = &members[0], *b = &members[1];
+    share_test_configure("streams.num.standby.replicas", "1");
+    settle(a, 1);
+    assert_true(beat(b) == KAFKA_ERROR_NONE && beat(a) == KAFKA_ERROR_NONE);
+    assert_string_equal(ACTIVE(*a), "0_0 1_0");
+    assert_string_equal(STANDBY(*a), "1_1");
+    settle(members, 2);
+    assert_true(leave(*b, -1) == KAFKA_ERROR_NONE && beat(a) == KAFKA_ERROR_NONE);
+    assert_string_equal(ACTIVE(*a), "0_0 0_1 1_0 1_1");
+    assert_string_equal(STANDBY(*a), "");
+}
+
+static void members_are_told_the_settings_and_the_tags_that_they_lack(void **state)
+{
+    begin(1);
+    struct member a = joining("a", "p");
+    a.request.client_tags.items = &(struct streams_key_value){.key = SLICE_LITERAL("row")};
+    a.request.client_tags.count = 1;
+    settle(&a, 1);
+    assert_true(a.response.acceptable_recovery_lag == 10000 && a.response.task_offset_interval_ms == 60000);
+    int32_t epoch = describe().group_epoch;
+    share_test_configure("streams.rack.aware.assignment.tags", "zone, row ,room");
+    share_test_configure("streams.acceptable.recovery.lag", "7");
+    settle(&a, 1);
+    assert_int_equal(a.response.acceptable_recovery_lag, 7);
+    assert_non_null(strstr(status(&a, STREAMS_MISSING_CLIENT_TAGS), ": zone,room"));
+    assert_int_equal(describe().group_epoch, epoch + 1);
+}
+
+static struct group_machine *enter(void)
+{
+    struct group_machine *machine;
+    assert_int_equal(groups_enter(broker_control(handler.host.broker)->control->groups, fixture_group, &machine),
+                     KAFKA_ERROR_NONE);
+    return machine;
+}
+
+/* Writes a record that only Apache Kafka would, and loads the group again. */
+static void inherit(enum modern_kind kind, struct slice name, const struct wire_schema *schema, const void *value)
+{
+    struct group_machine *machine = enter();
+    struct modern_group *group;
+    assert_int_equal(modern_begin(machine, GROUP_TYPE_STREAMS, fixture_group, &group), KAFKA_ERROR_NONE);
+    assert_true(modern_put(group, kind, name, schema, value));
+    modern_end(machine, NULL, KAFKA_ERROR_NONE);
+    groups_leave(machine);
+    struct member stranger = joining("stranger", "p");
+    stranger.request.topology = NULL;
+    assert_int_equal(leave(stranger, -1), KAFKA_ERROR_UNKNOWN_MEMBER_ID); /* the response waits for the write */
+    fixture_restart();
+}
+
+static struct streams_group_metadata_value stored_metadata(void)
+{
+    struct group_machine *machine = enter();
+    struct streams_group_metadata_value value;
+    modern_read_copy(modern_find(machine, GROUP_TYPE_STREAMS, fixture_group), STREAMS_RECORD_GROUP, SLICE_NULL,
+                     &streams_group_metadata_value_schema, &handler.arena, &value);
+    groups_leave(machine);
+    return value;
+}
+
+static void topology_descriptions_are_refused_but_kafkas_epochs_of_them_are_kept(void **state)
+{
+    begin(1);
+    struct member a = joining("a", "p");
+    settle(&a, 1);
+    struct streams_description_update_request request = {.group_id = fixture_group, .member_id = a.request.member_id};
+    struct streams_description_update_response response;
+    handler_ask(API_STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE, &request, &response);
+    assert_int_equal(response.error_code, KAFKA_ERROR_UNSUPPORTED_VERSION);
+
+    struct streams_group_metadata_value before = stored_metadata();
+    assert_true(before.stored_description_topology_epoch == -1 && before.failed_description_topology_epoch == -1);
+    before.stored_description_topology_epoch = -2;
+    before.failed_description_topology_epoch = 0;
+    inherit(STREAMS_RECORD_GROUP, SLICE_NULL, &streams_group_metadata_value_schema, &before);
+    assert_true(join("b") == KAFKA_ERROR_NONE && leave(a, -1) == KAFKA_ERROR_NONE);
+    struct streams_group_metadata_value after = stored_metadata();
+    assert_int_equal(after.epoch, before.epoch + 2);
+    assert_true(after.stored_description_topology_epoch == -2 && after.failed_description_topology_epoch == 0);
+}
+
+static void a_warm_up_task_from_the_log_runs_until_the_active_task_is_free(void **state)
+{
+    begin(1);
+    struct member a = joining("a", "p"), b = joining("b", "q");
+    settle(&a, 1);
+    assert_int_equal(beat(&b), KAFKA_ERROR_NONE);
+    struct streams_assigned_tasks task = {.subtopology_id = SLICE_LITERAL("1"), .partitions = {&(int32_t){0}, 1}};
+    struct streams_group_current_member_assignment_value current = {
+        .member_epoch = b.request.member_epoch, .state = STREAMS_UNRELEASED_TASKS, .warmup_tasks = {&task, 1}};
+    inherit(STREAMS_RECORD_CURRENT, b.request.member_id, &streams_group_current_member_assignment_value_schema,
+            &current);
+    for (int i = 0; i < 2; i++) {
+        assert_true(beat(&b) == KAFKA_ERROR_NONE && beat(&a) == KAFKA_ERROR_NONE);
+        assert_true(b.request.warmup_tasks.count == 1 && b.request.active_tasks.count == 0);
+    }
+    assert_int_equal(beat(&b), KAFKA_ERROR_NONE);
+    assert_string_equal(ACTIVE(b), "1_0");
+    assert_int_equal(b.request.warmup_tasks.count, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -394,6 +578,13 @@ int main(void)
         GROUP_TEST(an_invalid_topology_creates_no_group),
         GROUP_TEST(copartitioned_topics_must_have_equally_many_partitions),
         GROUP_TEST(invalid_and_unauthorized_heartbeats_are_refused),
+        GROUP_TEST(a_static_member_returns_to_its_tasks_without_a_rebalance),
+        GROUP_TEST(a_static_member_that_does_not_return_loses_its_tasks_with_its_session),
+        GROUP_TEST(a_task_goes_to_the_member_that_reports_the_highest_offset),
+        GROUP_TEST(a_task_changes_between_active_and_standby_in_one_response),
+        GROUP_TEST(members_are_told_the_settings_and_the_tags_that_they_lack),
+        GROUP_TEST(topology_descriptions_are_refused_but_kafkas_epochs_of_them_are_kept),
+        GROUP_TEST(a_warm_up_task_from_the_log_runs_until_the_active_task_is_free),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
