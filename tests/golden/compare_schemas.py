@@ -32,9 +32,9 @@ def read_tables(folder):
         text = open(os.path.join(folder, name), encoding="utf-8").read().replace("\\\n", " ")
         macros = {}
         for macro, body in re.findall(r"^#define (\w+)\(ONE, LIST, MANY, PART, M\)(.*)$", text, re.M):
-            rows = re.findall(r"(ONE|LIST|MANY|PART)\(M, ([^)]*)\)", body)
+            rows = re.findall(r"(ONE|LIST|MANY|PART)\(M,\s+([^)]*)\)", body)
             macros[macro] = [(kind, [a.strip() for a in args.split(",")]) for kind, args in rows]
-        for struct, macro in re.findall(r"^WIRE_STRUCT\((\w+), (\w+)\)", text, re.M):
+        for struct, macro in re.findall(r"^WIRE_STRUCT\((\w+),\s+(\w+)\)", text, re.M):
             structs[struct] = macros[macro]
         for args in re.findall(r"^WIRE_SCHEMA\(([^)]*)\)", text, re.M):
             schemas.append([a.strip() for a in args.split(",")])
@@ -92,7 +92,7 @@ def of_schema(fields, common, version):
         if inner is None:
             kind = "MANY" if is_array else "PART"
             inner = of_schema(field.get("fields") or common[element], common, version)
-        tag = field["tag"] if within(field.get("taggedVersions"), version) else -1
+        tag = int(field["tag"]) if within(field.get("taggedVersions"), version) else -1
         default = default_of(field, inner) if kind == "ONE" else 0
         result.append((plain(field["name"]), kind, inner, within(field.get("nullableVersions"), version), tag, default))
     return result

@@ -83,6 +83,7 @@ part_instrumented() { # the differential test mostly waits, so it runs at the sa
 
 part_conformance() ( # meanwhile the previous release is built; the scenarios that use it report a failure to build it
     python3 -c 'from tests.harness import programs; programs.previous_release()' >/dev/null 2>&1 &
+    run "gaps to Apache Kafka" 200 python3 tests/conformance/gaps.py
     run "differential test of clusters" 300 python3 tests/conformance/cluster.py "$binary"
     run "differential test of controllers" 300 python3 tests/conformance/decisions.py "$binary"
     run "differential test of ACLs" 600 python3 tests/conformance/acls.py "$binary"
