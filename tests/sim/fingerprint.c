@@ -1,5 +1,6 @@
 /* What a broker knows of its partitions, as text: equal before a clean stop and after the next start, whatever was
  * rebuilt from which file, and whatever the number of shards. */
+#include "core/log/log_tiered.h"
 #include "tests/sim/world.h"
 
 #include "core/coordinator/groups.h"
@@ -74,8 +75,10 @@ static void put_partition(struct text *text, const struct partition *partition)
         put(text, " state %d\n", partition->state);
         return;
     }
+    /* A failed append may leave an epoch without records, which a start removes, as Kafka's does. */
+    int32_t epoch = log_epoch_of(partition->log, partition_log_end(partition) - 1);
     put(text, " start %" PRId64 " end %" PRId64 " epoch %d", partition_log_start(partition),
-        partition_log_end(partition), log_last_epoch(partition->log));
+        partition_log_end(partition), epoch);
     put_producers(text, &partition->producers);
     put(text, "\n");
 }
