@@ -10,11 +10,11 @@ from pathlib import Path
 TOP = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP))
 
-from tests.harness.nodes import LATE_FENCING, Cluster, Plan, end_with_parent
+from tests.harness.nodes import STABLE_LEADERS, Cluster, Plan, end_with_parent
 from tests.harness.requirements import Need, missing
 from tests.harness.results import Results
 
-SETTINGS = LATE_FENCING | {
+SETTINGS = {
     "auto.create.topics.enable": "false",
     "auto.leader.rebalance.enable": "false",
     "log.retention.ms": "-1",
@@ -47,7 +47,7 @@ def main() -> int:
     subprocess.run(["go", "build", "-o", str(PROGRAM), "."], cwd=TOP / "tests/conformance", check=True)
     with (
         Cluster(sys.argv[1], Plan.read("Abc,Abc,Abc"), SETTINGS) as kafka,
-        Cluster(sys.argv[1], Plan.read("Rbc,Rbc,Rbc"), SETTINGS) as ringmain,
+        Cluster(sys.argv[1], Plan.read("Rbc,Rbc,Rbc"), SETTINGS | STABLE_LEADERS) as ringmain,
     ):
         start(kafka)
         start(ringmain)
