@@ -305,6 +305,8 @@ int16_t partition_delete_records(struct partition *partition, int64_t offset, in
         offset = partition->high_watermark;
     if (offset < 0 || offset > partition->high_watermark)
         return KAFKA_ERROR_OFFSET_OUT_OF_RANGE;
+    if (partition->_context->is_stopping) /* its manifest may have been written */
+        return KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
     if (log_advance_start(partition->log, offset) != ERR_OK)
         return KAFKA_ERROR_KAFKA_STORAGE_ERROR;
     *low_watermark = partition_log_start(partition);

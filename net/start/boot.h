@@ -34,8 +34,9 @@ struct shard_call {
     struct boot *boot;
     struct shard *shard;
     struct shard_data_stop stop;
-    struct io_timer stall_timer; /* while the shutdown waits for the fetchers */
-    bool has_fetchers;           /* they have not stopped yet */
+    struct io_timer stall_timer; /* while the shutdown waits for the connections and the fetchers */
+    int log_users;               /* how many of these two have not stopped yet */
+    bool are_fetchers_stopping;
     bool are_logs_stopped;
     enum err err;
 };

@@ -110,7 +110,7 @@ static void logs_stopped(struct shard_data_stop *stop)
     struct shard_call *shard_call = CONTAINER_OF(stop, struct shard_call, stop);
     shard_call->err = stop->err;
     shard_call->are_logs_stopped = true;
-    if (!shard_call->has_fetchers)
+    if (shard_call->log_users == 0)
         io_call_release(&shard_call->call);
 }
 
@@ -135,7 +135,7 @@ static void stop_on_all(struct boot *boot, void (*run)(struct io_call *call), vo
 
 static void stop_logs(struct boot *boot);
 
-/* Requests of one shard's connections write to partitions of the others: no log ends before the last connection. */
+/* Requests of one shard's connections write to partitions of the others, so this waits for all shards. */
 static void connections_are_stopped(struct io_scatter *scatter)
 {
     struct boot *boot = CONTAINER_OF(scatter, struct boot, stops);
@@ -161,46 +161,62 @@ static void stop_logs(struct boot *boot)
         stop_on_all(boot, stop_logs_here, logs_are_stopped);
 }
 
-static void fetchers_stopped(void *context)
+/* The shard's connections or its fetchers have stopped. */
+static void log_user_stopped(void *context)
 {
     struct shard_call *shard_call = context;
-    bool is_awaited = shard_call->stall_timer.fire != NULL || shard_call->are_logs_stopped;
+    ASSERT(shard_call->log_users > 0);
+    if (--shard_call->log_users > 0)
+        return;
     io_timer_stop(shard_call->shard->io, &shard_call->stall_timer);
-    shard_call->has_fetchers = false;
-    if (is_awaited)
+    if (shard_call->stall_timer.fire != NULL || shard_call->are_logs_stopped)
         io_call_release(&shard_call->call);
 }
 
-/* A fetcher may wait for an fsync on a hung drive. The logs then stop without it, and refuse what it still appends. */
-static void check_for_stall(struct io_timer *timer)
+static void stop_fetchers(struct shard_call *shard_call)
+{
+    if (shard_call->are_fetchers_stopping)
+        return;
+    shard_call->are_fetchers_stopping = true;
+    alter_partition_stop(&shard_call->shard->isr);
+    fetchers_stop(shard_call->shard->fetchers, log_user_stopped, shard_call);
+}
+
+static void check_for_stall_later(struct shard_call *shard_call)
 {
     enum { CHECK_NS = 500 * NS_PER_MS };
-    struct shard_call *shard_call = CONTAINER_OF(timer, struct shard_call, stall_timer);
     struct io *io = shard_call->shard->io;
+    (void)!io_timer_start(io, &shard_call->stall_timer, io_now_ns(io) + CHECK_NS);
+}
+
+/* A request or a fetcher may wait for a hung drive. The logs then stop without it, and refuse further changes. */
+static void check_for_stall(struct io_timer *timer)
+{
+    struct shard_call *shard_call = CONTAINER_OF(timer, struct shard_call, stall_timer);
     if (log_dirs_stalled(shard_call->shard->broker->dirs) == 0) {
-        (void)!io_timer_start(io, timer, io_now_ns(io) + CHECK_NS);
+        check_for_stall_later(shard_call);
         return;
     }
     timer->fire = NULL;
+    stop_fetchers(shard_call);
     io_call_release(&shard_call->call);
 }
 
 static void connections_stopped(struct conn_server *server)
 {
-    struct shard *shard = server->shard;
-    struct shard_call *shard_call = &boot_of(shard->broker)->shard_calls[shard->index];
-    alter_partition_stop(&shard->isr);
-    shard_call->has_fetchers = true;
-    shard_call->stall_timer.fire = check_for_stall;
-    fetchers_stop(shard->fetchers, fetchers_stopped, shard_call);
-    check_for_stall(&shard_call->stall_timer);
+    struct shard_call *shard_call = &boot_of(server->shard->broker)->shard_calls[server->shard->index];
+    stop_fetchers(shard_call);
+    log_user_stopped(shard_call);
 }
 
 static void stop_connections_here(struct io_call *call)
 {
-    struct shard *shard = CONTAINER_OF(call, struct shard_call, call)->shard;
-    shard_data_resign(shard->data);
-    conn_server_stop(&shard->server, connections_stopped);
+    struct shard_call *shard_call = CONTAINER_OF(call, struct shard_call, call);
+    shard_call->log_users = 2;
+    shard_call->stall_timer.fire = check_for_stall;
+    check_for_stall_later(shard_call);
+    shard_data_resign(shard_call->shard->data);
+    conn_server_stop(&shard_call->shard->server, connections_stopped);
 }
 
 static void too_late(struct io_timer *timer)

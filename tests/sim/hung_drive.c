@@ -117,7 +117,7 @@ static void hung_drive_await(struct hung_drive *hung, bool (*holds)(const struct
     world_say(hung->world, "%s", what);
 }
 
-/* A request that waits for the drive keeps the logs from stopping, so the markers cannot be required. */
+/* A move to the drive keeps its old directory busy, so the markers cannot be required. */
 static void hung_drive_shut_down(struct hung_drive *hung)
 {
     struct world *world = hung->world;
@@ -145,6 +145,8 @@ void world_hang_drive(struct world *world)
     for (int ms = 0; ms < CONNECTS_WITHIN_MS && !hung_drive_is_ready(&hung); ms += STEP_MS)
         world_run_ms(world, STEP_MS);
     hung_drive_await(&hung, hung_drive_is_ready, "the broker is ready");
+    if (hung.dir % 2 == 1)
+        shape_assume_heavy_load(world->host.broker);
     world_say(world, "%s hangs", hung.hang.path);
     sim_drive_hang(sim_node_disk(world->host.node), &hung.hang);
     world_run_ms(world, world_between(world, 0, 500));

@@ -1,6 +1,8 @@
 #include "tests/sim/shape.h"
 
+#include "core/partition/context.h"
 #include "io/real/host/dirty_room.h"
+#include "net/broker/shard.h"
 
 #include <stdio.h>
 
@@ -62,4 +64,13 @@ void shape_log_dirs_setting(int dirs, char setting[SHAPE_SETTING_BYTES])
     int length = snprintf(setting, SHAPE_SETTING_BYTES, "log.dirs=/data0");
     for (int dir = 1; dir < dirs; dir++)
         length += snprintf(setting + length, SHAPE_SETTING_BYTES - (size_t)length, ",/data%d", dir);
+}
+
+void shape_assume_heavy_load(struct broker *broker)
+{
+    for (int i = 0; i < broker->data_shards; i++) {
+        struct write_queues *writes = &shard_data_context(broker->shards[i].data)->writes;
+        writes->is_heavy = true;
+        writes->window_ns = INT64_MAX;
+    }
 }

@@ -28,4 +28,8 @@ int shape_next_shards(struct shape *shape); /* for one start of a large machine;
 struct slice shape_dir_path(int dir); /* "/data0" to "/data11" */
 void shape_log_dirs_setting(int dirs, char setting[SHAPE_SETTING_BYTES]);
 
+/* Until it restarts, the broker appends as under a load that simulated clients do not reach (write_queue.h). */
+struct broker;
+void shape_assume_heavy_load(struct broker *broker);
+
 #endif

@@ -61,6 +61,8 @@ void cluster_hang_drive(struct cluster *cluster)
     }
     hang.dir = cluster_hang_choose_dir(&hang);
     hang.hang = (struct sim_hang){(const char *)shape_dir_path(hang.dir).data, cluster_hang_called_inline};
+    if (hang.dir % 2 == 1)
+        shape_assume_heavy_load(host->broker);
     cluster_say(cluster, "node %d: %s hangs", hang.node + 1, hang.hang.path);
     sim_drive_hang(sim_node_disk(host->node), &hang.hang);
     cluster_wait_ms(cluster, cluster_between(cluster, 0, 4000));
