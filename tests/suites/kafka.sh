@@ -20,7 +20,8 @@ fi
 out=${2%%#*}
 out=$work/${out##*.}-$(basename "$1")
 rm -rf "$out" && mkdir -p "$out/nodes"
-javac -nowarn -Xlint:-unchecked -d "$out/harness" -cp "$libs/*" tests/suites/kafka/kafka/server/*.java
+javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC \
+    -nowarn -Xlint:-unchecked -d "$out/harness" -cp "$libs/*" tests/suites/kafka/kafka/server/*.java
 
 case $1 in
 kafka) command="java -Xmx256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp $libs/* kafka.Kafka" ;;

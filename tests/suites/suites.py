@@ -194,7 +194,7 @@ class KafkaPython(Suite):
 
 class RustSuite(Suite):
     tools = ("cargo", "g++", "make")
-    pattern = r"^test (?P<name>\S+) \.\.\. (?P<outcome>ok|FAILED|ignored)"
+    pattern = r"^test (?P<name>\S+)( - should panic)? \.\.\. (?P<outcome>ok|FAILED|ignored)"
     crate = version = ""
     options: tuple[str, ...] = ()
     updates: Mapping[str, str] = {}  # versions of dependencies that replace those in the crate's lock file
@@ -239,12 +239,14 @@ class Librdkafka(Suite):
     tools = ("npm", "g++", "java", "mvn")
     nodes = 3
     protocol, parallel = "classic", 6
+    classic_tests: tuple[str, ...] = ()  # exceptions to `protocol`
     security = "SASL_SSL/PLAIN"  # a test can name another after a colon
     options: tuple[str, ...] = ()
     settings = {
         "num.partitions": "4",
         "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector",
         "group.share.min.record.lock.duration.ms": "1000",
+        "log.retention.hours": "1000000",  # 0052 produces records with timestamps in 1970
         "group.consumer.assignment.interval.ms": "0",  # as before Kafka 4.3; with its default, 0045 also fails on Kafka
         "connections.max.reauth.ms": "10000",  # for 0142, which uses other mechanisms than PLAIN
         "listener.name.sasl_ssl.plain.connections.max.reauth.ms": "0",
@@ -262,10 +264,13 @@ class Librdkafka(Suite):
     def prepare(self) -> None:
         self.folder = packages.npm_package("@confluentinc/kafka-javascript", "1.10.1") / "deps/librdkafka"
         install_kafka(KAFKA_VERSION)
+        if (self.folder / ".built").exists():  # make would link the runner again, which another suite may be executing
+            return
         if not (self.folder / "Makefile.config").exists():
             packages.run("./configure", "--no-download", "--disable-optimization", "--disable-curl", "--disable-gssapi", cwd=self.folder)
         packages.run("make", f"-j{os.cpu_count()}", "libs", cwd=self.folder)
         packages.run("make", f"-j{os.cpu_count()}", "-C", "tests", "build", cwd=self.folder)
+        (self.folder / ".built").touch()
 
     def configure(self, node: Node) -> None:
         node.settings["broker.rack"] = f"RACK{node.id}"
@@ -275,7 +280,6 @@ class Librdkafka(Suite):
             write_script(cluster.folder / "bin" / script, f'exec {java_command()} org.apache.kafka.tools.{tool} "$@"')
         variables = {"KAFKA_PATH": str(cluster.folder), "BROKERS": cluster.bootstrap, **self.key_variables(cluster.folder)}
         variables |= {"LD_LIBRARY_PATH": f"{self.folder}/src:{self.folder}/src-cpp", "TEST_KAFKA_VERSION": KAFKA_VERSION}
-        variables["TEST_CONSUMER_GROUP_PROTOCOL"] = self.protocol
 
         def run_one(test: str) -> list[tuple[str, str]]:
             """A test that fails often aborts the runner before it has printed the test's name."""
@@ -283,7 +287,9 @@ class Librdkafka(Suite):
             properties = self.client(cluster, Listener.read(security or self.security))
             conf = write_properties(cluster.folder / f"{test.replace('/', '-')}.conf", properties)
             command = ["./test-runner", "-p1", "-L", *self.options]
-            outcomes = self.execute(command, self.folder / "tests", TESTS=number, RDKAFKA_TEST_CONF=conf, **variables)
+            protocol = "classic" if number in self.classic_tests else self.protocol
+            selection = {"TESTS": number, "RDKAFKA_TEST_CONF": conf, "TEST_CONSUMER_GROUP_PROTOCOL": protocol}
+            outcomes = self.execute(command, self.folder / "tests", **selection, **variables)
             return [(f"{test} {name}", outcome) for name, outcome in outcomes]
 
         selected = tests or self.tests.split()
@@ -336,11 +342,11 @@ class LibrdkafkaTopics(LibrdkafkaConsumer):
     """The tests of topics that are missing, deleted or created again. They need brokers that create none by themselves."""
 
     options, tests = ("-s", "noautocreate"), "0045 0107 0111"
+    classic_tests = ("0045",)  # these cases expect eager rebalances, which revoke all partitions
     settings = LibrdkafkaConsumer.settings | {"auto.create.topics.enable": "false"}
 
 
 class LibrdkafkaShare(Librdkafka):
-    parallel = 14
     tests = "0170 0171 0172 0173 0174 0175 0176 0177 0178 0179 0180 0181 0184 0185"
 
 
