@@ -478,6 +478,14 @@ static void peer_keep_versions(struct peer *peer, const struct api_versions_resp
     }
 }
 
+/* For a response of version 5. Releases up to 56d46d2 do not send the tag, but they lack the APIs that Apache Kafka
+ * added together with that version, one for brokers and one for controllers. */
+static bool peer_is_ringmain(const struct peer *peer, const struct api_versions_response *response)
+{
+    return response->ringmain_node || (peer->_highest[API_STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE] < 0 &&
+                                       peer->_highest[API_UNREGISTER_CONTROLLER] < 0);
+}
+
 static void peer_agreed(struct peer_call *hello)
 {
     struct peer *peer = CONTAINER_OF(hello, struct peer, _hello);
@@ -486,8 +494,8 @@ static void peer_agreed(struct peer_call *hello)
         return; /* down() reports the failure */
     int16_t error = hello->body.length >= 2 ? get_i16(hello->body.data) : KAFKA_ERROR_NONE;
     bool is_refused = error == KAFKA_ERROR_UNSUPPORTED_VERSION;
-    peer->is_verified = peer->_hello_version >= HELLO_VERIFYING_VERSION;
-    if (peer->is_verified && error == KAFKA_ERROR_REBOOTSTRAP_REQUIRED) {
+    bool has_named_node = peer->_hello_version >= HELLO_VERIFYING_VERSION;
+    if (has_named_node && error == KAFKA_ERROR_REBOOTSTRAP_REQUIRED) {
         peer_end(peer, ERR_WRONG_NODE);
         return;
     }
@@ -502,6 +510,8 @@ static void peer_agreed(struct peer_call *hello)
         return;
     }
     peer_keep_versions(peer, &response);
+    /* Apache Kafka 4.4's controllers accept any node id (ControllerApis), so only Ringmain's response is a proof. */
+    peer->is_verified = has_named_node && peer_is_ringmain(peer, &response);
     arena_fini(&peer->_arena);
     if (!peer_protocol_uses_sasl(peer->endpoint.security) || peer->skips_login)
         peer_logged_in(peer, 0);

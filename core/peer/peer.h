@@ -17,7 +17,7 @@
  * names the node that is expected; another one refuses, and the next address is tried (in the end: ERR_WRONG_NODE).
  * Before a SASL session expires, the next request starts a new login and is held back until that has succeeded.
  * Source: KIP-35 and KIP-511 (ApiVersions: a node that does not know our version of it responds in its oldest),
- * KIP-1242 (the check of node and cluster; Apache Kafka before 4.4 does not have it).
+ * KIP-1242 (the check of node and cluster; of Apache Kafka, only brokers from 4.4 on make it).
  */
 #ifndef RINGMAIN_CORE_PEER_PEER_H
 #define RINGMAIN_CORE_PEER_PEER_H
@@ -61,7 +61,7 @@ struct peer {
     bool skips_login;                     /* it is up after ApiVersions, and will send no request */
 
     enum peer_state state; /* to be read, as are the next two */
-    bool is_verified;      /* while it is up: the node has confirmed its id and cluster */
+    bool is_verified;      /* while it is up: the node is Ringmain and has confirmed its id and cluster */
     struct dialer dialer;
     struct io *_io;
     enum err _why; /* it is closing */

@@ -131,6 +131,7 @@ static bool make_usual(struct request *request, struct api_versions_answer *answ
         wire_writer_fini(&answer->body);
     wire_writer_init(&answer->body, io_mem(request->io));
     WIRE_DEFAULTS(api_versions_response_schema, &response);
+    response.ringmain_node = true;
     answer->kraft_version = quorum_kraft_version(quorum_of(request));
     bool made = fill_keys(request, &response) && fill_features(request, &response) &&
                 wire_encode(request->api->response, request->header.version, &response, &answer->body) == ERR_OK &&
@@ -169,7 +170,9 @@ void handle_api_versions(struct request *request)
     WIRE_DEFAULTS(api_versions_response_schema, &response);
     bool bad_name = request->header.version >= 3 &&
                     (!is_software_word(asked.client_software_name) || !is_software_word(asked.client_software_version));
-    if (bad_name) {
+    /* The controllers of releases up to 56d46d2 send node id 0 without a cluster id. */
+    bool has_only_one_id = request->header.version >= 5 && (slice_is_null(asked.cluster_id) ? asked.node_id > 0 : asked.node_id == -1);
+    if (bad_name || has_only_one_id) {
         response.error_code = KAFKA_ERROR_INVALID_REQUEST;
     } else if (is_somebody_else(request, &asked)) {
         response.error_code = KAFKA_ERROR_REBOOTSTRAP_REQUIRED;

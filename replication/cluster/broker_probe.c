@@ -26,7 +26,7 @@ struct probe {
     struct io_timer timer; /* until the next attempt */
     bool has_response;     /* in this attempt */
     bool is_reachable;     /* a failure counts */
-    bool is_ringmain;      /* it has confirmed its node id, which Apache Kafka 4.3 cannot */
+    bool is_ringmain;      /* by its last response */
     bool has_logged_tls;   /* that TLS fails, or that this node has no settings for it */
     bool is_obsolete;      /* it is freed when its connection has closed */
     int32_t round_trip_ms; /* of the network, at the last response */

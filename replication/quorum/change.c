@@ -180,7 +180,8 @@ void quorum_add_voter(struct quorum *quorum, struct quorum_change *change)
     quorum->network.request_count++;
     arena_init(&change->_arena, quorum->mem, 1 << 20);
     change->_hello = (struct api_versions_request){.client_software_name = SLICE_LITERAL("ringmain"),
-                                                   .client_software_version = SLICE_LITERAL(RINGMAIN_VERSION)};
+                                                   .client_software_version = SLICE_LITERAL(RINGMAIN_VERSION),
+                                                   .node_id = -1};
     change->_call = (struct node_call){.done = probed,
                                        .api_key = API_VERSIONS,
                                        .timeout_ms = quorum->raft.settings.request_timeout_ms,

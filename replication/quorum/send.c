@@ -361,7 +361,7 @@ static void outbound_check_identity(struct outbound *outbound, const struct raft
                 node_link_reject(&node->links[i]);
     }
     if (reply->error == KAFKA_ERROR_INVALID_VOTER_KEY && !node_link_is_verified(outbound->link))
-        node_link_rotate(outbound->link); /* Apache Kafka has no check in the handshake */
+        node_link_rotate(outbound->link); /* Apache Kafka's controllers make no check in the handshake */
 }
 
 static void outbound_send_done(struct node_call *call)
@@ -548,7 +548,8 @@ static void build_fetch_snapshot(struct outbound *outbound, const struct raft_me
 static void build_ping(struct outbound *outbound, const struct raft_message *message)
 {
     outbound->ping = (struct api_versions_request){.client_software_name = SLICE_LITERAL("ringmain"),
-                                                   .client_software_version = SLICE_LITERAL(RINGMAIN_VERSION)};
+                                                   .client_software_version = SLICE_LITERAL(RINGMAIN_VERSION),
+                                                   .node_id = -1};
     outbound->call.api_key = API_VERSIONS;
 }
 

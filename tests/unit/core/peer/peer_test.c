@@ -27,7 +27,8 @@ struct far_end {
     uint32_t claimed_bytes; /* instead of an answer's length */
     size_t records_bytes;   /* of a fetch answer */
     int cut_after;          /* so many answers */
-    bool is_silent;
+    int16_t extra_api_key;  /* that it lists */
+    bool is_silent, is_ringmain;
 
     size_t in_length, out_length, out_sent;
     uint8_t in[8192], out[MANY_BYTES + 4096];
@@ -94,12 +95,13 @@ static void far_say_versions(const struct wire_request_header *header)
     struct api_versions_response_api_version ranges[] = {{.api_key = API_PRODUCE, .min_version = 3, .max_version = 9},
                                                          {.api_key = API_FETCH, .min_version = 4, .max_version = 11},
                                                          {.api_key = API_HEARTBEAT, .max_version = 2},
-                                                         {.api_key = 30000, .max_version = 7},
+                                                         {.api_key = far.extra_api_key, .max_version = 7},
                                                          {.api_key = API_VERSIONS, .max_version = far.highest_hello}};
     struct api_versions_response response;
     bool is_known = header->version <= far.highest_hello;
     WIRE_DEFAULTS(api_versions_response_schema, &response);
     response.error_code = is_known ? KAFKA_ERROR_NONE : KAFKA_ERROR_UNSUPPORTED_VERSION;
+    response.ringmain_node = far.is_ringmain;
     response.api_keys.items = ranges;
     response.api_keys.count = COUNT_OF(ranges);
     far_put(&api_versions_response_schema, header, is_known ? header->version : 0, &response);
@@ -226,6 +228,7 @@ static void open_room(uint64_t seed, const struct sim_network *network)
     far.io = sim_node_io(far_node, 0);
     far.socket = IO_NONE;
     far.highest_hello = 5;
+    far.extra_api_key = 30000;
     far.listener = (struct io_listener){.accepted = far_accepted};
     far.listener.stopped = (void (*)(struct io_listener *))abort;
     sim_node_address(far_node, PORT, &address);
@@ -366,6 +369,33 @@ static void a_node_that_hangs_up_at_a_new_apiversions_is_asked_in_the_oldest(voi
     assert_int_equal(far.last_hello, 0);
     close_peer();
     close_room();
+}
+
+static void apache_kafka_is_not_taken_for_a_verified_ringmain_node(void **state)
+{
+    static const struct {
+        int16_t highest_hello, extra_api_key;
+        bool has_tag, is_verified;
+    } nodes[] = {
+        {4, 92, false, false}, /* Kafka 4.3 */
+        {5, 93, false, false}, /* a broker of Kafka 4.4 */
+        {5, 94, false, false}, /* a controller of Kafka 4.4 */
+        {5, 92, false, true},  /* release 56d46d2 */
+        {5, 94, true, true},
+    };
+    for (size_t i = 0; i < COUNT_OF(nodes); i++) {
+        open_room(1, NULL);
+        far.highest_hello = nodes[i].highest_hello;
+        far.extra_api_key = nodes[i].extra_api_key;
+        far.is_ringmain = nodes[i].has_tag;
+        peer.node_id = 1;
+        peer.cluster_id = "cluster";
+        connect_peer();
+        assert_int_equal(peer.state, PEER_UP);
+        assert_int_equal(peer.is_verified, nodes[i].is_verified);
+        close_peer();
+        close_room();
+    }
 }
 
 static void a_node_without_apiversions_is_given_up(void **state)
@@ -661,6 +691,7 @@ int main(void)
         cmocka_unit_test(both_sides_speak_the_highest_version_that_both_know),
         cmocka_unit_test(a_node_with_an_old_apiversions_is_asked_in_its_own),
         cmocka_unit_test(a_node_that_hangs_up_at_a_new_apiversions_is_asked_in_the_oldest),
+        cmocka_unit_test(apache_kafka_is_not_taken_for_a_verified_ringmain_node),
         cmocka_unit_test(a_node_without_apiversions_is_given_up),
         cmocka_unit_test(a_refused_connection_is_said_and_can_be_tried_again),
         cmocka_unit_test(a_host_that_does_not_answer_is_given_up_in_time),
