@@ -1,8 +1,11 @@
 /* Committed offsets: OffsetCommit, TxnOffsetCommit, OffsetFetch, OffsetDelete (KIP-320, 447, 848's topic ids). */
 #include "core/group/internal.h"
 
-/* Since this version of OffsetCommit a group that is not there is told as such. */
-enum { FIRST_WITH_GROUP_ID_NOT_FOUND = 9 };
+/* Earlier versions get ILLEGAL_GENERATION in place of GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH. */
+static bool offsets_has_exact_errors(const struct group_commit *commit, int16_t version)
+{
+    return version >= (commit->transactional ? 6 : 9);
+}
 
 /* ---- commit ------------------------------------------------------------------------------------------------------ */
 
@@ -36,7 +39,7 @@ static int16_t unknown_group(const struct group_commit *commit, int16_t version)
 {
     if (commit->generation < 0)
         return KAFKA_ERROR_NONE; /* a simple consumer's group begins with its first commit */
-    return !commit->transactional && version >= FIRST_WITH_GROUP_ID_NOT_FOUND ? KAFKA_ERROR_GROUP_ID_NOT_FOUND
+    return offsets_has_exact_errors(commit, version) ? KAFKA_ERROR_GROUP_ID_NOT_FOUND
                                                                               : KAFKA_ERROR_ILLEGAL_GENERATION;
 }
 
@@ -109,6 +112,8 @@ void group_commit(struct group_machine *machine, const struct group_commit *comm
     struct group_member *member = NULL;
     bool is_new = group == NULL;
     int16_t error = is_new ? unknown_group(commit, call->version) : check_commit(group, commit, call->version, &member);
+    if (error == KAFKA_ERROR_STALE_MEMBER_EPOCH && !offsets_has_exact_errors(commit, call->version))
+        error = KAFKA_ERROR_ILLEGAL_GENERATION;
     if (error == KAFKA_ERROR_NONE && is_new && group_may_grow(machine))
         group = group_find_or_make(machine, commit->group_id);
     if (error == KAFKA_ERROR_NONE && group == NULL)

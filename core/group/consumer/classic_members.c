@@ -47,7 +47,7 @@ static int16_t classic_check_join(struct classic_join *join)
     bool is_new = request->member_id.length == 0, is_supported = false;
     if (consumer_migration_is_disabled(consumer_image(join->group)))
         return KAFKA_ERROR_INCONSISTENT_GROUP_PROTOCOL;
-    if (consumer_is_full(join->group, join->member_id))
+    if (consumer_is_full(join->group, join->member_id, request->group_instance_id))
         return KAFKA_ERROR_GROUP_MAX_SIZE_REACHED;
     for (int32_t i = 0; i < request->protocols.count && !is_supported; i++)
         is_supported = classic_all_support(join->group, request->protocols.items[i].name);
@@ -87,7 +87,7 @@ static int16_t classic_member_value(struct classic_join *join, consumer_member_v
     enum err err = embedded_read_subscription(protocols[0].metadata, consumer_image(join->group), join->call->arena,
                                               value, &join->owned);
     return err == ERR_OK        ? KAFKA_ERROR_NONE
-           : err == ERR_CORRUPT ? KAFKA_ERROR_UNKNOWN_SERVER_ERROR
+           : err == ERR_CORRUPT ? KAFKA_ERROR_INCONSISTENT_GROUP_PROTOCOL
                                 : KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
 }
 

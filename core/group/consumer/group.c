@@ -49,10 +49,10 @@ struct slice consumer_new_member_id(const struct group_call *call)
     return modern_copy(call->arena, slice_from_string(text));
 }
 
-bool consumer_is_full(const struct consumer_group *group, struct slice member_id)
+bool consumer_is_full(const struct consumer_group *group, struct slice member_id, struct slice instance_id)
 {
     return group->base.member_count >= consumer_image(group)->config->group_consumer_max_size &&
-           consumer_member_find(group, member_id) == NULL;
+           consumer_member_find(group, member_id) == NULL && consumer_member_by_instance(group, instance_id) == NULL;
 }
 
 bool consumer_has_capacity(struct consumer_group *group, const struct consumer_member *member,
@@ -104,13 +104,15 @@ struct consumer_member *consumer_update_member(struct consumer_group *group, str
                               value->subscribed_topic_names.count);
     bool has_new_regex =
         slice_compare(member == NULL ? SLICE_NULL : consumer_regex_text(member), value->subscribed_topic_regex) != 0;
+    enum assignor assignor = consumer_preferred_assignor(group);
     *has_resubscribed = has_new_names || has_new_regex;
     member = consumer_put_member(group, member_id, value);
     if (member == NULL || (has_new_regex && !consumer_drop_unused_regexes(group)))
         return NULL;
     /* An expression that is not resolved yet raises the epoch when it is. */
     const struct consumer_regex *regex = member->subscription->regex;
-    bool needs_epoch = has_new_names || (has_new_regex && (regex == NULL || regex->topics != NULL));
+    bool needs_epoch = has_new_names || (has_new_regex && (regex == NULL || regex->topics != NULL)) ||
+                       consumer_preferred_assignor(group) != assignor;
     return (needs_epoch ? consumer_bump_epoch(group) : consumer_follow_topics(group)) ? member : NULL;
 }
 
@@ -118,7 +120,9 @@ void consumer_members_removed(struct consumer_group *group)
 {
     if (consumer_try_downgrade(group, true))
         return;
-    bool is_put = consumer_drop_unused_regexes(group) && consumer_bump_epoch(group);
+    /* Without a timestamp, the next member does not wait for the assignment interval. */
+    bool is_put = consumer_drop_unused_regexes(group) && consumer_bump_epoch(group) &&
+                  (group->base.member_count > 0 || consumer_put_target_epoch(group, group->base.epoch, 0));
     MAYBE(is_put); /* otherwise the change has failed */
 }
 
@@ -204,7 +208,7 @@ static int16_t consumer_check_commit(const struct modern_group *base, const stru
     if (commit->generation == member->base.epoch ||
         (commit->generation < member->base.epoch && consumer_had_partitions(member, commit)))
         return KAFKA_ERROR_NONE;
-    return commit->transactional ? KAFKA_ERROR_ILLEGAL_GENERATION : consumer_stale_epoch(member);
+    return consumer_stale_epoch(member);
 }
 
 static int16_t consumer_check_fetch(const struct modern_group *base, struct slice member_id, int32_t member_epoch)

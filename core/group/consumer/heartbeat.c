@@ -99,7 +99,9 @@ static int16_t heartbeat_begin_upgrade(struct heartbeat *heartbeat, struct group
 {
     int32_t max_size = classic->machine->catalog->image->config->group_consumer_max_size;
     const char *why = NULL;
-    if (classic->member_count == max_size && group_member_by_id(classic, heartbeat->member_id) == NULL)
+    struct slice instance_id = heartbeat->request->instance_id;
+    if (classic->member_count == max_size && group_member_by_id(classic, heartbeat->member_id) == NULL &&
+        (slice_is_null(instance_id) || group_member_by_instance(classic, instance_id) == NULL))
         return heartbeat_refuse_full(heartbeat, max_size);
     int16_t error = heartbeat_check_regex(heartbeat);
     if (error == KAFKA_ERROR_NONE)
@@ -175,7 +177,7 @@ static int16_t heartbeat_check_epoch(const struct heartbeat *heartbeat, const st
 static int16_t heartbeat_check_member(const struct heartbeat *heartbeat, struct consumer_member **member)
 {
     const struct consumer_group_heartbeat_request *request = heartbeat->request;
-    if (consumer_is_full(heartbeat->group, heartbeat->member_id))
+    if (consumer_is_full(heartbeat->group, heartbeat->member_id, request->instance_id))
         return heartbeat_refuse_full(heartbeat, consumer_image(heartbeat->group)->config->group_consumer_max_size);
     if (request->member_epoch > 0) {
         int16_t error = heartbeat_identify(heartbeat, member);

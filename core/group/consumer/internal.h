@@ -164,14 +164,14 @@ bool consumer_bump_epoch(struct consumer_group *group) MUST_CHECK;
 int16_t consumer_identify(const struct consumer_group *group, struct slice member_id, struct slice instance_id,
                           struct consumer_member **member);
 struct slice consumer_new_member_id(const struct group_call *call); /* in its arena */
-bool consumer_is_full(const struct consumer_group *group, struct slice member_id);
+bool consumer_is_full(const struct consumer_group *group, struct slice member_id, struct slice instance_id);
 /* Whether the memory budget allows this record in place of the member's, which may be NULL. */
 bool consumer_has_capacity(struct consumer_group *group, const struct consumer_member *member,
                            const consumer_member_value *value);
 /* Gives a static member's place and partitions to a new member id. NULL: the change has failed. */
 struct consumer_member *consumer_replace_member(struct consumer_member *member, struct slice member_id);
-/* Puts the record, whose names are sorted, and raises the group epoch if the subscription or the topics have
- * changed. *has_resubscribed: the subscription has. NULL: the change has failed. */
+/* Puts the record, whose names are sorted, and raises the group epoch if the subscription, the topics or the
+ * preferred assignor have changed. *has_resubscribed: the subscription has. NULL: the change has failed. */
 struct consumer_member *consumer_update_member(struct consumer_group *group, struct slice member_id,
                                                const consumer_member_value *value, bool *has_resubscribed);
 bool consumer_follow_topics(struct consumer_group *group) MUST_CHECK; /* raises the epoch if the hash has changed */

@@ -205,6 +205,8 @@ static struct consumer_partitions *target_split(struct target *target)
 
 static bool target_store(struct target *target, struct consumer_group *group)
 {
+    if (target->epoch < group->base.assignment_epoch)
+        return true; /* the group became empty while the job ran */
     struct consumer_partitions *sets = target->is_computed ? target_split(target) : NULL;
     if (sets == NULL)
         return true; /* for want of memory the members keep the last target, and a later heartbeat tries again */

@@ -138,7 +138,15 @@ bool share_group_bump(struct modern_group *group)
 bool share_group_remove(struct modern_member *member)
 {
     struct modern_group *group = member->group;
-    return modern_remove_member(member) && share_group_bump(group);
+    if (!modern_remove_member(member) || !share_group_bump(group))
+        return false;
+    if (group->member_count > 0)
+        return true;
+    CONTAINER_OF(group, struct share_group, base)->assignment.job = 0; /* its result would lower the assignment epoch */
+    /* Without a timestamp, the next member does not wait for the assignment interval. */
+    struct share_group_target_assignment_metadata_value empty = {.assignment_epoch = group->epoch};
+    return modern_put(group, SHARE_RECORD_TARGET_EPOCH, SLICE_NULL,
+                      &share_group_target_assignment_metadata_value_schema, &empty);
 }
 
 static void share_group_fence(struct modern_member *member)

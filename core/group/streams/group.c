@@ -286,13 +286,11 @@ static int16_t streams_check_commit(const struct modern_group *group, const stru
         return KAFKA_ERROR_UNKNOWN_MEMBER_ID;
     if (!commit->transactional && version < STREAMS_FIRST_COMMIT_VERSION)
         return KAFKA_ERROR_UNSUPPORTED_VERSION;
-    /* A producer aborts its transaction after ILLEGAL_GENERATION, and does not know STALE_MEMBER_EPOCH. */
-    int16_t stale = commit->transactional ? KAFKA_ERROR_ILLEGAL_GENERATION : KAFKA_ERROR_STALE_MEMBER_EPOCH;
     if (commit->generation > member->epoch)
-        return stale;
+        return KAFKA_ERROR_STALE_MEMBER_EPOCH;
     for (int32_t i = 0; i < commit->count && commit->generation < member->epoch; i++)
         if (!streams_owns_since(STREAMS_MEMBER_OF(member), &commit->items[i], commit->generation))
-            return stale;
+            return KAFKA_ERROR_STALE_MEMBER_EPOCH;
     return KAFKA_ERROR_NONE;
 }
 

@@ -145,17 +145,19 @@ def a_fenced_consumer_cannot_commit_in_a_transaction(cluster: Cluster) -> list[s
         producer.update({key: response[key] for key in ("ProducerId", "ProducerEpoch") if key in response})
         return int(response["ErrorCode"])
 
-    def commit_as(member: str, epoch: int, offset: int) -> int:
-        offsets = [{"Name": "orders", "Partitions": [{"PartitionIndex": 0, "CommittedOffset": offset}]}]
-        return send("TxnOffsetCommit", {"GroupId": "g", "MemberId": member, "GenerationId": epoch, "Topics": offsets}, 5)
+    def commit_as(member: str, epoch: int, offset: int, version: int = 5, group: str = "g") -> int:
+        offsets = [{"Name": "orders", "TopicId": topic_id, "Partitions": [{"PartitionIndex": 0, "CommittedOffset": offset}]}]
+        return send("TxnOffsetCommit", {"GroupId": group, "MemberId": member, "GenerationIdOrMemberEpoch": epoch, "Topics": offsets}, version)
 
     cluster.create("orders", replicas=1)
     member = Member(coordinator_of(cluster, "g"), "consumer", "g", "a")
     member.wait_for_holdings(1)
     call((node.host, node.port), "FindCoordinator", {"KeyType": 1, "CoordinatorKeys": ["x"]})
+    topic_id = call((node.host, node.port), "Metadata", {"Topics": [{"Name": "orders"}]})["TopicId"]
     epoch = member.epoch
     errors = [send("InitProducerId", {"TransactionTimeoutMs": 600000}, 5), commit_as("a", epoch, 1), send("EndTxn", {"Committed": True}, 5)]
     errors += [commit_as("a", epoch, 2), commit_as("a", epoch + 1, 3)]
+    exact = [commit_as("a", epoch + 1, 3, version=6), commit_as("a", epoch, 3, version=6, group="missing")]
     member.epoch = -1
     member.beat()
     errors += [commit_as("a", epoch, 4)]
@@ -163,7 +165,7 @@ def a_fenced_consumer_cannot_commit_in_a_transaction(cluster: Cluster) -> list[s
     errors += [commit_as("a", epoch, 5), send("EndTxn", {"Committed": False}, 5)]
     expected = [0, 0, 0, 0, Code.ILLEGAL_GENERATION, Code.UNKNOWN_MEMBER_ID, Code.ILLEGAL_GENERATION, 0]
     wait_until(lambda: committed(cluster, "g") == [1], "only the first transaction's offset is committed")
-    return difference("the errors", errors, expected)
+    return difference("the errors", errors + exact, [*expected, Code.STALE_MEMBER_EPOCH, Code.GROUP_ID_NOT_FOUND])
 
 
 @scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", settings=SETTINGS)

@@ -1,5 +1,5 @@
 /* Consumer groups (KIP-848) as their members see them. The expected epochs, assignments and hashes are those of Apache
- * Kafka 4.3.1. */
+ * Kafka. */
 #include "tests/unit/core/group/consumer_world.h"
 
 static int16_t consumer_commit(struct world *world, const struct client *client, int32_t epoch, int32_t partition)
@@ -150,6 +150,49 @@ static void a_static_member_gets_its_partitions_back_without_a_rebalance(void **
     all[0].epoch = next.epoch;
     assert_int_equal(beat_once(world, &all[0]), KAFKA_ERROR_FENCED_INSTANCE_ID);
     assert_listed(world, "consumer Stable");
+    check_replay(world);
+}
+
+static void a_static_member_returns_to_a_full_group(void **state)
+{
+    struct world *world = *state;
+    struct client a = {.id = "a", .topics = "0", .instance_id = "x"},
+                  b = {.id = "b", .topics = "0", .instance_id = "y"};
+    topic_set(world, 0, 1);
+    ((struct broker_config *)(uintptr_t)world->catalog.image->config)->group_consumer_max_size = 1;
+    beat_once(world, &a);
+    a.epoch = -2;
+    beat_once(world, &a);
+    assert_int_equal(beat_once(world, &b), KAFKA_ERROR_GROUP_MAX_SIZE_REACHED);
+    b.instance_id = "x";
+    assert_int_equal(beat_once(world, &b), KAFKA_ERROR_NONE);
+    assert_int_equal(b.owned, 0x1);
+}
+
+static void another_preferred_assignor_starts_a_rebalance(void **state)
+{
+    struct world *world = *state;
+    struct client a = {.id = "a", .topics = "0"};
+    topic_set(world, 0, 1);
+    beat_once(world, &a);
+    a.assignor = "uniform"; /* the default */
+    beat_all(world, &a, 1);
+    assert_int_equal(a.epoch, 2);
+    a.assignor = "range";
+    beat_all(world, &a, 1);
+    assert_int_equal(a.epoch, 3);
+}
+
+static void the_first_member_of_an_emptied_group_gets_its_partitions_at_once(void **state)
+{
+    struct world *world = *state;
+    struct client a = {.id = "a", .topics = "0"}, b = {.id = "b", .topics = "0"};
+    topic_set(world, 0, 2);
+    beat_once(world, &a);
+    a.epoch = -1;
+    beat_once(world, &a);
+    beat_once(world, &b);
+    assert_true(b.epoch == 4 && b.owned == 0x3);
     check_replay(world);
 }
 
@@ -560,6 +603,9 @@ int main(void)
         CASE(a_member_that_is_silent_or_does_not_revoke_is_removed),
         CASE(an_old_epoch_commits_only_partitions_that_the_member_had_then),
         CASE(a_static_member_gets_its_partitions_back_without_a_rebalance),
+        CASE(a_static_member_returns_to_a_full_group),
+        CASE(another_preferred_assignor_starts_a_rebalance),
+        CASE(the_first_member_of_an_emptied_group_gets_its_partitions_at_once),
         CASE(a_regular_expression_follows_the_topics),
         CASE(a_member_whose_new_expression_matches_nothing_leaves_its_partitions_to_others),
         CASE(a_large_assignment_is_computed_by_a_job_while_members_come_and_go),

@@ -146,6 +146,7 @@ static void deleting_the_group_deletes_its_state(void **state)
     assert_int_equal(state_epoch(&jobs, 0), 2);
     leave(&a);
     assert_string_equal(fixture_text(describe().group_state), "Empty");
+    assert_int_equal(describe().assignment_epoch, describe().group_epoch);
     assert_int_equal(fixture_commit("", -1, &jobs, 0), KAFKA_ERROR_GROUP_ID_NOT_FOUND);
     assert_int_equal(fixture_delete_group(), KAFKA_ERROR_NONE);
     fixture_restart();

@@ -174,7 +174,7 @@ static int16_t check_transactional_commit(const char *member, int32_t epoch, con
     assert_int_equal(groups_enter(broker_control(handler.host.broker)->control->groups, fixture_group, &machine),
                      KAFKA_ERROR_NONE);
     int16_t error =
-        streams_group_type.check_commit(modern_find(machine, GROUP_TYPE_STREAMS, fixture_group), &commit, 5);
+        streams_group_type.check_commit(modern_find(machine, GROUP_TYPE_STREAMS, fixture_group), &commit, 6);
     groups_leave(machine);
     return error;
 }
@@ -203,8 +203,8 @@ static void a_task_moves_only_after_its_owner_has_given_it_up(void **state)
     assert_int_equal(fixture_commit("a", old_epoch + 9, &lines, 0), KAFKA_ERROR_STALE_MEMBER_EPOCH);
     assert_int_equal(fixture_commit("", -1, &lines, 0), KAFKA_ERROR_UNKNOWN_MEMBER_ID);
     assert_int_equal(check_transactional_commit("a", old_epoch, &lines, 0), KAFKA_ERROR_NONE);
-    assert_int_equal(check_transactional_commit("a", old_epoch, &lines, 1), KAFKA_ERROR_ILLEGAL_GENERATION);
-    assert_int_equal(check_transactional_commit("a", old_epoch + 9, &lines, 0), KAFKA_ERROR_ILLEGAL_GENERATION);
+    assert_int_equal(check_transactional_commit("a", old_epoch, &lines, 1), KAFKA_ERROR_STALE_MEMBER_EPOCH);
+    assert_int_equal(check_transactional_commit("a", old_epoch + 9, &lines, 0), KAFKA_ERROR_STALE_MEMBER_EPOCH);
 
     struct member behind = *a;
     behind.request.member_epoch = old_epoch;
