@@ -88,7 +88,9 @@ static struct verdict quotas_check_value(struct arena *arena, const struct quota
     int kind = quota_kind_named(op->key);
     if (kind < 0 || (kind == QUOTA_CONNECTION) != entity->has[QUOTA_IP])
         return QUOTAS_INVALID(arena, "Invalid configuration key %.*s", SLICE_ARG(op->key));
-    if (isnan(op->value) || op->value <= 0)
+    if (!isfinite(op->value))
+        return QUOTAS_INVALID(arena, "Quota %s must be a finite number", quota_keys[kind]);
+    if (op->value <= 0)
         return QUOTAS_INVALID(arena, "Quota %s must be greater than 0", quota_keys[kind]);
     if (kind == QUOTA_REQUEST || kind == QUOTA_MUTATION)
         return GOOD;

@@ -487,6 +487,7 @@ func scripted() []step {
 	add("CreatePartitions fewer", grow("plain", 1, false))
 	add("CreatePartitions same", grow("plain", 2, false))
 	add("CreatePartitions validate", grow("plain", 5, true))
+	add("CreatePartitions too many", grow("plain", 20000, true))
 	add("CreatePartitions absent", grow("absent", 5, false))
 	trim := func(topic string, offset int64) func(b *broker) message {
 		return func(b *broker) message {

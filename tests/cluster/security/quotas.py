@@ -78,6 +78,7 @@ ALTERATIONS: list[list[wire.Fields]] = [
     [entry([], (PRODUCE, 1)), entry([("user", "")], (PRODUCE, 1)), entry([("group", "g")], (PRODUCE, 1))],
     [entry([("ip", "192.0.2.1"), *ALICE], (PRODUCE, 1)), entry([("ip", "not a host")], ("connection_creation_rate", 1))],
     *([entry(ALICE, (PRODUCE, value))] for value in (0.0, -1, 1.5, 1e30)),
+    *([entry(ALICE, (MUTATE, float(value)))] for value in ("nan", "inf", "-inf")),
     *([entry([("ip", "192.0.2.2")], ("connection_creation_rate", value))] for value in (0.5, 3e9)),
     [entry(ALICE, ("unknown", 1)), entry([("ip", None)], (PRODUCE, 1)), entry([("user", "b")], ("connection_creation_rate", 1))],
     [entry([("user", "half")], (PRODUCE, 10), (FETCH, -1))],
