@@ -125,6 +125,12 @@ class Security:
         cluster.client_options += ["--timeout", "30000"]  # every connection of a command needs a handshake and a login
         cluster.client_settings = self.librdkafka("admin")
 
+    def use_plain_for_loads(self) -> None:
+        """Apache Kafka refuses the SCRAM nonce of librdkafka 2.0.2."""
+        self.cluster.settings["listener.name.broker.sasl.enabled.mechanisms"] += ",PLAIN"
+        self.cluster.settings["listener.name.broker.plain.sasl.jaas.config"] = jaas("PLAIN", "node", is_server=True)
+        self.cluster.client_settings["sasl.mechanism"] = "PLAIN"
+
     def run(self, properties: dict[str, str], *words: str, text: str | None = None) -> subprocess.CompletedProcess[str]:
         """A command with other client properties than the admin's."""
         path = write_properties(self.folder / "other.properties", properties)

@@ -1,4 +1,5 @@
 import java.io.BufferedReader;
+import java.io.FileReader;
 import java.io.InputStreamReader;
 import java.time.Duration;
 import java.util.*;
@@ -20,13 +21,15 @@ import org.apache.kafka.streams.kstream.Consumed;
 /**
  * The Java client of migration.py. It reads one command per line, prints the result, and then a line "done".
  *
- * <p>Arguments: the PLAINTEXT address, the SASL_PLAINTEXT address, a seed, a directory for Kafka Streams.
+ * <p>Arguments: the PLAINTEXT address, the SASL_PLAINTEXT address, a seed, a directory for Kafka Streams, and for a secured
+ * cluster a file with client properties.
  */
 public class Migration {
     private static final String STRINGS = "org.apache.kafka.common.serialization.String";
     private static final String DATA = "data";
     private static String plain, sasl, streamsDirectory;
     private static Random random;
+    private static final Properties security = new Properties();
     private static final TreeSet<String> lines = new TreeSet<>();
 
     public static void main(String[] arguments) throws Exception {
@@ -34,6 +37,8 @@ public class Migration {
         sasl = arguments[1];
         random = new Random(Long.parseLong(arguments[2]));
         streamsDirectory = arguments[3];
+        if (arguments.length > 4)
+            security.load(new FileReader(arguments[4]));
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
         for (String line; (line = input.readLine()) != null; ) {
             String[] words = line.split(" ");
@@ -44,6 +49,10 @@ public class Migration {
                     case "security" -> createSecurity(admin);
                     case "modern" -> createModern(admin);
                     case "config" -> set(admin, ConfigResource.Type.valueOf(words[1]), words[2], words[3], words[4]);
+                    case "acl" -> admin.createAcls(List.of(new AclBinding(new ResourcePattern(ResourceType.TOPIC, words[3], PatternType.LITERAL),
+                            new AccessControlEntry(words[2], words[4], AclOperation.ALL, AclPermissionType.valueOf(words[1]))))).all().get();
+                    case "elect" -> electPreferredLeaders(admin);
+                    case "reject" -> reject(words[1], words[2]);
                     case "consume" -> consume(words[1], words[2], Integer.parseInt(words[3]), words.length > 4);
                     case "transact" -> transact(words[1], words[2]);
                     case "end" -> admin.listOffsets(Map.of(new TopicPartition(words[1], 0), OffsetSpec.latest())).all().get()
@@ -67,6 +76,7 @@ public class Migration {
                 "retry.backoff.max.ms", "100", "fetch.max.wait.ms", "50"));
         for (int i = 0; i < pairs.length; i += 2)
             all.put(pairs[i], pairs[i + 1]);
+        security.forEach((key, value) -> all.put((String) key, value));
         return all;
     }
 
@@ -96,9 +106,10 @@ public class Migration {
     // ---- what is stored ---------------------------------------------------------------------------------------------
 
     private static void createTopics(Admin admin) throws Exception {
-        List<NewTopic> topics = new ArrayList<>(List.of(new NewTopic(DATA, 2, (short) 1)));
+        short replicas = (short) admin.describeCluster().nodes().get().size();
+        List<NewTopic> topics = new ArrayList<>(List.of(new NewTopic(DATA, 2, replicas)));
         for (int i = 0; i < 6; i++)
-            topics.add(new NewTopic("topic-" + i, 1 + random.nextInt(3), (short) 1).configs(any(Map.of(),
+            topics.add(new NewTopic("topic-" + i, 1 + random.nextInt(3), replicas).configs(any(Map.of(),
                     Map.of("cleanup.policy", "compact", "delete.retention.ms", "" + random.nextInt(1 << 30)),
                     Map.of("retention.ms", "-1", "compression.type", "zstd", "leader.replication.throttled.replicas", "*"))));
         admin.createTopics(topics).all().get();
@@ -149,7 +160,6 @@ public class Migration {
     private static void createModern(Admin admin) throws Exception {
         set(admin, ConfigResource.Type.GROUP, "shared", "share.auto.offset.reset", "earliest");
         set(admin, ConfigResource.Type.GROUP, "unused", "consumer.session.timeout.ms", "" + (45000 + random.nextInt(9000)));
-        set(admin, ConfigResource.Type.CLIENT_METRICS, "subscription", "interval.ms", "" + (60000 + random.nextInt(9000)));
         try (KafkaShareConsumer<String, String> consumer = new KafkaShareConsumer<>(settings("group.id", "shared"))) {
             consumer.subscribe(List.of(DATA));
             await("the share group", () -> !consumer.poll(Duration.ofMillis(100)).isEmpty());
@@ -160,6 +170,7 @@ public class Migration {
         Properties properties = new Properties();
         properties.putAll(Map.of("bootstrap.servers", plain, "application.id", "streamed", "group.protocol", "streams",
                 "state.dir", streamsDirectory));
+        properties.putAll(security);
         try (KafkaStreams streams = new KafkaStreams(builder.build(), properties)) {
             streams.setUncaughtExceptionHandler(error -> {
                 error.printStackTrace();
@@ -202,6 +213,39 @@ public class Migration {
         }
     }
 
+    /** Writes a record to each partition and prints their values. The share group with the topic's name rejects them. */
+    private static void reject(String topic, String prefix) throws Exception {
+        try (KafkaProducer<String, String> producer = new KafkaProducer<>(settings())) {
+            for (PartitionInfo info : producer.partitionsFor(topic)) {
+                lines.add(prefix + info.partition());
+                producer.send(new ProducerRecord<>(topic, info.partition(), "key", prefix + info.partition())).get();
+            }
+        }
+        Set<String> left = new HashSet<>(lines);
+        try (KafkaShareConsumer<String, String> consumer =
+                new KafkaShareConsumer<>(settings("group.id", topic, "share.acknowledgement.mode", "explicit"))) {
+            consumer.subscribe(List.of(topic));
+            await("the records to reject", () -> {
+                consumer.poll(Duration.ofMillis(100)).forEach(record -> consumer.acknowledge(record, AcknowledgeType.REJECT));
+                consumer.commitSync().forEach((partition, error) -> {
+                    if (error.isEmpty())
+                        left.remove(prefix + partition.partition());
+                });
+                return left.isEmpty();
+            });
+        }
+    }
+
+    /** Returns when all replicas are in sync and the preferred ones lead. */
+    private static void electPreferredLeaders(Admin admin) throws Exception {
+        await("the preferred leaders", () -> {
+            admin.electLeaders(ElectionType.PREFERRED, null).partitions().get();
+            Thread.sleep(300);
+            return allTopics(admin).stream().flatMap(topic -> topic.partitions().stream())
+                    .allMatch(info -> info.isr().size() == info.replicas().size() && info.replicas().get(0).equals(info.leader()));
+        });
+    }
+
     // ---- what can be described --------------------------------------------------------------------------------------
 
     private static void describe(Admin admin, boolean isModern) throws Exception {
@@ -215,25 +259,38 @@ public class Migration {
         try (Admin owner = authenticatedAdmin()) {
             owner.describeDelegationToken().delegationTokens().get().forEach(token -> lines.add("token " + token.tokenInfo() + " " + token.hmacAsBase64String()));
         }
-        List<ConfigResource> resources = new ArrayList<>(admin.listConfigResources().all().get());
+        List<ConfigResource> resources = new ArrayList<>();
+        List<Integer> brokers = admin.describeCluster().nodes().get().stream().map(Node::id).toList();
+        if (isModern) {
+            resources.addAll(admin.listConfigResources().all().get());
+        } else { // Kafka 3.9 cannot list them
+            brokers.forEach(id -> resources.add(new ConfigResource(ConfigResource.Type.BROKER, "" + id)));
+            allTopics(admin).forEach(topic -> resources.add(new ConfigResource(ConfigResource.Type.TOPIC, topic.name())));
+        }
         resources.removeIf(resource -> resource.type() == ConfigResource.Type.BROKER_LOGGER);
         resources.add(new ConfigResource(ConfigResource.Type.BROKER, ""));
         admin.describeConfigs(resources).all().get().forEach((resource, config) -> config.entries().forEach(entry ->
                 lines.add("config " + resource + " " + entry.name() + "=" + entry.value() + " " + entry.source())));
         // Not isCordoned: Kafka 4.3 sets it only when cordoned.log.dirs changes while it runs. The key itself is compared.
-        admin.describeLogDirs(List.of(1)).allDescriptions().get().get(1).forEach((path, directory) ->
-                directory.replicaInfos().keySet().forEach(partition -> lines.add("replica " + partition + " in " + path)));
+        admin.describeLogDirs(brokers).allDescriptions().get().values().forEach(directories -> directories.forEach((path, directory) ->
+                directory.replicaInfos().keySet().forEach(partition -> lines.add("replica " + partition + " in " + path))));
         describeTopics(admin);
         describeGroups(admin, isModern);
         List<String> ids = admin.listTransactions().all().get().stream().map(TransactionListing::transactionalId).toList();
         admin.describeTransactions(ids).all().get().forEach((id, description) -> lines.add("transaction " + id + " " + description));
     }
 
+    private static Collection<TopicDescription> allTopics(Admin admin) throws Exception {
+        return admin.describeTopics(admin.listTopics(new ListTopicsOptions().listInternal(true)).names().get()).allTopicNames().get().values();
+    }
+
     private static void describeTopics(Admin admin) throws Exception {
-        Set<String> names = admin.listTopics(new ListTopicsOptions().listInternal(true)).names().get();
         List<TopicPartition> partitions = new ArrayList<>();
-        for (TopicDescription topic : admin.describeTopics(names).allTopicNames().get().values()) {
-            lines.add("topic " + topic.topicId() + " " + topic);
+        for (TopicDescription topic : allTopics(admin)) {
+            lines.add("topic " + topic.name() + " " + topic.topicId() + " " + topic.isInternal() + " " + topic.authorizedOperations());
+            for (TopicPartitionInfo info : topic.partitions()) // an ISR is in the order in which its members have joined
+                lines.add("partition " + topic.name() + " " + Arrays.asList(info.partition(), info.leader(), info.replicas(),
+                        info.isr().stream().map(Node::id).sorted().toList(), info.elr(), info.lastKnownElr()));
             for (TopicPartitionInfo info : topic.isInternal() ? List.<TopicPartitionInfo>of() : topic.partitions())
                 partitions.add(new TopicPartition(topic.name(), info.partition()));
         }
@@ -250,7 +307,7 @@ public class Migration {
     private static void describeGroups(Admin admin, boolean isModern) throws Exception {
         for (GroupListing listing : admin.listGroups().all().get()) {
             String id = listing.groupId();
-            GroupType type = listing.type().orElseThrow();
+            GroupType type = isModern ? listing.type().orElseThrow() : listing.type().orElse(GroupType.CLASSIC);
             lines.add("group " + id + " " + type + " " + (type == GroupType.SHARE ? admin.describeShareGroups(List.of(id)).all()
                     : type == GroupType.STREAMS ? admin.describeStreamsGroups(List.of(id),
                             new DescribeStreamsGroupsOptions().includeAuthorizedOperations(true)).all()

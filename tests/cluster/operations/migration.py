@@ -7,14 +7,18 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 from pathlib import Path
 
+from tests.harness.checks import difference, must
+from tests.harness.load import Load
 from tests.harness.migration import switch
-from tests.harness.nodes import JAVA, Cluster, Node, end_with_parent, wait_for
+from tests.harness.nodes import JAVA, LATE_FENCING, OLDEST_KAFKA, PREVIOUS_KAFKA, Cluster, Node, end_with_parent, wait_for
 from tests.harness.ports import free_port
 from tests.harness.programs import compile_java
-from tests.harness.scenario import Tier, scenario
+from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.secure import Security, secure
 
 SEED = os.environ.get("RINGMAIN_SEED", "1")
 SETTINGS = {
@@ -53,6 +57,7 @@ class Client:
     def __init__(self, cluster: Cluster, sasl_address: str) -> None:
         folder = compile_java(cluster, "Migration")
         command = [*JAVA[:-1], f"{JAVA[-1]}:{folder}", "Migration", cluster.node(1).address, sasl_address, SEED, folder]
+        command += cluster.client_options[1:2]
         self.errors = cluster.folder / "client.log"
         with self.errors.open("w") as log:
             self.process = subprocess.Popen(
@@ -91,7 +96,7 @@ def settled_description(client: Client, level: str) -> set[str]:
     """Coordinators load, and a broker applies changes, some time after the request that caused them has returned."""
     last: list[str] = []
     for _ in range(20):
-        now = client.run(f"describe {level}")
+        now = [line for line in client.run(f"describe {level}") if not CHANGING.match(line)]
         if now == last:
             return set(now)
         last = now
@@ -174,6 +179,7 @@ def round_trip(cluster: Cluster, level: str, *format_options: str) -> list[str]:
     expected: dict[str, list[str]] = {}
     if level == "modern":
         client.run(f"config BROKER 1 cordoned.log.dirs {directories[1]}")
+        client.run("config CLIENT_METRICS subscription interval.ms 61234")
         expected |= {"client-metrics": ["subscription"]}
     before = settled_description(client, level)
     problems = check_preflight(cluster, expected)
@@ -191,12 +197,12 @@ def round_trip(cluster: Cluster, level: str, *format_options: str) -> list[str]:
             problems.append(f"Apache Kafka does not have the offsets that {group} committed under Ringmain")
     client.run("transact ours ours")
     after = settled_description(client, level)
-    problems += [f"lost: {line}" for line in sorted(before - after) if "ours" not in line]
-    problems += [f"new: {line}" for line in sorted(after - before) if "ours" not in line]
+    problems += [change for change in changes(before, after) if "ours" not in change]
     return [*problems, f"the seed was {SEED}"] if problems else []
 
 
 @scenario(Tier.CI, nodes="Abc", settings=SETTINGS, start=False)
+@scenario(Tier.ALL, nodes="Abc", settings=SETTINGS, start=False, kafka=PREVIOUS_KAFKA)
 def apache_describes_the_same_after_ringmain(cluster: Cluster) -> list[str]:
     return round_trip(cluster, "modern")
 
@@ -204,6 +210,93 @@ def apache_describes_the_same_after_ringmain(cluster: Cluster) -> list[str]:
 @scenario(Tier.CI, nodes="Abc", settings=SETTINGS, start=False)
 def apache_describes_the_same_at_an_old_metadata_version(cluster: Cluster) -> list[str]:
     return round_trip(cluster, "old", "--release-version", "3.6")
+
+
+@scenario(Tier.ALL, nodes="Abc", settings=SETTINGS, start=False, kafka=OLDEST_KAFKA)
+def apache_3_describes_the_same_after_ringmain(cluster: Cluster) -> list[str]:
+    return round_trip(cluster, "old")
+
+
+THREE_NODES = SETTINGS | {key: "3" for key in SETTINGS if key.endswith("replication.factor")} | LATE_FENCING | {
+    "min.insync.replicas": "2",
+    "delegation.token.secret.key": "secret",
+    "initial.broker.registration.timeout.ms": "180000",
+}
+# What the load and the checks of each stage change, and the groups whose static members expire.
+CHANGING = re.compile(r"(bound|producer|group) (load|jobs|dlq\.jobs|allowed|ours)\b")
+
+
+def create_rules_and_queue(cluster: Cluster, client: Client) -> None:
+    for topic, denied_hosts in (("denied", "127.0.0.0/8"), ("allowed", "192.0.2.0/24")):
+        cluster.create(topic)
+        client.run(f"acl ALLOW User:alice {topic} *")
+        client.run(f"acl DENY User:alice {topic} {denied_hosts}")
+    # Each broker leads one partition, and sends its dead letters to the next broker.
+    must(cluster, "topic", "create", "jobs", "--replica-assignment", "1:2:3,2:3:1,3:1:2")
+    must(cluster, "topic", "create", "dlq.jobs", "--replica-assignment", "2:3:1,3:1:2,1:2:3")
+    client.run("config TOPIC dlq.jobs errors.deadletterqueue.group.enable true")
+    client.run("config GROUP jobs share.auto.offset.reset earliest")
+    client.run("config GROUP jobs errors.deadletterqueue.topic.name dlq.jobs")
+    client.run("config GROUP jobs errors.deadletterqueue.copy.record.enable true")
+
+
+def check_stage(security: Security, client: Client, load: Load, rejected: list[str]) -> list[str]:
+    """Every broker applies the CIDR rules and writes dead letters. `rejected` collects the records of all stages."""
+    cluster, alice = security.cluster, security.client("alice")
+    stage = "".join(node.plan.kind for node in cluster.nodes)
+    client.run("elect")
+    problems = [] if load.makes_progress(90) else ["the producer has stopped"]
+    for node in cluster.brokers:
+        cluster.excluded = [other for other in cluster.brokers if other is not node]
+        listed = json.loads(security.run(alice, "topic", "list", "--json").stdout)
+        problems += difference(f"the topics that node {node.id} shows to alice", listed, ["allowed"])
+    cluster.excluded = []
+    for topic, status in (("allowed", 0), ("denied", 1)):
+        done = security.run(alice, "produce", topic, text="record\n")
+        problems += difference(f"the exit status when alice writes to {topic} ({done.stderr})", done.returncode, status)
+
+    def dead_letters() -> set[str]:
+        return set(must(cluster, "consume", "dlq.jobs", "--exit").split())
+
+    rejected += client.run(f"reject jobs {len(rejected)}-{stage}-")
+    if not wait_for(lambda: dead_letters() == set(rejected), 60, 1):
+        problems.append(f"the dead letters are {sorted(dead_letters())}, not {rejected}")
+    return [f"with the nodes {stage}: {problem}" for problem in problems]
+
+
+def changes(before: set[str], after: set[str]) -> list[str]:
+    return [f"{'lost' if line in before else 'new'}: {line}" for line in sorted(before ^ after)]
+
+
+def without_static_settings(lines: set[str]) -> set[str]:
+    """The two implementations do not have the same keys and defaults."""
+    return {line for line in lines if not line.endswith((" DEFAULT_CONFIG", " STATIC_BROKER_CONFIG"))}
+
+
+@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", settings=THREE_NODES, start=False, seconds=1800)
+def secured_cluster_keeps_its_cidr_rules_and_dead_letter_queue(cluster: Cluster) -> list[str]:
+    """At Apache Kafka's default levels, node by node to Ringmain and back, under load and with unchanged settings."""
+    security = secure(cluster, "SASL_SSL/SCRAM-SHA-512", "SSL")
+    security.use_plain_for_loads()
+    cluster.start()
+    client = Client(cluster, cluster.node(1).address)
+    create_rules_and_queue(cluster, client)
+    cluster.create("load", partitions=3)
+    fill(client, "modern")
+    cluster.client_settings |= {"linger.ms": "100", "queue.buffering.max.messages": "300"}  # at most 3,000 records a second
+    load = Load(cluster, "load", 3)
+    rejected: list[str] = []
+    problems = check_stage(security, client, load, rejected) + check_preflight(cluster, {})
+    described = [settled_description(client, "modern")]
+    for kind in "RA":
+        for node in cluster.nodes:
+            switch(node, kind, node.settings)
+            problems += check_stage(security, client, load, rejected)
+        described.append(settled_description(client, "modern"))
+    before, between, after = described
+    problems += [f"nothing was stored of {kind}" for kind in ALWAYS_STORED - {line.split()[0] for line in before}]
+    problems += [f"under Ringmain, {change}" for change in changes(without_static_settings(before), without_static_settings(between))]
+    return problems + changes(before, after) + load.stop() + security.leaks()
 
 
 @scenario(Tier.ALL, nodes="Abc,Rb")

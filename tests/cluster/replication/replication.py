@@ -8,7 +8,7 @@ import subprocess
 import time
 
 from tests.harness.load import Load
-from tests.harness.nodes import MANY_SHARDS, STABLE_LEADERS, Cluster, Plan, wait_for
+from tests.harness.nodes import MANY_SHARDS, OLDEST_KAFKA, PREVIOUS_KAFKA, STABLE_LEADERS, Cluster, Plan, wait_for
 from tests.harness.scenario import Need, Skip, Tier, scenario
 from tests.harness.stalls import TimingProblem
 from tests.harness.topics import compare, produce, records, try_create
@@ -322,6 +322,8 @@ def rolling_restart_under_load(cluster: Cluster) -> list[str]:
 
 @scenario(Tier.ALL)
 @scenario(Tier.CI, nodes="Abc,Rbc,Rbc")
+@scenario(Tier.ALL, nodes="Rc,Rb,Rb,Ab", kafka=PREVIOUS_KAFKA)
+@scenario(Tier.ALL, nodes="Rc,Rb,Rb,Ab", kafka=OLDEST_KAFKA)
 def replicas_are_identical(cluster: Cluster) -> list[str]:
     """Compressed, transactional, in many batches."""
     cluster.create("equal", "--config", "segment.bytes=1048576")
@@ -377,6 +379,8 @@ def interrupted_drain_is_resumed(cluster: Cluster) -> list[str]:
 
 @scenario(Tier.ALL, needs=[Need.KAFKA, Need.LIBRDKAFKA], seconds=900)
 @scenario(Tier.CI, needs=[Need.KAFKA, Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", seconds=900)
+@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", seconds=900, kafka=PREVIOUS_KAFKA)
+@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", seconds=900, kafka=OLDEST_KAFKA)
 def migration_to_the_other_implementation_and_back(cluster: Cluster) -> list[str]:
     """Ringmain's nodes become Apache's and the other way round, one at a time and under load, on the same directories."""
     cluster.create("kind", "--config", "min.insync.replicas=2", partitions=3)

@@ -171,10 +171,7 @@ def move(cluster: Cluster, node: Node, kind: str, check: Callable[[], list[str]]
 def secured_apache_cluster_moves_node_by_node(cluster: Cluster) -> list[str]:
     """With unchanged files: SASL_SSL, SCRAM users, ACLs and quotas. The first node then moves back."""
     security = secure(cluster, "SASL_SSL/SCRAM-SHA-512", "SSL")
-    # Apache Kafka refuses the SCRAM nonce of librdkafka 2.0.2, so the producer logs in with PLAIN.
-    cluster.settings["listener.name.broker.sasl.enabled.mechanisms"] += ",PLAIN"
-    cluster.settings["listener.name.broker.plain.sasl.jaas.config"] = jaas("PLAIN", "node", is_server=True)
-    cluster.client_settings["sasl.mechanism"] = "PLAIN"
+    security.use_plain_for_loads()
     cluster.start()
     cluster.create("orders", partitions=3)
     cluster.create("load", "--config", "min.insync.replicas=2", partitions=3)
