@@ -1,6 +1,7 @@
 #include "core/config/ignored_records.h"
 #include "core/config/internal.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -307,8 +308,22 @@ static bool check_list(const struct config_key *key, struct slice value, const c
     return true;
 }
 
+/* An item that can match no topic would silently leave the intended topics out of the audit log. */
+static bool are_topic_patterns(const char *text)
+{
+    for (struct slice item; config_next_item(&text, &item);)
+        for (size_t i = 0; i < item.length; i++) {
+            uint8_t c = item.data[i];
+            if (!isalnum(c) && c != '.' && c != '_' && c != '-' && (c != '*' || i + 1 < item.length))
+                return false;
+        }
+    return true;
+}
+
 static bool check_text(const struct config_key *key, struct slice value, const char *text, char why[CONFIG_WHY_SIZE])
 {
+    if (strcmp(key->name, "ringmain.audit.topics") == 0 && !are_topic_patterns(text))
+        return refuse(key, value, why, "Each entry must be a topic name, or a prefix followed by *: salaries,pay-*");
     if (key->type == CONFIG_LIST)
         return check_list(key, value, text, why);
     if (key->check == CONFIG_SET && !in_set(key, value))

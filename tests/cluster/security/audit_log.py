@@ -1,4 +1,4 @@
-"""The audit log of a broker and of its controller (docs/audit-log.md)."""
+"""The audit log of a broker and of its controller (docs/audit-log.md), and address ranges in ACLs."""
 
 from __future__ import annotations
 
@@ -87,6 +87,31 @@ def audit_log_and_address_ranges_apply_to_the_console(cluster: Cluster) -> list[
 
 def wait_for_records(node: Node, status: int) -> None:
     assert wait_for(lambda: get(node, "/api/records?name=orders&partition=0")[0] == status, PATIENCE_S)
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SMALL)
+def audit_log_refuses_a_selection_that_can_match_no_topic(cluster: Cluster) -> list[str]:
+    select = ("config", "alter", "broker", "", "--set")
+    for topics in ("salaries;orders", "salaries orders", "orders,*-eu", "^pay-.*"):
+        done = cluster.run(*select, f"ringmain.audit.topics={topics}")
+        assert done.returncode == 1 and "must be a topic name" in done.stderr, done
+    cluster.run(*select, "ringmain.audit.topics=EU.orders_2, pay-*,*").check_returncode()
+    return []
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SMALL | {"authorizer.class.name": AUTHORIZER, "super.users": "User:ANONYMOUS"}, start=False)
+def acl_add_adds_nothing_below_the_level_of_address_ranges(cluster: Cluster) -> list[str]:
+    cluster.format_options = ["--release-version", "4.4-IV0"]
+    cluster.start()
+    rules = ("--allow-principal", "User:alice", "--deny-principal", "User:alice", "--deny-host", LOOPBACK)
+    add = ("acl", "add", *rules, "--operation", "Read", "--topic", "orders")
+    done = cluster.run(*add)
+    assert done.returncode == 1 and done.stdout == "" and "features upgrade" in done.stderr, done
+    wait_for_acls(cluster, 0)
+    cluster.run("features", "upgrade", "--release-version", "4.4-IV1").check_returncode()
+    assert wait_for(lambda: cluster.run(*add).returncode == 0, PATIENCE_S)
+    wait_for_acls(cluster, 2)
+    return []
 
 
 @scenario(Tier.ALL, needs=[Need.KAFKA], nodes="Rbc", settings=SMALL, start=False)

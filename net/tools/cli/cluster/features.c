@@ -1,4 +1,6 @@
 /* `ringmain features`: shows and changes the finalized feature levels of a cluster (KIP-584, KIP-778). */
+#include "net/tools/cli/cluster/features.h"
+
 #include "core/wire/error.h"
 #include "io/base/duration.h"
 #include "net/tools/cli/admin_commands.h"
@@ -63,6 +65,20 @@ static const char *features_level_text(struct slice name, int16_t level, char te
 {
     snprintf(text, FEATURES_LEVEL_BYTES, "%d", level);
     return features_release_of(name, level) != NULL ? features_release_of(name, level) : text;
+}
+
+bool features_require(struct cli *cli, const char *release, const char *what)
+{
+    struct api_versions_response versions;
+    struct slice name = SLICE_LITERAL(METADATA_VERSION_FEATURE);
+    char text[FEATURES_LEVEL_BYTES];
+    if (!features_read(cli, &versions))
+        return false;
+    int16_t level = features_finalized(&versions, name);
+    return level >= format_release(release) ||
+           cli_error("%s needs metadata.version %s, but the cluster has %s. Upgrade all nodes, and then run: "
+                     "ringmain features upgrade",
+                     what, release, features_level_text(name, level, text));
 }
 
 static void features_describe(const struct features *features)

@@ -1,5 +1,7 @@
 /* `ringmain acl list|add|remove`. Each prints the ACLs that it found, added or removed. */
+#include "core/meta/acl_host.h"
 #include "core/wire/error.h"
+#include "net/tools/cli/cluster/features.h"
 #include "net/tools/cli/security/access.h"
 #include "net/tools/cli/security/acl_selection.h"
 
@@ -78,6 +80,16 @@ static bool acl_list(struct cli *cli, struct acl_bindings filters, const char *h
     return true;
 }
 
+/* An older controller stores a range that matches no client. A current one below that level refuses it, but adds the
+ * other ACLs of the request. Either way, an ALLOW would apply without the DENY that was given with it. */
+static bool acl_check_ranges(struct cli *cli, struct acl_bindings acls)
+{
+    for (int32_t i = 0; i < acls.count; i++)
+        if (acl_host_is_range(acls.items[i].host))
+            return features_require(cli, "4.4-IV1", "An address range");
+    return true;
+}
+
 static bool acl_add(struct cli *cli, struct acl_bindings acls)
 {
     typedef struct create_acls_request_acl_creation creation;
@@ -94,7 +106,7 @@ static bool acl_add(struct cli *cli, struct acl_bindings acls)
                                                 .host = acls.items[i].host,
                                                 .operation = acls.items[i].operation,
                                                 .permission_type = acls.items[i].permission};
-    if (!cli_call(cli, CLIENT_ANY_BROKER, API_CREATE_ACLS, &request, &response))
+    if (!acl_check_ranges(cli, acls) || !cli_call(cli, CLIENT_ANY_BROKER, API_CREATE_ACLS, &request, &response))
         return false;
     if (response.results.count != acls.count)
         return cli_unfit("CreateAcls");
