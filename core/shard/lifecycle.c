@@ -422,6 +422,8 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
             err = open_log(data, partition, path, &place);
         partition->_cleaner.offset = place.cleaned_offset;
         come_online(partition, apply, err);
+        if (partition->state == PARTITION_OFFLINE && partition->log == NULL)
+            log_dirs_hold(data->context.dirs, topic_of(partition), partition->index, partition->topic_id);
         return ERR_OK;
     }
     struct partition_task *task = task_new(data, path, false);

@@ -129,6 +129,20 @@ def a_read_names_the_magic_in_an_old_segment(broker: Broker) -> None:
     results.check("the old segment is unchanged", (broker.data / "t-0" / SEGMENT).read_bytes() == content)
 
 
+def an_offline_replica_keeps_its_checkpoints(broker: Broker) -> None:
+    prepare(broker)
+    starts, marker = broker.data / "log-start-offset-checkpoint", broker.data / ".kafka_cleanshutdown"
+    epochs = broker.data / "t-0" / "leader-epoch-checkpoint"
+    starts.write_text("0\n1\nt 0 1\n")
+    marker.unlink()
+    for state, version in (("offline", "1"), ("repaired", "0")):
+        epochs.write_text(version + epochs.read_text()[1:])
+        with broker:
+            assert broker.stop()
+        results.check(f"the {state} replica keeps its log start offset", "t 0 1\n" in starts.read_text(), starts.read_text())
+        results.check(f"{state}: only a recovered directory is marked as clean", marker.exists() == (state == "repaired"))
+
+
 def main() -> int:
     broker = Broker(sys.argv[1], sys.argv[2], *SETTINGS)
     prepare(broker)
@@ -145,6 +159,7 @@ def main() -> int:
         changed = [path for path, content in files.items() if not path.exists() or path.read_bytes() != content]
         results.check(f"a run after a shutdown that was {shutdown} changes none of the files", not changed, changed)
     a_read_names_the_magic_in_an_old_segment(Broker(sys.argv[1], broker.folder / "read", *SETTINGS))
+    an_offline_replica_keeps_its_checkpoints(Broker(sys.argv[1], broker.folder / "repair", *SETTINGS))
     return results.finish()
 
 
