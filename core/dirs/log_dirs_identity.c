@@ -10,6 +10,7 @@
 #include "core/dirs/log_dirs_internal.h"
 #include "core/dirs/file_version.h"
 #include "io/base/prefix.h"
+#include "io/reactor/diag.h"
 
 #include <stdio.h>
 
@@ -58,6 +59,21 @@ static enum err check_meta(struct log_dirs *dirs, struct log_dir *dir, const str
     return ERR_OK;
 }
 
+static void warn_of_unknown_keys(struct io *io, const char *path, const char *text)
+{
+    static const char *const known[] = {"version", "node.id", "broker.id", "cluster.id", "directory.id"};
+    for (const char *line = text; *line != '\0'; line += strcspn(line, "\n")) {
+        line += strspn(line, " \t\r\n");
+        struct slice key = slice_of(line, strcspn(line, "= \t\r\n"));
+        bool is_known = key.length == 0 || *line == '#' || *line == '!';
+        for (size_t i = 0; i < COUNT_OF(known); i++)
+            is_known |= slice_equal_string(key, known[i]);
+        if (!is_known)
+            DIAG(io, DIAG_WARN, "meta.properties has an unknown key, which is dropped when the file is rewritten",
+                 "file=%s key=%.*s", path, SLICE_ARG(key));
+    }
+}
+
 static enum err read_meta(struct log_dirs *dirs, struct fs *fs, struct log_dir *dir, char why[512])
 {
     enum { LIMIT = 64 << 10 };
@@ -72,16 +88,14 @@ static enum err read_meta(struct log_dirs *dirs, struct fs *fs, struct log_dir *
     if (err != ERR_OK)
         return dir->is_blank ? ERR_OK : err;
     err = checkpoint_read_meta(slice_of(data, length), &meta);
-    bool is_newer = err != ERR_OK && file_version_is_newer(path, slice_of(data, length), 2, why);
+    bool is_newer = err != ERR_OK && file_version_is_newer(path, slice_of(data, length), 1, why);
+    if (err == ERR_OK)
+        warn_of_unknown_keys(dirs->io, path, data);
     mem_free(dirs->mem, data, length + 1);
     if (is_newer)
         return ERR_INVALID;
     if (err == ERR_OK)
         return check_meta(dirs, dir, &meta, why);
-    if (err == ERR_UNSUPPORTED) {
-        snprintf(why, 512, "%.400s has version %lld, which this release does not know", path, (long long)meta.version);
-        return ERR_INVALID;
-    }
     snprintf(why, 512,
              "%.200s is not a valid meta.properties file; restore it with the lines version=1, node.id=%d and "
              "cluster.id=%.60s",

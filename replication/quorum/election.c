@@ -3,6 +3,7 @@
 #include "io/base/duration.h"
 #include "replication/quorum/internal.h"
 
+#include "core/wire/text.h"
 #include "io/reactor/diag.h"
 
 #include <jansson.h>
@@ -44,6 +45,22 @@ static void parse_voters(const json_t *list, struct quorum_ids *voters)
         voters->ids[voters->count++] = (int32_t)json_integer_value(json_object_get(json_array_get(list, i), "voterId"));
 }
 
+static void election_warn_of_unknown_keys(struct io *io, const char *path, json_t *root)
+{
+    static const char *const known[] = {"clusterId",        "leaderId",      "leaderEpoch",   "votedId",
+                                        "votedDirectoryId", "appliedOffset", "currentVoters", "data_version"};
+    for (void *at = json_object_iter(root); at != NULL; at = json_object_iter_next(root, at)) {
+        const char *key = json_object_iter_key(at);
+        bool is_known = false;
+        char text[100];
+        for (size_t i = 0; i < COUNT_OF(known); i++)
+            is_known |= strcmp(key, known[i]) == 0;
+        if (!is_known)
+            DIAG(io, DIAG_WARN, "quorum-state has an unknown key, which is dropped when the file is rewritten",
+                 "file=%s key=%s", path, text_quotable(slice_from_string(key), text, sizeof text));
+    }
+}
+
 enum err quorum_read_election(struct quorum *quorum, struct fs *fs, struct quorum_state *state, char why[512])
 {
     enum { LIMIT = 64 << 10 };
@@ -64,6 +81,8 @@ enum err quorum_read_election(struct quorum *quorum, struct fs *fs, struct quoru
     } else if (!parse_election(root, &state->election)) {
         snprintf(why, 512, "%.400s is corrupt; without it this node could vote twice in one epoch", path);
         err = ERR_CORRUPT;
+    } else {
+        election_warn_of_unknown_keys(quorum->io, path, root);
     }
     json_decref(root);
     mem_free(quorum->mem, data, length + 1);

@@ -138,7 +138,7 @@ enum err formatted_put_voters(struct slice listener, const struct formatted_vote
 
 /* ---- reading ----------------------------------------------------------------------------------------------------- */
 
-enum err formatted_check_control(struct slice key, struct slice value, char why[FEATURES_WHY_SIZE])
+const struct wire_schema *formatted_control_schema(uint16_t type)
 {
     static const struct wire_schema *const schemas[] = {
         [CONTROL_LEADER_CHANGE] = &leader_change_message_schema,
@@ -147,19 +147,25 @@ enum err formatted_check_control(struct slice key, struct slice value, char why[
         [CONTROL_KRAFT_VERSION] = &kraft_version_record_schema,
         [CONTROL_VOTERS] = &voters_record_schema,
     };
+    return type < COUNT_OF(schemas) ? schemas[type] : NULL;
+}
+
+enum err formatted_check_control(struct slice key, struct slice value, char why[FEATURES_WHY_SIZE])
+{
     if (key.length < KEY_BYTES)
         return ERR_CORRUPT;
     uint16_t key_version = get_u16(key.data), type = get_u16(key.data + 2);
-    if (key_version != 0 || type >= COUNT_OF(schemas) || schemas[type] == NULL) {
+    const struct wire_schema *schema = formatted_control_schema(type);
+    if (key_version != 0 || schema == NULL) {
         snprintf(why, FEATURES_WHY_SIZE, "this release does not know control record type %d with key version %d", type,
                  key_version);
         return ERR_UNSUPPORTED;
     }
     if (value.length < 2)
         return ERR_CORRUPT;
-    if (get_u16(value.data) > schemas[type]->highest) {
+    if (get_u16(value.data) > schema->highest) {
         snprintf(why, FEATURES_WHY_SIZE, "this release does not know version %d of %s", get_u16(value.data),
-                 schemas[type]->name);
+                 schema->name);
         return ERR_UNSUPPORTED;
     }
     if (type != CONTROL_KRAFT_VERSION)

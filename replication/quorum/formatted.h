@@ -37,5 +37,6 @@ enum err formatted_read_bootstrap(struct slice bytes, struct arena *arena, struc
 /* For a control record of these files, a snapshot or the log. ERR_CORRUPT: it is too short for a type and a version.
  * ERR_UNSUPPORTED: `why` names the type, version or kraft.version that is unknown. */
 enum err formatted_check_control(struct slice key, struct slice value, char why[FEATURES_WHY_SIZE]) MUST_CHECK;
+const struct wire_schema *formatted_control_schema(uint16_t type); /* NULL: the type is unknown */
 
 #endif

@@ -3,6 +3,7 @@
 #include "replication/quorum/internal.h"
 
 #include "core/wire/schema/quorum/quorum_records.h"
+#include "io/reactor/diag.h"
 #include "replication/quorum/formatted.h"
 
 #include <stdio.h>
@@ -108,6 +109,19 @@ static enum err take_voters(struct quorum *quorum, struct slice value, struct ra
     return ERR_OK;
 }
 
+/* The record has passed formatted_check_control. */
+static void voters_warn_of_unknown_tags(struct io *io, const struct batch_record *record, struct arena *arena)
+{
+    const struct wire_schema *schema = formatted_control_schema(get_u16(record->key.data + 2));
+    int16_t version = get_i16(record->value.data);
+    struct wire_skipped skipped;
+    void *message = arena_alloc(arena, schema->root->size);
+    if (message != NULL && wire_decode_whole(schema, version, record->value, arena, message, &skipped) == ERR_OK &&
+        skipped.count > 0)
+        DIAG(io, DIAG_WARN, "a control record has an unknown tagged field, which this node's snapshots omit",
+             "record=%s version=%d tag=%u", schema->name, version, (unsigned)skipped.last_tag);
+}
+
 enum err quorum_note_control(struct quorum *quorum, const struct batch_header *header, const uint8_t *data)
 {
     struct batch_records records;
@@ -134,6 +148,7 @@ enum err quorum_note_control(struct quorum *quorum, const struct batch_header *h
             err = take_voters(quorum, record.value, at, &arena);
         if (err != ERR_OK)
             break;
+        voters_warn_of_unknown_tags(quorum->io, &record, &arena);
     }
     arena_fini(&arena);
     return err == ERR_NOT_FOUND ? ERR_OK : err;

@@ -120,16 +120,23 @@ def levels_unknown_records_and_files_stop_the_start(cluster: Cluster) -> list[st
         expect_refusal(node, snapshot, text)
         shutil.rmtree(node.data / FOLDER)
         shutil.copytree(saved, node.data / FOLDER)
-    for path in (node.data / "meta.properties", node.data / FOLDER / "quorum-state"):
+    meta, state = node.data / "meta.properties", node.data / FOLDER / "quorum-state"
+    for path, text in ((meta, "the unknown version 2"), (state, "data_version 2, which this release does not know")):
         before = path.read_text()
         path.write_text(re.sub(r'(version=|version":)\d', r"\g<1>2", before))
-        expect_refusal(node, path, "version 2, which this release does not know")
+        expect_refusal(node, path, f"{path} has {text}")
         path.write_text(before)
     append(node, level("share.version", 9))
     append(node, level("share.version", 1, tags=bytes([1, 77, 1, 0])))
+    append(node, control(5, bytes(4) + bytes([1, 78, 1, 0])))
+    meta.write_text(meta.read_text() + "\n# a comment\n cell.id = 4")
+    state.write_text(state.read_text().replace("{", '{"leaseMs":5,', 1))
     node.start()
     expect_levels(cluster, 33, 1)
     require("record=FeatureLevelRecord version=0 tag=77" in node.log(), "the unknown tagged field is logged")
+    require("record=KRaftVersionRecord version=0 tag=78" in node.log(), "that of the control record is logged")
+    keys = set(re.findall(r"has an unknown key.* file=(\S+) key=(\S+)", node.log()))
+    require_equal("the unknown keys", keys, {(str(meta), "cell.id"), (str(state), "leaseMs")})
     return []
 
 
@@ -187,6 +194,19 @@ def levels_change_only_on_request(cluster: Cluster) -> list[str]:
         must(cluster, "features", "upgrade", "--feature", f"metadata.version={number}")
         expect_failure(cluster, f"features downgrade --feature metadata.version={number - 1}", "might delete metadata")
     expect_levels(cluster, 33, 2)
+    return []
+
+
+@scenario(Tier.CI, needs=[Need.PREVIOUS_RELEASE], nodes="Rbc", start=False, prepare=previous_release)
+def levels_are_upgraded_on_a_controller_of_the_previous_release(cluster: Cluster) -> list[str]:
+    node = cluster.node(1)
+    node.binary = previous_release()
+    node.format("--release-version", "3.9")
+    node.start()
+    must(cluster, "features", "upgrade", "--release-version", "4.1", "--dry-run")
+    expect_levels(cluster, 21, 0)
+    must(cluster, "features", "upgrade", "--release-version", "4.1")
+    expect_levels(cluster, 27, 0)
     return []
 
 

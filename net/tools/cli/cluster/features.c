@@ -147,13 +147,13 @@ static bool features_add_release(struct features *features)
     return true;
 }
 
-static bool features_apply(struct features *features)
+static bool features_send(struct features *features, features_update *updates, int32_t count)
 {
     struct update_features_request request = {.timeout_ms = features->cli.client.timeout_ms,
-                                              .feature_updates = features->request.feature_updates,
+                                              .feature_updates = {updates, count},
                                               .validate_only = features->is_dry_run};
     struct update_features_response response;
-    if (request.feature_updates.count == 0)
+    if (count == 0)
         return true;
     if (!cli_call(&features->cli, CLIENT_ANY_BROKER, API_UPDATE_FEATURES, &request, &response))
         return false;
@@ -164,6 +164,19 @@ static bool features_apply(struct features *features)
             ok = cli_refused("Cannot change feature", response.results.items[i].feature,
                              response.results.items[i].error_code, response.results.items[i].error_message);
     return ok;
+}
+
+/* Controllers up to commit 56d46d2 check the dependency of eligible leader replicas against the finalized
+ * metadata.version. Below that level it is therefore raised first, and a dry run cannot validate the other features. */
+static bool features_apply(struct features *features)
+{
+    features_update *updates = features->request.feature_updates.items;
+    int32_t count = features->request.feature_updates.count;
+    if (features->wanted_count > 0 || count < 2 || !features_is_metadata(updates[0].feature) ||
+        features_finalized(&features->versions, updates[0].feature) >= METADATA_VERSION_ELR)
+        return features_send(features, updates, count);
+    return features_send(features, updates, 1) &&
+           (features->is_dry_run || features_send(features, updates + 1, count - 1));
 }
 
 /* The bootstrap broker learns of the change a moment after the controller has committed it. */
@@ -262,7 +275,7 @@ int features_command(int argc, char **argv)
     };
     features.cli = (struct cli){.usage = "ringmain features describe|upgrade|downgrade [OPTION]...\n\n"
                                          "Shows and changes the feature levels of the cluster. An upgrade of\n"
-                                         "metadata.version cannot be undone.",
+                                         "metadata.version usually cannot be undone.",
                                 .examples = "  ringmain features describe\n"
                                             "  ringmain features upgrade --release-version 4.1 --dry-run\n"
                                             "  ringmain features downgrade --feature transaction.version=1\n",
