@@ -160,7 +160,11 @@ class Codec:
         values = {m["name"]: self._default(m) if "tag" in m else self._read(m, m["type"], source) for m in members}
         tagged = {int(member["tag"]): member for member in members if "tag" in member}
         for _ in range(read_varint(source) if self.is_flexible else 0):
-            member = tagged[read_varint(source)]
+            tag = read_varint(source)
+            if tag >= 1000:  # Ringmain's own, which Kafka's schemas lack
+                source.read(read_varint(source))
+                continue
+            member = tagged[tag]
             values[member["name"]] = self._read(member, member["type"], io.BytesIO(source.read(read_varint(source))))
         return values
 
