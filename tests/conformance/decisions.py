@@ -13,7 +13,7 @@ from typing import Any
 TOP = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP))
 
-from tests.harness.nodes import Cluster, Plan, wait_for
+from tests.harness.nodes import START_SECONDS, Cluster, Plan, wait_for
 from tests.harness.requirements import Need, missing
 from tests.harness.results import Results
 
@@ -47,7 +47,7 @@ def decide(binary: str, kind: str, seed: str) -> tuple[list[str], list[list[Reco
         node = cluster.nodes[0]
         node.format()
         node.launch()
-        wait_for(lambda: node.known_controller() == node.id, 90)
+        wait_for(lambda: node.known_controller() == node.id, START_SECONDS)
         words = [str(PROGRAM), "decisions", f"{node.host}:{node.controller_port}", seed, str(STORIES), str(EVENTS)]
         lines = subprocess.run(words, stdout=subprocess.PIPE, text=True, check=True).stdout.splitlines()
         node.kill()

@@ -35,7 +35,7 @@ class Exchange:
             shown = {name: value for name, value in message.items() if value and name not in wire.TOPICS + wire.PARTITIONS}
             return " ".join(f"{name}={value!r:.80}" for name, value in shown.items())
 
-        if self.version > wire.newest(self.api):  # Ringmain tries ApiVersions 5, which these schemas do not have
+        if self.version > wire.newest(self.api):  # Ringmain may try a version that these schemas do not have
             return f"{self.sender}>{self.receiver} {self.api} version {self.version}"
         return f"{self.sender}>{self.receiver} {self.api} {brief(self.request)} => {brief(self.answer) if self.reply else 'nothing'}"
 
