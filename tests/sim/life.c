@@ -1,5 +1,6 @@
 /* The life of a world, whatever happens to it in between: its broker started again and again, its clients, and the end,
  * when everything must come right. */
+#include "core/shard/log_dir_move_internal.h"
 #include "tests/sim/world.h"
 
 #include "core/dirs/log_dirs.h"
@@ -123,6 +124,12 @@ static void check_bounds(struct world *world)
         for (struct list *it = all->next; it != all; it = it->next)
             if (PARTITION_OF(it)->log != NULL)
                 segments += log_segment_count(PARTITION_OF(it)->log);
+        /* A copy is rolled by today's settings, so it can have many more segments than its source. */
+        LIST_EACH(link, &host->broker->shards[i].data->moves.list)
+        {
+            const struct log *copy = CONTAINER_OF(link, struct partition_move, link)->copy->log;
+            segments += copy == NULL ? 0 : log_segment_count(copy);
+        }
     }
     int window = (int)(sim_now_ns(world->sim) / MS / WINDOW_MS);
     if (window != world->window) {
@@ -135,7 +142,7 @@ static void check_bounds(struct world *world)
         segments = world->segments_before;
     if (segments < world->segments_now)
         segments = world->segments_now;
-    if (world->dirs > 1) /* and of their copies */
+    if (world->dirs > 1) /* and of the logs that moves have replaced */
         segments *= 2;
     int files = sim_node_open_files(host->node), sockets = sim_node_open_sockets(host->node);
     int journals = world->shape.is_large ? host->broker->data_shards * world->dirs : 0;
