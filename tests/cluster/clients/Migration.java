@@ -152,7 +152,10 @@ public class Migration {
             for (int i = 0; i < 3; i++)
                 tokens.add(owner.createDelegationToken().delegationToken().get());
             await("the tokens", () -> owner.describeDelegationToken().delegationTokens().get().size() == 3);
-            owner.expireDelegationToken(tokens.get(random.nextInt(3)).hmac()).expiryTimestamp().get();
+            byte[] hmac = tokens.get(random.nextInt(3)).hmac();
+            // Apache Kafka's controller may learn of a token later than its brokers.
+            await("the expiry of a token", () -> owner.expireDelegationToken(hmac).expiryTimestamp().toCompletionStage()
+                    .handle((time, error) -> error == null).toCompletableFuture().get());
         }
     }
 
