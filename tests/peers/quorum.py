@@ -92,7 +92,7 @@ def led_by(stage: Stage, leader: Node, *others: Node) -> None:
 
 def register(leader: Node, number: int, levels: dict[str, int] | None = None) -> None:
     """A broker that never comes. It has the leader's features, but for `levels`."""
-    supported = tell(leader, "ApiVersions", ClientSoftwareName="test", ClientSoftwareVersion="1")["SupportedFeatures"]
+    supported = tell(leader, "ApiVersions", NodeId=leader.id, ClientSoftwareName="test", ClientSoftwareVersion="1")["SupportedFeatures"]
     highest = {feature["Name"]: feature["MaxVersion"] for feature in supported} | (levels or {})
     features = [{"Name": name, "MaxSupportedVersion": level} for name, level in highest.items()]
     own, listeners = bytes([number]) * 16, [{"Name": "PLAINTEXT", "Host": leader.host, "Port": 1}]
