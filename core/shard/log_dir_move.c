@@ -298,12 +298,14 @@ static void piece_read(struct io_op *op)
     partition_follow_append(move->copy, &move->follow);
 }
 
-/* Compaction has left no record between the end of the copy and the end of the log. */
+/* Compaction has left no record between the end of the copy and the end of the log. A read is also empty if
+ * the log's start has passed it meanwhile; then the copy begins again. */
 static void skip(struct partition_move *move)
 {
     struct partition *partition = move->partition;
     enum err err = ERR_OK;
     if (partition != NULL && move->truncated_offset == INT64_MAX &&
+        move->read.offset >= log_local_start_offset(partition->log) &&
         log_end_offset(partition->log) == move->read.below && move->copy->state == PARTITION_ONLINE)
         err = log_skip_to(move->copy->log, move->read.below);
     move->is_checkpointed = move->needs_checkpoint = move->is_checkpointing = false;

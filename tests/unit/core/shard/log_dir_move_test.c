@@ -113,6 +113,32 @@ static void a_copy_is_cut_with_its_log(void **state)
     assert_int_equal(end, 7);
 }
 
+/* The move's read waits for an index while its segment is deleted, and so returns no records. */
+static void a_deletion_during_a_read_does_not_make_the_copy_skip_later_records(void **state)
+{
+    struct partition_copy copy;
+    struct log *log = first()->log;
+    topic.config.segment_bytes = 100;
+    for (int i = 0; i < 3; i++) {
+        struct sent sent;
+        send_batch(&sent, -1, -1, -1, 1);
+        await(&sent);
+    }
+    log_flush(log);
+    while (log_is_busy(log) || data->context.jobs > 0)
+        machine_turn(machine, true);
+    struct segment *oldest = SEGMENT_OF(log->segments.next);
+    log_unload_index(log, oldest);
+    assert_int_equal(partition_move(first(), other_dir()), KAFKA_ERROR_NONE);
+    while (oldest->index_load == NULL && !oldest->index_loaded)
+        machine_turn(machine, true);
+    assert_int_equal(log_advance_start(log, 1), ERR_OK);
+    while (partition_copy_of(first(), &copy))
+        machine_turn(machine, true);
+    expect_batch(1, first()->leader_epoch);
+    expect_batch(2, first()->leader_epoch);
+}
+
 static void a_stop_in_the_middle_begins_the_copy_anew(void **state)
 {
     struct partition_copy copy;
@@ -218,6 +244,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ON_DISK(producers_and_transactions_go_with_it),
         ON_DISK(a_copy_is_cut_with_its_log),
+        ON_DISK(a_deletion_during_a_read_does_not_make_the_copy_skip_later_records),
         ON_DISK(a_stop_in_the_middle_begins_the_copy_anew),
         ON_DISK(a_copy_that_has_outrun_the_cut_is_cut_once_more),
         ON_DISK(who_waits_for_the_new_name_hears_that_the_partition_has_gone),
