@@ -36,6 +36,8 @@ const char *topic_value(const struct config_layers *layers, const struct topic_c
         return key->fallback;
     const struct config_key *twin = config_broker_key(slice_from_string(key->twin));
     const char *value = config_effective(layers, twin, source);
+    if (strcmp(key->name, "retention.ms") == 0 && defaults->retention_ms == -1) /* from any negative value */
+        return "-1";
     if (value != NULL)
         return value;
     /* Comes from a key of another unit (hours, minutes): such keys are all milliseconds in 64 bits. */
