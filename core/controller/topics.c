@@ -427,7 +427,8 @@ static struct verdict grow_one(struct controller *controller,
     struct placement placement = {.partition_count = asked->count - has,
                                   .replica_count = topic->partitions[0].replica_count};
     if (placement.partition_count > *partitions_left)
-        return refuse(arena, KAFKA_ERROR_POLICY_VIOLATION, "Excessively large number of additional partitions per request.");
+        return refuse(arena, KAFKA_ERROR_POLICY_VIOLATION,
+                      "Excessively large number of additional partitions per request.");
     struct verdict verdict = GOOD;
     if (asked->assignments.count < 0) {
         verdict = controller_place(controller, topic->id, has, &placement);

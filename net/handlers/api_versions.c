@@ -171,7 +171,8 @@ void handle_api_versions(struct request *request)
     bool bad_name = request->header.version >= 3 &&
                     (!is_software_word(asked.client_software_name) || !is_software_word(asked.client_software_version));
     /* The controllers of releases up to 56d46d2 send node id 0 without a cluster id. */
-    bool has_only_one_id = request->header.version >= 5 && (slice_is_null(asked.cluster_id) ? asked.node_id > 0 : asked.node_id == -1);
+    bool has_only_one_id =
+        request->header.version >= 5 && (slice_is_null(asked.cluster_id) ? asked.node_id > 0 : asked.node_id == -1);
     if (bad_name || has_only_one_id) {
         response.error_code = KAFKA_ERROR_INVALID_REQUEST;
     } else if (is_somebody_else(request, &asked)) {
