@@ -139,6 +139,7 @@ def consume_ours(client: Client, group: str, level: str, offset: int) -> list[st
 
 def check_groups(client: Client, level: str, described: set[str]) -> list[str]:
     """Ringmain describes the groups of all types as Apache Kafka did."""
+    described = described | {line.replace("assignorName=)", "assignorName=sticky)") for line in described}  # unknown before 4.4
     return [f"Ringmain describes {line}" for line in client.run(f"groups {level}") if line not in described and "ours" not in line]
 
 

@@ -323,14 +323,17 @@ def rolling_restart_under_load(cluster: Cluster) -> list[str]:
 @scenario(Tier.ALL)
 @scenario(Tier.CI, nodes="Abc,Rbc,Rbc")
 @scenario(Tier.ALL, nodes="Rc,Rb,Rb,Ab", kafka=PREVIOUS_KAFKA)
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb,Ab", kafka=OLDEST_KAFKA)
+@scenario(Tier.ALL, needs=[Need.KCAT], nodes="Rc,Rb,Rb,Ab", kafka=OLDEST_KAFKA)
 def replicas_are_identical(cluster: Cluster) -> list[str]:
     """Compressed, transactional, in many batches."""
     cluster.create("equal", "--config", "segment.bytes=1048576")
     lines = "".join(f"{i} {'x' * (i % 300)}\n" for i in range(20000))
     problems = []
     for options in ([], ["--compression", "zstd"], ["--transactional-id", "t"]):
-        if not produce(cluster, "equal", lines, *options):
+        if "--transactional-id" in options and cluster.kafka_version == OLDEST_KAFKA:  # our tool needs the transactions of Kafka 4.0
+            kcat = ["kcat", "-P", "-b", cluster.brokers[0].address, "-t", "equal", "-X", "transactional.id=t"]
+            subprocess.run(kcat, input=lines, text=True, capture_output=True, check=True, timeout=120)
+        elif not produce(cluster, "equal", lines, *options):
             problems.append(f"not taken: {options}")
     count = len(read_plain(cluster, "equal"))
     if count != 60000:
