@@ -322,9 +322,9 @@ static const struct {
         {{NOT_FOUND, 'D'}, {UNKNOWN, 'E'}, {GENERATION, 'P'}, {GENERATION, 'C'}, {GENERATION, 'S'}, {AWAY, 'D'}},
     [COMMIT_UNKNOWN] = {{NOT_FOUND, 'D'}, {UNKNOWN, 'E'}, {UNKNOWN, 'P'}, {UNKNOWN, 'C'}, {UNKNOWN, 'S'}, {AWAY, 'D'}},
     [COMMIT_SIMPLE] = {{NONE, 'E'}, {NONE, 'E'}, {UNKNOWN, 'P'}, {UNKNOWN, 'C'}, {UNKNOWN, 'S'}, {AWAY, 'D'}},
-    [TXN_COMMIT] = {{GENERATION, 'D'}, {UNKNOWN, 'E'}, {NONE, 'P'}, {NONE, 'C'}, {NONE, 'S'}, {AWAY, 'D'}},
+    [TXN_COMMIT] = {{NOT_FOUND, 'D'}, {UNKNOWN, 'E'}, {NONE, 'P'}, {NONE, 'C'}, {NONE, 'S'}, {AWAY, 'D'}},
     [TXN_COMMIT_OLD] =
-        {{GENERATION, 'D'}, {UNKNOWN, 'E'}, {GENERATION, 'P'}, {GENERATION, 'C'}, {GENERATION, 'S'}, {AWAY, 'D'}},
+        {{NOT_FOUND, 'D'}, {UNKNOWN, 'E'}, {GENERATION, 'P'}, {GENERATION, 'C'}, {GENERATION, 'S'}, {AWAY, 'D'}},
     [TXN_COMMIT_SIMPLE] = {{NONE, 'E'}, {NONE, 'E'}, {NONE, 'P'}, {NONE, 'C'}, {NONE, 'S'}, {AWAY, 'D'}},
     [FETCH] = {{NONE, 'D'}, {NONE, 'E'}, {NONE, 'P'}, {NONE, 'C'}, {NONE, 'S'}, {NONE, 'D'}},
     [DELETE_OFFSETS] =
