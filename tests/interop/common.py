@@ -54,7 +54,8 @@ class Process:
         self.lines, self.errors = [], tempfile.TemporaryFile()
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=self.errors, text=True,
                                         env={**os.environ, **environment})
-        threading.Thread(target=self.read, daemon=True).start()
+        self.reader = threading.Thread(target=self.read, daemon=True)
+        self.reader.start()
 
     def read(self):
         for line in self.process.stdout:
@@ -62,6 +63,10 @@ class Process:
 
     def heard(self, line):
         self.lines.append(line)
+
+    def finished(self):
+        """Whether the process has exited and all of its output has been read."""
+        return self.process.poll() is not None and not self.reader.is_alive()
 
     def end(self, how=signal.SIGTERM):
         self.process.send_signal(how)

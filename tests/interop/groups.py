@@ -23,7 +23,7 @@ class Member(Process):
 
     def settled(self):
         """How many partitions are its own. One that ended before it said a word is started again, once."""
-        if not self.lines and self.process.poll() is not None and not self.again:
+        if self.finished() and not self.lines and not self.again:
             print("note: a client ended before its first poll did: %s" % self.said(), flush=True)
             self.again = True
             super().__init__(self.command, **self.environment)

@@ -50,12 +50,12 @@ def resets(client):
     if client in ("c", "python"): # no such policy there
         del policies["by_duration:PT1H"]
     reader = Client(client, "resets", broker.address, "reset", "reset-" + client, *policies)
-    wait(lambda: reader.process.poll() is not None, 60)
+    status = "exit code %d" % reader.process.returncode if wait(reader.finished, 60) else "still running"
     said = dict(line.split() for line in reader.lines)
     for policy, expected in policies.items():
         got = said.get(policy, "")
         good = got.isdigit() and int(got) >= 30 if expected == ">" else got == expected
-        check("%s: auto.offset.reset=%s" % (client, policy), good, got + " " + reader.said())
+        check("%s: auto.offset.reset=%s" % (client, policy), good, "%s (%s) %s" % (got, status, reader.said()))
     reader.end(signal.SIGKILL)
 
 def all_resets():
