@@ -81,6 +81,11 @@ def documents():
     said = subprocess.run([ringmain, "version", "--json"], capture_output=True, text=True)
     check("--json: version", "version" in json.loads(said.stdout))
 
+def control_characters():
+    run("produce", "j", "--transactional-id", "red\x1b[31m\n" + "x" * 400, input="1\n")
+    listed = run("txn", "list").stdout
+    check("a table shows a client's name in full, without control characters", "red?[31m?" + "x" * 400 + " " in listed, repr(listed))
+
 def mistakes():
     for words, code, names in (
             ("topic", 2, "usage"), ("nonsense", 2, "usage"), ("topic list --timeout soon", 2, "whole number"),
@@ -195,6 +200,7 @@ def flips():
 
 examples()
 documents()
+control_characters()
 mistakes()
 pipes()
 formats()

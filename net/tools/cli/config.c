@@ -2,6 +2,7 @@
 #include "core/wire/error.h"
 #include "net/tools/cli/cli.h"
 #include "net/tools/cli/key_hints.h"
+#include "net/tools/cli/table.h"
 #include "net/tools/client/configs.h"
 
 #include <stdio.h>
@@ -63,13 +64,15 @@ static int describe(struct cli *cli, int8_t type, const char *name, bool all)
             name_width = size_max(name_width, result->configs.items[i].name.length);
             value_width = size_max(value_width, size_min(result->configs.items[i].value.length, VALUE_WIDTH_MAX));
         }
+    const struct cli_table table = {.gap = 2, .widths = {-(int)name_width, -(int)value_width}};
     for (int32_t i = 0; i < result->configs.count; i++) {
         const shown_config *c = &result->configs.items[i];
         if (!is_shown(c, all))
             continue;
         if (!cli->json)
-            printf("%-*.*s  %-*.*s  %s%s\n", (int)name_width, SLICE_ARG(c->name), (int)value_width, SLICE_ARG(c->value),
-                   source_name(c->config_source), c->read_only ? ", read-only" : "");
+            CLI_ROW(&table, cli_table_text(&cli->arena, c->name),
+                    arena_printf(&cli->arena, "%.*s", SLICE_ARG(c->value)),
+                    CLI_CELL("%s%s", source_name(c->config_source), c->read_only ? ", read-only" : ""));
         json_array_append_new(list, json_pack("{s:o,s:o,s:s}", "name", cli_json_text(c->name), "value",
                                               cli_json_text(c->value), "source", source_name(c->config_source)));
     }

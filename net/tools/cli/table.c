@@ -19,3 +19,14 @@ const char *cli_table_cell(char text[CLI_CELL_SIZE], const char *format, ...)
     va_end(arguments);
     return text;
 }
+
+const char *cli_table_text(struct arena *arena, struct slice text)
+{
+    char *copy = arena_string(arena, text.data, text.length);
+    if (copy == NULL)
+        return "?";
+    for (size_t i = 0; i < text.length; i++)
+        if (text.data[i] < ' ' || text.data[i] == 127)
+            copy[i] = '?';
+    return copy;
+}

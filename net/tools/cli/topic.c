@@ -4,6 +4,7 @@
 #include "net/tools/cli/cluster/cluster.h"
 #include "net/tools/cli/cluster/cluster_health.h"
 #include "net/tools/cli/key_hints.h"
+#include "net/tools/cli/table.h"
 #include "net/tools/client/configs.h"
 #include "net/tools/client/leaders.h"
 
@@ -140,12 +141,13 @@ static int list(struct cli *cli)
         return CLI_FAILED;
     int width = sort_topics(&response);
     json_t *names = json_array();
+    const struct cli_table table = {.gap = 2, .widths = {-width}};
     for (int32_t i = 0; i < response.topics.count; i++) {
         const struct metadata_response_metadata_response_topic *topic = &response.topics.items[i];
         json_array_append_new(names, cli_json_text(topic->name));
         if (!cli->json)
-            printf("%-*.*s  %d partition%s\n", width, SLICE_ARG(topic->name), topic->partitions.count,
-                   topic->partitions.count == 1 ? "" : "s");
+            CLI_ROW(&table, cli_table_text(&cli->arena, topic->name),
+                    CLI_CELL("%d partition%s", topic->partitions.count, topic->partitions.count == 1 ? "" : "s"));
     }
     cli_print_json_if(cli->json, names);
     cluster_warn_without_quorum(cli);

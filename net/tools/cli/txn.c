@@ -1,6 +1,7 @@
 /* ringmain txn list|describe|find-hanging|abort-hanging */
 #include "core/wire/error.h"
 #include "net/tools/cli/cli.h"
+#include "net/tools/cli/table.h"
 
 #include <stdlib.h>
 
@@ -30,11 +31,13 @@ static bool list_broker(struct cli *cli, int32_t node, const struct list_transac
     if (response.unknown_state_filters.count > 0)
         return cli_error("There is no state %.*s for transactions.",
                          SLICE_ARG(response.unknown_state_filters.items[0]));
+    static const struct cli_table table = {.gap = 1, .widths = {-40, -16, 0, -12}};
     for (int32_t i = 0; i < response.transaction_states.count; i++) {
         const listed *txn = &response.transaction_states.items[i];
         if (print)
-            printf("%-40.*s %-16.*s producer %-12lld coordinator %d\n", SLICE_ARG(txn->transactional_id),
-                   SLICE_ARG(txn->transaction_state), (long long)txn->producer_id, node);
+            CLI_ROW(&table, cli_table_text(&cli->arena, txn->transactional_id),
+                    cli_table_text(&cli->arena, txn->transaction_state), "producer", CLI_INTEGER(txn->producer_id),
+                    "coordinator", CLI_INTEGER(node));
         json_array_append_new(all, json_pack("{s:o,s:o,s:I,s:i}", "id", cli_json_text(txn->transactional_id), "state",
                                              cli_json_text(txn->transaction_state), "producer_id",
                                              (json_int_t)txn->producer_id, "coordinator", node));

@@ -3,6 +3,7 @@
 #include "core/wire/text.h"
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/group/group_view.h"
+#include "net/tools/cli/table.h"
 
 #include <strings.h>
 
@@ -108,31 +109,25 @@ static bool list(struct cli *cli, const struct group_options *options)
 /* ---- describe -----------------------------------------------------------------------------------------------------
  */
 
-static void print_number(int64_t value, int width)
-{
-    if (value < 0)
-        printf("  %*s", width, "-");
-    else
-        printf("  %*lld", width, (long long)value);
-}
+static const struct cli_table offset_table = {.indent = 2, .gap = 2, .widths = {-30, 9, 12, 12, 10}};
+static const struct cli_table member_table = {.indent = 2, .gap = 2, .widths = {-60, -20, -16}};
+
+#define KNOWN_CELL(number) ((number) < 0 ? "-" : CLI_INTEGER(number))
 
 static json_t *describe_positions(const struct group_view *view)
 {
+    struct arena *arena = &view->cli->arena;
     json_t *list = json_array();
     if (!view->cli->json && view->count > 0)
-        printf("  %-30s  %9s  %12s  %12s  %10s  %s\n", "topic", "partition",
-               view->type == GROUP_TYPE_SHARE ? "start offset" : "committed", "end offset", "lag", "member");
+        CLI_ROW(&offset_table, "topic", "partition", view->type == GROUP_TYPE_SHARE ? "start offset" : "committed",
+                "end offset", "lag", "member");
     for (int32_t i = 0; i < view->count; i++) {
         const struct group_position *p = &view->items[i];
         int64_t lag = group_position_lag(p);
-        if (!view->cli->json) {
-            printf("  %-30.*s  %9d", SLICE_ARG(p->topic), p->partition);
-            print_number(p->committed, 12);
-            print_number(p->end, 12);
-            print_number(lag, 10);
-            printf("  %.*s\n", p->member == NULL ? 1 : (int)p->member->member_id.length,
-                   p->member == NULL ? "-" : (const char *)p->member->member_id.data);
-        }
+        if (!view->cli->json)
+            CLI_ROW(&offset_table, cli_table_text(arena, p->topic), CLI_INTEGER(p->partition), KNOWN_CELL(p->committed),
+                    KNOWN_CELL(p->end), KNOWN_CELL(lag),
+                    p->member == NULL ? "-" : cli_table_text(arena, p->member->member_id));
         json_array_append_new(list, json_pack("{s:o,s:i,s:o,s:o,s:o,s:o}", "topic", cli_json_text(p->topic),
                                               "partition", p->partition, "committed", cli_json_known(p->committed),
                                               "end", cli_json_known(p->end), "lag", cli_json_known(lag), "member",
@@ -198,8 +193,9 @@ static json_t *describe_member(const struct group_view *view, const group_descri
     for (int32_t k = 0; k < view->count; k++)
         partitions += view->items[k].member == member;
     if (!cli->json)
-        printf("  %-60.*s  %-20.*s  %-16.*s  %d\n", SLICE_ARG(member->member_id), SLICE_ARG(member->client_id),
-               SLICE_ARG(member->client_host), partitions);
+        CLI_ROW(&member_table, cli_table_text(&cli->arena, member->member_id),
+                cli_table_text(&cli->arena, member->client_id), cli_table_text(&cli->arena, member->client_host),
+                CLI_INTEGER(partitions));
     json_t *json = json_pack("{s:o,s:o,s:o,s:o,s:i}", "id", cli_json_text(member->member_id), "instance",
                              cli_json_text(member->group_instance_id), "client", cli_json_text(member->client_id),
                              "host", cli_json_text(member->client_host), "partitions", partitions);
@@ -225,7 +221,7 @@ static json_t *describe_members(const struct group_view *view, const struct grou
 {
     json_t *list = json_array();
     if (!view->cli->json && overview->described.members.count > 0)
-        printf("  %-60s  %-20s  %-16s  %s\n", "member", "client", "host", "partitions");
+        CLI_ROW(&member_table, "member", "client", "host", "partitions");
     for (int32_t i = 0; i < overview->described.members.count; i++)
         json_array_append_new(list, describe_member(view, &overview->described.members.items[i],
                                                     overview->members == NULL ? NULL : &overview->members[i]));
@@ -357,15 +353,12 @@ static json_t *tell_reset(const struct group_view *view)
 {
     json_t *list = json_array();
     if (!view->cli->json)
-        printf("  %-30s  %9s  %12s  %12s\n", "topic", "partition", "old offset", "new offset");
+        CLI_ROW(&offset_table, "topic", "partition", "old offset", "new offset");
     for (int32_t i = 0; i < view->count; i++) {
         const struct group_position *p = &view->items[i];
-        if (!view->cli->json) {
-            printf("  %-30.*s  %9d", SLICE_ARG(p->topic), p->partition);
-            print_number(p->committed, 12);
-            print_number(p->chosen, 12);
-            printf("\n");
-        }
+        if (!view->cli->json)
+            CLI_ROW(&offset_table, cli_table_text(&view->cli->arena, p->topic), CLI_INTEGER(p->partition),
+                    KNOWN_CELL(p->committed), KNOWN_CELL(p->chosen));
         json_array_append_new(list, json_pack("{s:o,s:i,s:o,s:o}", "topic", cli_json_text(p->topic), "partition",
                                               p->partition, "was", cli_json_known(p->committed), "is",
                                               cli_json_known(p->chosen)));

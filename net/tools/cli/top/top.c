@@ -2,6 +2,7 @@
  */
 #include "io/real/console.h"
 #include "net/tools/cli/cli.h"
+#include "net/tools/cli/table.h"
 #include "net/tools/cli/top/top_health.h"
 #include "net/tools/cli/top/top_node.h"
 
@@ -9,6 +10,10 @@
 #include <stdlib.h>
 
 enum { APIS_SHOWN = 10, HOTTEST_MAX = 100, SAMPLE_BYTES = 512 << 20, SHARDS_MAX = 1024 };
+
+static const struct cli_table shard_table = {.gap = 1, .widths = {-7, 5, 6, 8, 8, 5, 7, 7, 6, 4, 6}};
+static const struct cli_table request_table = {.gap = 1, .widths = {-21, 7, 6, 6, 6, 6, 6, 6, 6}};
+static const struct cli_table partition_table = {.gap = 1, .widths = {-30, 8, 7, 8, 6, 14}};
 
 struct top {
     struct cli *cli;
@@ -135,23 +140,22 @@ static void show_shard(const struct top_pair *pair, struct slice shard)
 {
     char labels[64];
     snprintf(labels, sizeof labels, "shard=\"%.*s\"", SLICE_ARG(shard));
-    printf("%-7.*s %5.1f %6s %8s %8s %5.0f %7s %7s %6s %4.0f %6s\n", SLICE_ARG(shard),
-           100 * rate(pair, top_growth(pair, "ringmain_loop_busy_seconds_total{%s}", labels)),
-           duration(top_quantile(pair, "ringmain_loop_turn_seconds", labels, 0.99)).text,
-           amount(rate(pair, top_growth(pair, "ringmain_produced_bytes_total{%s}", labels)), "B/s").text,
-           amount(rate(pair, top_growth(pair, "ringmain_fetched_bytes_total{%s}", labels)), "B/s").text,
-           top_value(pair->now, "ringmain_connections{%s}", labels),
-           amount(rate(pair, top_growth(pair, "ringmain_ring_submissions_total{%s}", labels)), "/s").text,
-           amount(rate(pair, top_growth(pair, "ringmain_shard_messages_received_total{%s}", labels)), "/s").text,
-           amount(top_value(pair->now, "ringmain_dirty_bytes{%s}", labels), "B").text,
-           top_value(pair->now, "ringmain_slow_lane_queue{%s}", labels),
-           amount(top_value(pair->now, "ringmain_memory_used_bytes{%s}", labels), "B").text);
+    CLI_ROW(&shard_table, CLI_CELL("%.*s", SLICE_ARG(shard)),
+            CLI_CELL("%.1f", 100 * rate(pair, top_growth(pair, "ringmain_loop_busy_seconds_total{%s}", labels))),
+            duration(top_quantile(pair, "ringmain_loop_turn_seconds", labels, 0.99)).text,
+            amount(rate(pair, top_growth(pair, "ringmain_produced_bytes_total{%s}", labels)), "B/s").text,
+            amount(rate(pair, top_growth(pair, "ringmain_fetched_bytes_total{%s}", labels)), "B/s").text,
+            CLI_CELL("%.0f", top_value(pair->now, "ringmain_connections{%s}", labels)),
+            amount(rate(pair, top_growth(pair, "ringmain_ring_submissions_total{%s}", labels)), "/s").text,
+            amount(rate(pair, top_growth(pair, "ringmain_shard_messages_received_total{%s}", labels)), "/s").text,
+            amount(top_value(pair->now, "ringmain_dirty_bytes{%s}", labels), "B").text,
+            CLI_CELL("%.0f", top_value(pair->now, "ringmain_slow_lane_queue{%s}", labels)),
+            amount(top_value(pair->now, "ringmain_memory_used_bytes{%s}", labels), "B").text);
 }
 
 static void show_shards(const struct top_pair *pair)
 {
-    printf("%-7s %5s %6s %8s %8s %5s %7s %7s %6s %4s %6s\n", "SHARD", "BUSY%", "LOOP99", "IN", "OUT", "CONN", "SQE",
-           "X-SHARD", "DIRTY", "JOBS", "MEMORY");
+    CLI_ROW(&shard_table, "SHARD", "BUSY%", "LOOP99", "IN", "OUT", "CONN", "SQE", "X-SHARD", "DIRTY", "JOBS", "MEMORY");
     for (size_t i = 0; i < pair->now->count; i++)
         if (top_is_named(pair->now->lines[i].key, "ringmain_loop_turns_total"))
             show_shard(pair, top_label(pair->now->lines[i].key, "shard"));
@@ -196,22 +200,22 @@ static void show_requests(const struct top_pair *pair)
             slice_equal_string(top_label(line->key, "stage"), "total") && (by = top_line_growth(pair, line)) > 0)
             count = rank(list, count, APIS_SHOWN, (struct ranked){top_label(line->key, "api"), by});
     }
-    printf("%-21s %7s %6s %6s %6s %6s %6s %6s %6s\n", "REQUEST", "RATE", "p50", "p99", "p99.9", "queue", "local",
-           "wait", "send");
+    CLI_ROW(&request_table, "REQUEST", "RATE", "p50", "p99", "p99.9", "queue", "local", "wait", "send");
     for (size_t i = 0; i < count; i++) {
         static const char *const stages[] = {"queue", "local", "wait", "send"};
         char labels[96];
-        snprintf(labels, sizeof labels, "api=\"%.*s\",stage=\"total\"", SLICE_ARG(list[i].key));
-        printf("%-21.*s %7s %6s %6s %6s", (int)size_min(list[i].key.length, 21), (const char *)list[i].key.data,
-               amount(rate(pair, list[i].by), "/s").text,
-               duration(top_quantile(pair, "ringmain_request_seconds", labels, 0.5)).text,
-               duration(top_quantile(pair, "ringmain_request_seconds", labels, 0.99)).text,
-               duration(top_quantile(pair, "ringmain_request_seconds", labels, 0.999)).text);
+        struct shown means[COUNT_OF(stages)];
         for (size_t k = 0; k < COUNT_OF(stages); k++) {
             snprintf(labels, sizeof labels, "api=\"%.*s\",stage=\"%s\"", SLICE_ARG(list[i].key), stages[k]);
-            printf(" %6s", duration(top_growth(pair, "ringmain_request_seconds_sum{%s}", labels) / list[i].by).text);
+            means[k] = duration(top_growth(pair, "ringmain_request_seconds_sum{%s}", labels) / list[i].by);
         }
-        printf("\n");
+        snprintf(labels, sizeof labels, "api=\"%.*s\",stage=\"total\"", SLICE_ARG(list[i].key));
+        CLI_ROW(&request_table, CLI_CELL("%.*s", (int)size_min(list[i].key.length, 21), (const char *)list[i].key.data),
+                amount(rate(pair, list[i].by), "/s").text,
+                duration(top_quantile(pair, "ringmain_request_seconds", labels, 0.5)).text,
+                duration(top_quantile(pair, "ringmain_request_seconds", labels, 0.99)).text,
+                duration(top_quantile(pair, "ringmain_request_seconds", labels, 0.999)).text, means[0].text,
+                means[1].text, means[2].text, means[3].text);
     }
     printf("\n");
 }
@@ -229,10 +233,10 @@ static void show_partition(const struct top_pair *pair, struct slice labels)
     double in = top_growth(pair, "ringmain_partition_produced_bytes_total%.*s", SLICE_ARG(labels));
     double records = top_growth(pair, "ringmain_partition_produced_records_total%.*s", SLICE_ARG(labels));
     double out = top_growth(pair, "ringmain_partition_fetched_bytes_total%.*s", SLICE_ARG(labels));
-    printf("%-30s %8s %7s %8s %6s %14.0f\n", name, amount(rate(pair, in), "B/s").text,
-           amount(rate(pair, records), "/s").text, amount(rate(pair, out), "B/s").text,
-           amount(top_value(pair->now, "ringmain_partition_size_bytes%.*s", SLICE_ARG(labels)), "B").text,
-           top_value(pair->now, "ringmain_partition_end_offset%.*s", SLICE_ARG(labels)));
+    CLI_ROW(&partition_table, name, amount(rate(pair, in), "B/s").text, amount(rate(pair, records), "/s").text,
+            amount(rate(pair, out), "B/s").text,
+            amount(top_value(pair->now, "ringmain_partition_size_bytes%.*s", SLICE_ARG(labels)), "B").text,
+            CLI_CELL("%.0f", top_value(pair->now, "ringmain_partition_end_offset%.*s", SLICE_ARG(labels))));
 }
 
 static void show_partitions(const struct top_pair *pair, size_t most)
@@ -251,7 +255,7 @@ static void show_partitions(const struct top_pair *pair, size_t most)
         if (by > 0)
             count = rank(list, count, most, (struct ranked){labels, by});
     }
-    printf("%-30s %8s %7s %8s %6s %14s\n", "BUSIEST PARTITION", "IN", "RECORDS", "OUT", "SIZE", "END OFFSET");
+    CLI_ROW(&partition_table, "BUSIEST PARTITION", "IN", "RECORDS", "OUT", "SIZE", "END OFFSET");
     for (size_t i = 0; i < count; i++)
         show_partition(pair, list[i].key);
 }
