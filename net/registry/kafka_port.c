@@ -66,7 +66,8 @@ static void kafka_port_check_done(struct registry_call *call)
     } else if (call->status != 200) {
         produce->append->error = KAFKA_ERROR_INVALID_RECORD;
         produce->append->error_message = call->status == REGISTRY_INCOMPATIBLE
-                                             ? "A record would give a used id or version another schema."
+                                             ? "A record could give a used id or version another schema. The broker's "
+                                               "log has the reason."
                                              : "The batch is corrupt, or too large for the schema registry.";
         metrics_add(&service->control->shard->metrics, METRIC_REGISTRY_REJECTED, 1);
         DIAG(service->io, DIAG_WARN, "the schema registry has rejected a client's batch for _schemas", "reason=\"%s\"",

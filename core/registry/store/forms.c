@@ -80,40 +80,123 @@ static bool forms_check_reuse(struct route *route, const struct registry_record 
                       store->highest_id);
 }
 
-/* earlier: the preceding records of the batch. */
-static bool forms_check_batch(struct route *route, struct registry_store *earlier)
+/* What the records of a client's batch have done so far. */
+struct forms_batch {
+    struct registry_store added;
+    struct map removed; /* the versions of the route's store that have a tombstone */
+    int32_t saved_highest_id;
+    bool deletes, adds;
+};
+
+static bool forms_is_same(const void *version, const void *other)
 {
-    bool deletes = false, adds = false;
+    return version == other;
+}
+
+static uint64_t forms_hash(const struct forms_batch *batch, const struct registry_version *version)
+{
+    struct slice name = version->subject->name;
+    return hash_bytes(name.data, name.length, batch->added._seed + (uint64_t)version->number);
+}
+
+static bool forms_is_removed(const struct forms_batch *batch, const struct registry_version *version)
+{
+    return version != NULL && map_find(&batch->removed, forms_hash(batch, version), forms_is_same, version) != NULL;
+}
+
+/* The number of a removed version can be given to another schema, which would change what the referrer's id names. */
+static bool forms_check_referrer(struct route *route, const struct forms_batch *batch,
+                                 const struct registry_version *referrer)
+{
+    struct json_items items = json_items_of(referrer->schema.references);
+    struct registry_reference reference;
+    for (struct json_span each;
+         json_next_element(&items, &each) && registry_reference_read(each, &route->arena, &reference);)
+        if (forms_is_removed(batch, registry_reference_find(route->store, &reference)) &&
+            !forms_is_removed(batch, referrer))
+            return ROUTE_FAIL(route, REGISTRY_INCOMPATIBLE,
+                              "The schema with the id %d references the subject '%.*s', and must be deleted "
+                              "permanently first.",
+                              referrer->id, SLICE_ARG(reference.subject));
+    return true;
+}
+
+static bool forms_check_referrers(struct route *route, const struct forms_batch *batch,
+                                  const struct registry_store *store)
+{
+    MAP_EACH(i, &store->subjects)
+    {
+        const struct registry_subject *subject = store->subjects.entries[i].value;
+        for (int32_t k = 0; k < subject->version_count; k++)
+            if (!forms_check_referrer(route, batch, subject->versions[k]))
+                return false;
+    }
+    return true;
+}
+
+/* A tombstone and a value that cannot be read have the id 0. */
+static bool forms_check_highest_id(struct route *route, struct forms_batch *batch, const struct registry_record *record)
+{
+    if (record->id < batch->saved_highest_id)
+        return ROUTE_FAIL(route, REGISTRY_INCOMPATIBLE, "A record would lower the highest id, which is %d.",
+                          batch->saved_highest_id);
+    batch->saved_highest_id = record->id;
+    return true;
+}
+
+static bool forms_check_version(struct route *route, struct forms_batch *batch, const struct registry_record *record,
+                                const char *problem)
+{
+    struct registry_version *known =
+        registry_subject_find(registry_store_find_subject(route->store, record->subject), record->version);
+    if (problem != NULL) /* compaction would remove the known version */
+        return known == NULL ||
+               ROUTE_FAIL(route, REGISTRY_INCOMPATIBLE, "A record would replace a version, and %s.", problem);
+    if (slice_is_null(record->value)) {
+        batch->deletes = true;
+        if (known != NULL && !forms_is_removed(batch, known))
+            route->lacks_memory |= !map_put(&batch->removed, forms_hash(batch, known), known);
+        return true;
+    }
+    if (!forms_check_record(route, route->store, record) || !forms_check_record(route, &batch->added, record) ||
+        !forms_check_reuse(route, record))
+        return false;
+    batch->adds |= known == NULL;
+    route->lacks_memory |=
+        registry_store_apply(&batch->added, record->key, record->value, record->intended_offset, &problem) != ERR_OK;
+    return true;
+}
+
+static bool forms_check_batch(struct route *route, struct forms_batch *batch)
+{
     for (struct slice key, value;
          !route->arena.failed && route->request->next_produced(route->request, &key, &value);) {
         struct registry_record record;
         arena_reset(&route->arena);
         const char *problem = registry_record_read(key, value, &route->arena, &record);
-        if (record.type != REGISTRY_KEY_SCHEMA || record.version == 0)
-            continue;
-        bool is_known =
-            registry_subject_find(registry_store_find_subject(route->store, record.subject), record.version) != NULL;
-        if (problem != NULL && is_known) /* compaction would remove the version */
-            return ROUTE_FAIL(route, REGISTRY_INCOMPATIBLE, "A record would replace a version, and %s.", problem);
-        deletes |= slice_is_null(record.value);
-        if (problem != NULL || slice_is_null(record.value))
-            continue;
-        if (!forms_check_record(route, route->store, &record) || !forms_check_record(route, earlier, &record) ||
-            !forms_check_reuse(route, &record))
+        if (record.type == REGISTRY_KEY_NOOP && slice_equal(record.subject, REGISTRY_HIGHEST_ID_SUBJECT) &&
+            !forms_check_highest_id(route, batch, &record))
             return false;
-        adds |= !is_known;
-        route->lacks_memory |= registry_store_apply(earlier, key, value, record.intended_offset, &problem) != ERR_OK;
+        if (record.type == REGISTRY_KEY_SCHEMA && record.version != 0 &&
+            !forms_check_version(route, batch, &record, problem))
+            return false;
+        batch->deletes |= record.type == REGISTRY_KEY_CLEAR_SUBJECT;
     }
-    if (deletes)
+    if (batch->removed.count > 0 &&
+        (!forms_check_referrers(route, batch, route->store) || !forms_check_referrers(route, batch, &batch->added)))
+        return false;
+    if (batch->deletes)
         route_save_highest_id(route);
-    return !adds || route_has_space(route, earlier->mem.used);
+    return !batch->adds || route_has_space(route, batch->added.mem.used);
 }
 
 bool route_check_produced(struct route *route)
 {
-    struct registry_store earlier;
-    registry_store_init(&earlier, route->arena.mem, SIZE_MAX / 2, route->store->_seed);
-    bool may_append = forms_check_batch(route, &earlier);
-    registry_store_fini(&earlier);
+    struct forms_batch batch = {.saved_highest_id = route->store->saved_highest_id};
+    registry_store_init(&batch.added, route->arena.mem, SIZE_MAX / 2, route->store->_seed);
+    map_init(&batch.removed, route->arena.mem);
+    bool may_append = forms_check_batch(route, &batch);
+    map_fini(&batch.removed);
+    registry_store_fini(&batch.added);
     return may_append;
 }

@@ -8,6 +8,7 @@
 #define BODY(name)            "{'schema':'" RECORD(name) "'}"
 #define KEY(subject, version) "{'keytype':'SCHEMA','subject':'" subject "','version':" #version ",'magic':1}"
 #define VALUE(id, name)       "{'id':" #id ",'schema':'" RECORD(name) "'}"
+#define HIGHEST_ID_KEY        "{'keytype':'NOOP','subject':'__ringmain_highest_id','magic':0}"
 #define USES_A                "{'schema':'[`null`,`A`]','references':[{'name':'A','subject':'a','version':-1}]}"
 
 enum { TEXT_BYTES = 4096 };
@@ -233,6 +234,39 @@ static void a_batch_may_not_contradict_the_store_or_itself(void **state)
     assert_int_equal(produce(KEY("b", 1), VALUE(1, "B"), NULL, NULL), 200);
 }
 
+static void a_batch_may_raise_the_highest_id_but_not_lower_it(void **state)
+{
+    assert_null(apply(HIGHEST_ID_KEY, "{'id':7}"));
+    assert_int_equal(produce(HIGHEST_ID_KEY, NULL, NULL, NULL), REGISTRY_INCOMPATIBLE);
+    assert_int_equal(produce(HIGHEST_ID_KEY, "corrupt", NULL, NULL), REGISTRY_INCOMPATIBLE);
+    assert_int_equal(produce(HIGHEST_ID_KEY, "{'id':6}", NULL, NULL), REGISTRY_INCOMPATIBLE);
+    assert_int_equal(produce(HIGHEST_ID_KEY, "{'id':9}", HIGHEST_ID_KEY, "{'id':8}"), REGISTRY_INCOMPATIBLE);
+    assert_int_equal(produce(HIGHEST_ID_KEY, "{'id':7}", HIGHEST_ID_KEY, "{'id':9}"), 200);
+    assert_int_equal(produce("{'keytype':'NOOP','magic':0}", NULL, NULL, NULL), 200);
+}
+
+static void the_highest_id_is_saved_before_an_old_registry_clears_a_subject(void **state)
+{
+    assert_null(apply(KEY("a", 1), VALUE(1, "A")));
+    assert_int_equal(produce("{'keytype':'CLEAR_SUBJECT','subject':'a','magic':0}", "{}", NULL, NULL), 200);
+    assert_int_equal(store.saved_highest_id, 1);
+}
+
+static void a_batch_may_remove_a_referenced_version_only_with_its_referrers(void **state)
+{
+    const char *referrer = "{'id':2,'schema':'`A`','references':[{'name':'A','subject':'a','version':1}]}";
+    assert_null(apply(KEY("a", 1), VALUE(1, "A")));
+    assert_null(apply(KEY("a", 2), VALUE(3, "C")));
+    assert_int_equal(produce(KEY("a", 1), NULL, KEY("b", 1), referrer), REGISTRY_INCOMPATIBLE);
+    assert_null(apply(KEY("b", 1), referrer));
+    assert_int_equal(produce(KEY("a", 1), NULL, NULL, NULL), REGISTRY_INCOMPATIBLE);
+    assert_int_equal(call("DELETE", "/subjects/b", NULL), 200);
+    assert_int_equal(produce(KEY("a", 1), NULL, NULL, NULL), REGISTRY_INCOMPATIBLE);
+    assert_int_equal(produce(KEY("b", 1), NULL, KEY("b", 1), referrer), 200);
+    assert_int_equal(produce(KEY("a", 2), NULL, KEY("a", 2), NULL), 200);
+    assert_int_equal(produce(KEY("a", 1), NULL, KEY("b", 1), NULL), 200);
+}
+
 static void a_full_registry_has_applied_all_that_it_accepted_and_can_delete(void **state)
 {
     char path[64], body[128];
@@ -276,6 +310,9 @@ int main(void)
         STORE_TEST(references_stay_as_long_as_an_id_needs_them),
         STORE_TEST(a_hidden_subject_is_in_no_response),
         STORE_TEST(a_batch_may_not_contradict_the_store_or_itself),
+        STORE_TEST(a_batch_may_raise_the_highest_id_but_not_lower_it),
+        STORE_TEST(the_highest_id_is_saved_before_an_old_registry_clears_a_subject),
+        STORE_TEST(a_batch_may_remove_a_referenced_version_only_with_its_referrers),
         STORE_TEST(a_full_registry_has_applied_all_that_it_accepted_and_can_delete),
         STORE_TEST(a_failed_allocation_is_a_retriable_error),
     };
