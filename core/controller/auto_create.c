@@ -132,8 +132,6 @@ enum err registry_topic_request(struct controller *controller, struct create_top
     add(settings, "cleanup.policy", "compact");
     add(settings, "max.message.bytes", "4194304"); /* a schema of 1 MiB grows when it is quoted */
     add(settings, "unclean.leader.election.enable", "false");
-    if (config->topic_defaults.durability != CONFIG_DURABILITY_FLUSHED) /* an id must survive a power failure */
-        add(settings, "ringmain.durability", "flushed");
     topic->configs.items = settings->items;
     topic->configs.count = settings->count;
     *request = (struct create_topics_request){.topics = {topic, 1}, .timeout_ms = INT32_MAX};

@@ -1,6 +1,7 @@
 #include "core/meta/internal.h"
 
 #include "core/config/tiered.h"
+#include "core/registry/store/store.h"
 #include "io/base/array.h"
 
 #include <strings.h>
@@ -203,6 +204,8 @@ struct image_topic *topic_pack(struct mem *mem, const struct draft_topic *draft,
     if (topic->is_internal)
         topic->config.remote_storage_enable = false; /* as in Kafka's UnifiedLog.isRemoteLogEnabled */
     config_protect_tiered(topic->name, &topic->config);
+    if (strcmp(topic->name, REGISTRY_TOPIC) == 0) /* an acknowledged schema id must survive a power failure */
+        topic->config.durability = CONFIG_DURABILITY_FLUSHED;
     return topic;
 }
 

@@ -235,6 +235,13 @@ static void a_topic_without_validation_makes_no_cache(void **state)
         assert_null(handler.host.broker->shards[i].schema_verdicts);
 }
 
+static void the_schemas_are_fsynced_whatever_the_settings_of_their_topic_say(void **state)
+{
+    struct topic topic = handler_topic("_schemas", 1, "ringmain.durability=os");
+    const struct image *image = broker_control(handler.host.broker)->image;
+    assert_int_equal(image_topic_by_id(image, topic.id)->config.durability, CONFIG_DURABILITY_FLUSHED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -246,6 +253,7 @@ int main(void)
         HANDLER_TEST(later_batches_do_not_overtake_one_that_waits),
         HANDLER_TEST(nothing_is_appended_behind_a_batch_that_must_be_retried),
         HANDLER_TEST(a_topic_without_validation_makes_no_cache),
+        HANDLER_TEST(the_schemas_are_fsynced_whatever_the_settings_of_their_topic_say),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
