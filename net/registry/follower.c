@@ -304,6 +304,14 @@ static void follower_end_done(struct node_query *query)
     service_query_close(&service->follower.end);
 }
 
+/* The controller checks these things only after it has found that the name is free. */
+static bool follower_proves_absence(int16_t error)
+{
+    return error == KAFKA_ERROR_NONE || error == KAFKA_ERROR_INVALID_REPLICATION_FACTOR ||
+           error == KAFKA_ERROR_INVALID_CONFIG || error == KAFKA_ERROR_POLICY_VIOLATION ||
+           error == KAFKA_ERROR_THROTTLING_QUOTA_EXCEEDED || error == KAFKA_ERROR_INVALID_TOPIC_EXCEPTION;
+}
+
 static void follower_create_done(struct channel_call *call)
 {
     struct service *service = SERVICE_OF(call, follower.creation);
@@ -315,18 +323,20 @@ static void follower_create_done(struct channel_call *call)
     int16_t error = KAFKA_ERROR_REQUEST_TIMED_OUT;
     if (response.topics.count == 1)
         error = response.topics.items[0].error_code;
-    bool is_absent = error != KAFKA_ERROR_TOPIC_ALREADY_EXISTS && error != KAFKA_ERROR_REQUEST_TIMED_OUT &&
-                     error != KAFKA_ERROR_NOT_CONTROLLER && error != KAFKA_ERROR_UNKNOWN_SERVER_ERROR &&
-                     uuid_is_zero(follower->topic_id);
-    if (is_absent && error != KAFKA_ERROR_NONE && !follower->creation_request.validate_only)
+    bool is_unknown = uuid_is_zero(follower->topic_id), is_absent = is_unknown && follower_proves_absence(error);
+    bool is_denied =
+        error == KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED || error == KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED;
+    if (is_denied || (is_absent && error != KAFKA_ERROR_NONE && !follower->creation_request.validate_only))
         DIAG(service->io, DIAG_WARN, "the schema registry cannot create _schemas", "error=%s reason=\"%s\"",
              kafka_error_name(error), text_quotable(response.topics.items[0].error_message, reason, sizeof reason));
     if (is_absent) {
         follower->next_offset = 0;
         service->base.store = &follower->store;
     }
-    if (uuid_is_zero(follower->topic_id) && !(is_absent && follower->creation_request.validate_only))
-        follower_pause(service, &follower->end, KAFKA_ERROR_NONE);
+    if (is_unknown)
+        follower->failure = is_denied ? "The brokers' principal needs Create on the topic _schemas." : NULL;
+    if (is_unknown && !(is_absent && follower->creation_request.validate_only))
+        follower->end.retry_ns = io_now_ns(service->io) + (is_denied ? FOLLOWER_PAUSE_NS : SERVICE_RETRY_NS);
     follower_set_end(service, is_absent ? 0 : -1);
     arena_reset(&follower->end.arena);
     follower->end.is_open = false;

@@ -22,11 +22,12 @@ from tests.harness.registry import (
     start_registries,
 )
 from tests.harness.scenario import Tier, scenario
-from tests.harness.secure import secure
+from tests.harness.secure import AUTHORIZER, secure
 
 TOPIC = "_schemas"
 COMPACT = ("--config", "cleanup.policy=compact")
 CLEANING = SMALL | {"log.cleaner.backoff.ms": "50"}
+ONE_REPLICA = SMALL | {"offsets.topic.replication.factor": "1"}
 FAILOVER = {"ringmain.shards": "1", "ringmain.journal.bytes": "0"}
 PRODUCE = ("produce", TOPIC, "--key-separator", "|", "--null", "NULL")
 NOOP = '{"keytype":"NOOP","magic":0}|NULL'
@@ -622,3 +623,26 @@ def apache_kafka_leads_and_deletes_the_topic(cluster: Cluster) -> list[str]:
     )
     cluster.assign(TOPIC, [ours.id], *COMPACT)
     return difference("the next id", registry.register("t", avro_record("b")), 8)
+
+
+@scenario(Tier.ALL, nodes="Rb,Abc", settings=ONE_REPLICA, start=False)
+def apache_kafkas_controller_creates_the_topic_for_a_broker_that_does_not_fsync(cluster: Cluster) -> list[str]:
+    cluster.node(1).settings["ringmain.durability"] = "os"
+    registry = start_registries(cluster)[0]
+    registry.attempt("POST", "/subjects/s/versions", schema_body(avro_record("a")))
+    require("cannot create _schemas" not in cluster.node(1).log(), "the controller accepts the topic's settings")
+    wait_until(lambda: TOPIC in must(cluster, "topic", "list"), "the topic exists")
+    return []
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rb", settings=ONE_REPLICA | {"authorizer.class.name": AUTHORIZER, "allow.everyone.if.no.acl.found": "true"}, start=False)
+def refusal_of_the_controller_does_not_mean_that_there_are_no_schemas(cluster: Cluster) -> list[str]:
+    """The controller authorizes before it looks for the topic, which a broker with old metadata may not know yet."""
+    registry, everyone = start_registries(cluster)[1], "User:ANONYMOUS"
+    must(cluster, "acl", "add", "--allow-principal", everyone, "--operation", "All", "--cluster")
+    for resource in (["--cluster"], ["--topic", TOPIC]):
+        must(cluster, "acl", "add", "--deny-principal", everyone, "--operation", "Create", *resource)
+    response = registry.attempt("GET", "/schemas/ids/1")
+    require(response.status == 503 and "needs Create" in response.text, f"the response is retriable and has advice: {response}")
+    must(cluster, "acl", "remove", "--deny-principal", everyone, "--operation", "Create", "--topic", TOPIC)
+    return difference("the first id", registry.register("s", avro_record("a")), 1)
