@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import subprocess
+
 from tests.harness.bucket import ALONE, TIERED, restore, wait_for_backup
 from tests.harness.checks import differences, must, require, require_equal, wait_until
 from tests.harness.minio import Minio
 from tests.harness.nodes import Cluster
-from tests.harness.registry import Registry, avro_record, start_registries
+from tests.harness.registry import Registry, add_listener, avro_record, start_registries, stored_version
 from tests.harness.scenario import Need, Tier, scenario
 
 ROUTES = ("/schemas?deleted=true", "/subjects", "/config/orders-value", "/schemas/ids/2")
@@ -93,3 +95,34 @@ def a_backup_without_schemas_restores_an_empty_registry_and_says_so(cluster: Clu
         store.delete(key)
         output = restore_and_start(cluster)
         return differences({"the note": (True, "The backup has no schemas" in output), "subjects": ([], registry.get("/subjects"))})
+
+
+@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+def a_restore_aborts_the_transactions_that_were_open_in_the_schemas(cluster: Cluster) -> list[str]:
+    """A transaction can begin before the registry is in use. The first of two overlapping ones commits."""
+    node = cluster.node(1)
+
+    def begin(name: str, number: int) -> subprocess.Popen[str]:
+        words = ["produce", "_schemas", "--key-separator", "\t", "--transactional-id", name, "--bootstrap", cluster.bootstrap]
+        producer = subprocess.Popen([cluster.binary, *words], stdin=subprocess.PIPE, text=True)
+        print(stored_version(name, 1, number, avro_record(name)), end="", file=producer.stdin, flush=True)
+        wait_until(lambda: name in must(cluster, "consume", "_schemas", "--exit"), "the transaction begins")
+        return producer
+
+    with Minio(cluster.folder) as store:
+        store.configure(cluster)
+        cluster.start()
+        cluster.create("_schemas", "--config", "cleanup.policy=compact", replicas=1)
+        with begin("committed", 1) as first, begin("unfinished", 2) as second:
+            first.communicate()
+            second.kill()
+        cluster.create("orders", *TIERED, "--config", "confluent.value.schema.validation=true", replicas=1)
+        wait_for_backup(store, b"orders", b"unfinished")
+        lose_the_cluster(cluster)
+        registry = add_listener(node)
+        output = restore_and_start(cluster)
+        return differences({
+            "the subjects": (["committed"], registry.get("/subjects")),
+            "the next id": (100_003, registry.register("new", avro_record("New"))),
+            "the report": (True, "Open transactions that were aborted: 1." in output),
+        })  # fmt: skip

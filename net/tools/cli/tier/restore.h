@@ -89,6 +89,11 @@ void restore_add_share_groups(const struct restore *restore, int32_t index, stru
 /* NULL: the image has no such partition. `topic` may be NULL. */
 struct restore_partition *restore_partition_of(const struct restore *restore, const struct image_topic *topic,
                                                int32_t partition);
+struct producer_state;
+/* Aborts the open transactions from *offset on, and advances that. `to` has MARKER_BATCH_BYTES for each producer.
+ * Returns the length of the markers. */
+size_t restore_put_abort_markers(struct restore *restore, const struct producer_state *state, uint8_t *to,
+                                 int64_t *offset, int32_t leader_epoch, int64_t now_ms);
 bool restore_has_schemas(const struct restore *restore, const struct image_topic *topic); /* for that topic */
 int32_t restore_new_epoch(const struct restore_partition *partition);
 struct uuid restore_random_id(const struct restore *restore);

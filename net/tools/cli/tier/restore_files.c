@@ -204,6 +204,24 @@ static void restore_add_offsets(struct restore_files *files, int32_t index, stru
         files->has_failed = !restore_corrupt(files->restore, key);
 }
 
+size_t restore_put_abort_markers(struct restore *restore, const struct producer_state *state, uint8_t *to,
+                                 int64_t *offset, int32_t leader_epoch, int64_t now_ms)
+{
+    size_t length = 0;
+    MAP_EACH(index, &state->entries)
+    {
+        const struct producer_entry *entry = state->entries.entries[index].value;
+        if (entry->transaction_offset < 0)
+            continue;
+        const struct marker marker = {.coordinator_epoch = entry->coordinator_epoch > 0 ? entry->coordinator_epoch : 0};
+        uint8_t *batch = to + length;
+        length += marker_build(batch, &marker, entry->id, entry->epoch, now_ms).length;
+        batch_set_offset(batch, (*offset)++, leader_epoch);
+        restore->aborted_count++;
+    }
+    return length;
+}
+
 /* The markers of these transactions were not uploaded, so their outcome is unknown. */
 static struct slice restore_abort_transactions(struct restore_files *files, const struct restore_partition *partition)
 {
@@ -213,17 +231,9 @@ static struct slice restore_abort_transactions(struct restore_files *files, cons
     uint8_t *markers = is_read ? arena_reserve(&files->scratch, (state.entries.count + 1) * MARKER_BATCH_BYTES) : NULL;
     size_t length = 0;
     int64_t offset = partition->end_offset;
-    MAP_EACH(index, &state.entries)
-    {
-        const struct producer_entry *entry = state.entries.entries[index].value;
-        if (markers == NULL || entry->transaction_offset < 0)
-            continue;
-        const struct marker marker = {.coordinator_epoch = entry->coordinator_epoch > 0 ? entry->coordinator_epoch : 0};
-        uint8_t *batch = markers + length;
-        length += marker_build(batch, &marker, entry->id, entry->epoch, files->now_ms).length;
-        batch_set_offset(batch, offset++, restore_new_epoch(partition));
-        files->restore->aborted_count++;
-    }
+    if (markers != NULL)
+        length = restore_put_abort_markers(files->restore, &state, markers, &offset, restore_new_epoch(partition),
+                                           files->now_ms);
     producer_state_fini(&state);
     return slice_of(markers, length);
 }

@@ -1,5 +1,7 @@
-/* The log of _schemas: the saved batches at their offsets, and then a record that raises the highest id. Uploaded
- * records and clients may have ids that were assigned after the backup, and those must not name other schemas. */
+/* The log of _schemas: the saved batches at their offsets, a marker that aborts each open transaction, and a record
+ * that raises the highest id. Uploaded records and clients may have ids that were assigned after the backup, and those
+ * must not name other schemas. */
+#include "core/producers/producer_state.h"
 #include "core/registry/store/record.h"
 #include "net/tools/cli/tier/restore.h"
 #include "net/tools/client/consume/fetched.h"
@@ -21,20 +23,32 @@ static enum err restore_load_schemas(struct mem *mem, struct slice bytes, struct
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* Gives all batches the new leader epoch. Returns the end offset, or -1 if they are damaged. */
-static int64_t restore_stamp_schemas(uint8_t *log, size_t length, int32_t leader_epoch)
+/* Checks the batches, and finds their end and the open transactions. */
+static enum err restore_scan_schemas(struct slice saved, struct producer_state *producers, int64_t *end_offset)
 {
     struct batch_header header;
-    int64_t end_offset = 0;
-    for (size_t pos = 0; pos < length; pos += header.size) {
-        if (!backup_has_batch(slice_of(log + pos, length - pos), &header) || header.base_offset < end_offset ||
-            header.base_offset >= INT32_MAX)
-            return -1;
+    struct log_aborted aborted;
+    bool is_aborted;
+    enum err err = ERR_OK;
+    *end_offset = 0;
+    for (size_t pos = 0; err == ERR_OK && pos < saved.length; pos += header.size) {
+        struct slice rest = slice_of(saved.data + pos, saved.length - pos);
+        if (!backup_has_batch(rest, &header) || header.base_offset < *end_offset || header.base_offset >= INT32_MAX)
+            return ERR_CORRUPT;
+        *end_offset = batch_last_offset(&header) + 1;
+        if (header.magic == BATCH_MAGIC)
+            err = producer_txn_replay(producers, &header, rest, 0, &is_aborted, &aborted);
+    }
+    return err;
+}
+
+/* Gives all batches the new leader epoch. */
+static void restore_stamp_schemas(uint8_t *log, size_t length, int32_t leader_epoch)
+{
+    struct batch_header header;
+    for (size_t pos = 0; backup_has_batch(slice_of(log + pos, length - pos), &header); pos += header.size)
         if (header.magic == BATCH_MAGIC)
             batch_set_offset(log + pos, header.base_offset, leader_epoch);
-        end_offset = batch_last_offset(&header) + 1;
-    }
-    return end_offset;
 }
 
 /* Returns the length of the batch; 0: out of memory. */
@@ -53,27 +67,44 @@ static size_t restore_put_highest_id(struct restore *restore, uint8_t *to, int32
     return is_added ? batch_builder_finish(&builder, NULL).length : 0;
 }
 
-static enum err restore_take_schemas(struct restore *restore, struct slice bytes, int32_t leader_epoch)
+/* Adds the abort markers and the highest id to the saved batches. */
+static enum err restore_end_schemas(struct restore *restore, struct slice saved, const struct producer_state *producers,
+                                    int64_t end_offset, int32_t leader_epoch)
 {
-    uint8_t *log = arena_reserve(&restore->cli.arena, bytes.length + RESTORE_LAST_BATCH_BYTES);
-    if (log == NULL)
-        return ERR_NO_MEMORY;
-    memcpy(log, bytes.data, bytes.length);
-    int64_t end_offset = restore_stamp_schemas(log, bytes.length, leader_epoch);
     struct registry_store store;
     registry_store_init(&store, restore->cli.client.mem, SIZE_MAX, io_random(restore->cli.client.io));
-    enum err err = end_offset < 0 ? ERR_CORRUPT : restore_load_schemas(restore->cli.client.mem, bytes, &store);
+    enum err err = restore_load_schemas(restore->cli.client.mem, saved, &store);
     size_t count = store.indexes[REGISTRY_BY_ID].count;
     int32_t highest_id =
         store.highest_id + (int32_t)size_min(RESTORE_SCHEMA_ID_MARGIN, (size_t)(INT32_MAX - store.highest_id) / 2);
     registry_store_fini(&store);
-    size_t length = restore_put_highest_id(restore, log + bytes.length, highest_id);
-    if (err != ERR_OK || length == 0)
+    uint8_t *log = arena_reserve(&restore->cli.arena, saved.length + producers->entries.count * MARKER_BATCH_BYTES +
+                                                          RESTORE_LAST_BATCH_BYTES);
+    if (err != ERR_OK || log == NULL)
         return err != ERR_OK ? err : ERR_NO_MEMORY;
-    batch_set_offset(log + bytes.length, end_offset, leader_epoch);
-    restore->schemas = slice_of(log, bytes.length + length);
+    memcpy(log, saved.data, saved.length);
+    size_t pos = saved.length + restore_put_abort_markers(restore, producers, log + saved.length, &end_offset,
+                                                          leader_epoch, io_wall_ms(restore->cli.client.io));
+    size_t length = restore_put_highest_id(restore, log + pos, highest_id);
+    if (length == 0)
+        return ERR_NO_MEMORY;
+    batch_set_offset(log + pos, end_offset, leader_epoch);
+    restore_stamp_schemas(log, saved.length, leader_epoch);
+    restore->schemas = slice_of(log, pos + length);
     restore_remark(restore, "Schemas: %zu. New ones get ids above %d.", count, highest_id);
     return ERR_OK;
+}
+
+static enum err restore_take_schemas(struct restore *restore, struct slice saved, int32_t leader_epoch)
+{
+    struct producer_state producers;
+    int64_t end_offset;
+    producer_state_init(&producers, restore->cli.client.mem);
+    enum err err = restore_scan_schemas(saved, &producers, &end_offset);
+    if (err == ERR_OK)
+        err = restore_end_schemas(restore, saved, &producers, end_offset, leader_epoch);
+    producer_state_fini(&producers);
+    return err;
 }
 
 bool restore_read_schemas(struct restore *restore)
