@@ -43,6 +43,29 @@ def create_topics(bootstrap: str) -> None:
         future.result()
 
 
+def check_transactions(bootstrap: str, valid: bytes) -> None:
+    """librdkafka skips a sequence number after a rejected batch, so the next transaction may fail too, as with Apache Kafka."""
+    producer = kafka.Producer({"bootstrap.servers": bootstrap, "transactional.id": "shop"})
+    producer.init_transactions()
+
+    def error_of(*values: bytes) -> Any:
+        producer.begin_transaction()
+        try:
+            for value in values:
+                producer.produce("Topicavro", value)
+                producer.flush()
+            producer.commit_transaction()
+        except kafka.KafkaException as error:
+            assert error.args[0].txn_requires_abort(), error
+            producer.abort_transaction()
+            return error.args[0].code()
+        return None
+
+    assert error_of(valid, b"plain") == kafka.KafkaError.INVALID_RECORD
+    assert error_of(valid) in (None, kafka.KafkaError.OUT_OF_ORDER_SEQUENCE_NUMBER)
+    assert error_of(valid) is None
+
+
 def main(bootstrap: str, url: str) -> None:
     create_topics(bootstrap)
     client, producer = sr.SchemaRegistryClient({"url": url}), kafka.Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True})
@@ -63,6 +86,7 @@ def main(bootstrap: str, url: str) -> None:
     producer.produce("Topicavro", b"plain", on_delivery=report)
     producer.flush()
     assert results[-1][1].code() == kafka.KafkaError.INVALID_RECORD, results[-1]
+    check_transactions(bootstrap, b"\0" + client.get_latest_version("Topicavro-value").schema_id.to_bytes(4))
 
 
 if __name__ == "__main__":

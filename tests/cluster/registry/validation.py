@@ -18,6 +18,14 @@ from tests.harness.scenario import Tier, scenario
 
 VALIDATED = ("--config", "confluent.value.schema.validation=true")
 NOT_ENOUGH_REPLICAS, INVALID_RECORD = 19, 87
+DLQ = "errors.deadletterqueue."
+ONE_REPLICA = {
+    "offsets.topic.replication.factor": "1",
+    "share.coordinator.state.topic.replication.factor": "1",
+    "share.coordinator.state.topic.min.isr": "1",
+    "transaction.state.log.replication.factor": "1",
+    "transaction.state.log.min.isr": "1",
+}
 
 
 def framed(schema_id: int) -> bytes:
@@ -92,7 +100,39 @@ def the_gateway_and_old_message_formats_do_not_bypass_validation(cluster: Cluste
     return differences({"through the gateway": (["rejected"] * 3 + [1, 2], results)})
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=SMALL, start=False, prepare=python_clients)
+@scenario(Tier.CI, nodes="Rbc", settings=SMALL | ONE_REPLICA, start=False)
+def an_invalid_record_aborts_its_transaction(cluster: Cluster) -> list[str]:
+    registry = start_registries(cluster)[0]
+    cluster.create("orders", *VALIDATED, replicas=1)
+    expected = []
+    for codec in ("none", "zstd"):  # each id is new, so its batch waits for the registry and then for the coordinator
+        valid = framed(registry.register("orders-value", avro_record("Order") | {"doc": codec})).decode()
+        produce = ("produce", "orders", "--transactional-id", "shop", "--compression", codec)
+        must(cluster, *produce, text=f"{valid}before\n")
+        done = cluster.run(*produce, text=f"{valid}aborted\nplain\n")
+        require_equal("the rejection", (done.returncode, "INVALID_RECORD" in done.stderr), (1, True))
+        must(cluster, *produce, text=f"{valid}after\n")
+        expected += [valid + "before", valid + "after"]
+    found = must(cluster, "consume", "orders", "--isolation", "committed", "--count", str(len(expected))).split()
+    return differences({"the committed records": (expected, found)})
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SMALL | ONE_REPLICA, start=False)
+def a_validated_dead_letter_queue_loses_only_the_copies_that_it_rejects(cluster: Cluster) -> list[str]:
+    registry, node = start_registries(cluster)[0], cluster.node(1)
+    cluster.create("jobs", replicas=1)
+    cluster.create("dlq.jobs", *VALIDATED, "--config", DLQ + "group.enable=true", replicas=1)
+    settings = ("share.auto.offset.reset=earliest", DLQ + "topic.name=dlq.jobs", DLQ + "copy.record.enable=true")
+    must(cluster, "config", "alter", "group", "workers", *(word for each in settings for word in ("--set", each)))
+    valid = framed(registry.register("dlq.jobs-value", avro_record("Job"))).decode()
+    must(cluster, "produce", "jobs", text=f"{valid}first\nplain\n{valid}last\n")
+    must(cluster, "consume", "jobs", "--share", "workers", "--reject", "--count", "3", "--timeout", "100000")
+    wait_until(lambda: "last" in must(cluster, "consume", "dlq.jobs", "--exit"), "the last dead letter is written")
+    wait_until(lambda: "INVALID_RECORD" in node.log(), "the loss is logged")
+    return differences({"the dead letters": ({valid + "first", valid + "last"}, set(must(cluster, "consume", "dlq.jobs", "--exit").split()))})
+
+
+@scenario(Tier.ALL, nodes="Rbc", settings=SMALL | ONE_REPLICA, start=False, prepare=python_clients)
 def the_python_serializers_pass_validation_with_every_strategy(cluster: Cluster) -> list[str]:
     registry = start_registries(cluster)[0]
     client = Path(__file__).parents[2] / "harness/validated_producer.py"
