@@ -391,6 +391,9 @@ static void on_deadline(struct group_deadline *deadline)
     case DEADLINE_SYNC:
         group_on_pending_sync(CONTAINER_OF(deadline, struct group, sync_deadline));
         break;
+    case DEADLINE_STORE_EMPTY:
+        group_on_store_empty(CONTAINER_OF(deadline, struct group, join_deadline));
+        break;
     case DEADLINE_MODERN_SESSION:
     case DEADLINE_MODERN_REBALANCE:
     case DEADLINE_MODERN_GROUP:

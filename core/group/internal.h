@@ -237,6 +237,7 @@ struct group_append *group_prepare_rebalance(struct group *group);
 struct group_append *group_rebalance_or_complete(struct group *group);
 void group_on_initial_delay(struct group *group);
 void group_on_pending_sync(struct group *group);
+void group_on_store_empty(struct group *group);
 void group_on_heartbeat_missed(struct group_member *member);
 void group_propagate(struct group *group, int16_t error);
 void group_drop_member(struct group_member *member); /* its join is answered UNKNOWN_MEMBER_ID */
@@ -281,6 +282,7 @@ void group_part_free(struct group_part *part); /* and its transaction, when it w
 void group_assignment_stored(struct group_append *append, int16_t error); /* sync.c */
 void group_static_stored(struct group_append *append, int16_t error);     /* join.c */
 void group_new_stored(struct group_append *append, int16_t error);        /* join.c */
+void group_empty_stored(struct group *group, int16_t error);              /* rebalance.c */
 void group_fetch_now(struct group_append *append, int16_t *error);        /* offsets.c */
 /* ---- the end of groups and offsets (expire.c) -------------------------------------------------------------------- */
 bool group_begin_delete(struct group *group, struct group_call *call) MUST_CHECK; /* EMPTY -> DEAD; false: no memory */

@@ -1,7 +1,7 @@
 /* The rebalance: from the first join that changes something to the moment when everybody knows the new generation. */
 #include "core/group/internal.h"
 
-enum { NO_MEMORY_RETRY_MS = 1000 };
+enum { NO_MEMORY_RETRY_MS = 1000, STORE_RETRY_MS = 1000 };
 
 bool group_has_all_joined(const struct group *group)
 {
@@ -58,17 +58,36 @@ static bool elect_leader(struct group *group)
     return false;
 }
 
+static bool is_empty_classic(const struct group *group)
+{
+    return group->state == GROUP_EMPTY && group->modern == NULL;
+}
+
+/* Until the record is written, a new coordinator would load the former members. The next join cancels the retry,
+ * because it restarts the same deadline. */
+void group_empty_stored(struct group *group, int16_t error)
+{
+    if (error != KAFKA_ERROR_NONE && is_empty_classic(group) && !group->machine->resigned)
+        start_join_deadline(group, DEADLINE_STORE_EMPTY, STORE_RETRY_MS);
+}
+
 static struct group_append *store_empty(struct group *group)
 {
     struct group_append *append = group_append_new(group->machine, APPEND_EMPTY, group);
-    if (append == NULL)
-        return NULL;
-    if (!group_store(append, group, false)) {
-        group_append_free(append);
-        return NULL;
+    if (append != NULL && group_store(append, group, false)) {
+        group_append_send(append);
+        return append;
     }
-    group_append_send(append);
-    return append;
+    if (append != NULL)
+        group_append_free(append);
+    group_empty_stored(group, KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
+    return NULL;
+}
+
+void group_on_store_empty(struct group *group)
+{
+    if (is_empty_classic(group))
+        store_empty(group);
 }
 
 static struct group_append *become_empty(struct group *group)

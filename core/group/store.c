@@ -280,7 +280,8 @@ void group_appended(struct group_machine *machine, struct machine_append *base)
         group_new_stored(append, error);
         break;
     case APPEND_EMPTY:
-        break; /* a group that could not be written down as empty is none the less */
+        group_empty_stored(group, error);
+        break;
     case APPEND_ASSIGNMENT:
         group_assignment_stored(append, error);
         break;

@@ -177,6 +177,36 @@ static void a_member_that_leaves_makes_room_at_once(void **state)
     check_replay(world);
 }
 
+static void a_failed_write_of_an_empty_group_is_retried(void **state)
+{
+    struct world *world = *state;
+    struct consumer a = consumer("g"), b = consumer("g");
+    settle_two(world, &a, &b);
+    world->refuse = KAFKA_ERROR_NOT_ENOUGH_REPLICAS;
+    pass(world, 3600 * 1000);
+    ASSERT_STATE(world, "g", "Empty");
+    world->refuse = KAFKA_ERROR_NONE;
+    pass(world, 1000);
+    restart(world);
+    ASSERT_STATE(world, "g", "Empty");
+}
+
+static void a_retry_for_an_empty_group_does_not_disturb_new_members(void **state)
+{
+    struct world *world = *state;
+    struct consumer a = consumer("g"), b = consumer("g"), c = consumer("g"), d = consumer("g");
+    settle_two(world, &a, &b);
+    world->refuse = KAFKA_ERROR_NOT_ENOUGH_REPLICAS;
+    assert_int_equal(leave(world, &a), KAFKA_ERROR_NONE);
+    assert_int_not_equal(leave(world, &b), KAFKA_ERROR_NONE);
+    world->refuse = KAFKA_ERROR_NONE;
+    settle_two(world, &c, &d);
+    pass(world, 1000);
+    restart(world);
+    ASSERT_STATE(world, "g", "Stable");
+    assert_int_equal(heartbeat(world, &c), KAFKA_ERROR_NONE);
+}
+
 static void a_static_member_comes_back_without_a_rebalance(void **state)
 {
     struct world *world = *state;
@@ -599,6 +629,8 @@ int main(void)
         CASE(who_does_not_join_again_in_time_is_left_behind),
         CASE(who_does_not_sync_in_time_is_left_behind),
         CASE(a_member_that_leaves_makes_room_at_once),
+        CASE(a_failed_write_of_an_empty_group_is_retried),
+        CASE(a_retry_for_an_empty_group_does_not_disturb_new_members),
         CASE(a_static_member_comes_back_without_a_rebalance),
         CASE(an_old_static_leader_is_not_told_that_it_leads),
         CASE(a_static_member_that_cannot_be_written_down_tries_again),
