@@ -12,7 +12,7 @@ static const char *sql_schemas_find_registry(struct sql_query *query)
     if (!is_used) {
         const struct registry_reply *reply = registry_client_call(
             options->registry, &(struct registry_query){.target = "/ringmain/listener"}, query->client->timeout_ms);
-        if (reply->status == 0 || reply->status == 503)
+        if (reply->status != 200 && reply->status != REGISTRY_STATUS_OFF)
             return reply->why;
         is_used = reply->body.kind == JSON_KIND_TRUE;
     }
