@@ -12,6 +12,7 @@
 
 enum { EXCHANGE_FIRST_BYTES = 256 << 10, EXCHANGE_MAX_BYTES = 64 << 20, EXCHANGE_GROWTH = 4 };
 enum { EXCHANGE_PAUSE_MS = 100, EXCHANGE_HTTP_TRIES = 3 };
+enum { EXCHANGE_SUBJECT_IS_LIVE = 40405, EXCHANGE_VERSION_IS_LIVE = 40407 };
 
 static void registry_exchange_send(struct io_timer *timer);
 
@@ -187,6 +188,12 @@ void registry_reply_read(struct registry_reply *reply, int status, struct slice 
 bool registry_reply_is_missing(const struct registry_reply *reply)
 {
     return reply->status == 404 && reply->code / 100 == 404;
+}
+
+bool registry_reply_is_gone(const struct registry_reply *reply)
+{
+    return registry_reply_is_missing(reply) && reply->code != EXCHANGE_SUBJECT_IS_LIVE &&
+           reply->code != EXCHANGE_VERSION_IS_LIVE;
 }
 
 const char *registry_client_escape(struct arena *arena, struct slice subject)

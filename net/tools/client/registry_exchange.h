@@ -58,6 +58,9 @@ void registry_exchange_release(struct registry_exchange *exchange);
 void registry_reply_read(struct registry_reply *reply, int status, struct slice body);
 /* The registry lacks a subject, version, schema or setting. A wrong URL has the status 404 too, but another code. */
 bool registry_reply_is_missing(const struct registry_reply *reply);
+/* A DELETE has found nothing to delete. That is also the response when it is repeated because the first one was lost,
+ * so it means success if the thing existed before. */
+bool registry_reply_is_gone(const struct registry_reply *reply);
 /* A subject as part of a target. Empty, with arena->failed, if there is no memory. */
 const char *registry_client_escape(struct arena *arena, struct slice subject);
 

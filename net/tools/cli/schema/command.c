@@ -17,6 +17,7 @@ struct schema_arguments {
     struct schema_session session;
     const char *subject, *escaped; /* NULL and empty without a subject */
     const char *version, *id, *type, *setting, *references[CLI_REPEAT_MAX];
+    int64_t version_number;
     int reference_count;
     bool has_deleted, normalizes, is_permanent, resets, is_forced;
     struct schema_import_options import;
@@ -104,13 +105,29 @@ static bool schema_show(struct schema_arguments *given)
     return true;
 }
 
+/* What the delete is about to remove, in the form of its response. NULL: nothing, or it is not known. */
+static json_t *schema_find_deletable(struct schema_arguments *given)
+{
+    json_t *versions = SCHEMA_GET(&given->session, "/subjects/%s/versions?deleted=%s", given->escaped,
+                                  schema_boolean(given->is_permanent));
+    for (size_t i = 0; given->version != NULL && i < json_array_size(versions); i++)
+        if (json_integer_value(json_array_get(versions, i)) == given->version_number)
+            return json_array_get(versions, i);
+    return given->version == NULL ? versions : NULL;
+}
+
 static bool schema_delete(struct schema_arguments *given)
 {
     struct schema_session *session = &given->session;
+    json_t *deletable = schema_find_deletable(given);
+    if (deletable == NULL && session->reply->status == 0)
+        return schema_session_fail(session);
     json_t *deleted =
         schema_session_send(session, IO_HTTP_DELETE, NULL, "/subjects/%s%s%s?permanent=%s", given->escaped,
                             given->version != NULL ? "/versions/" : "", schema_session_escape(session, given->version),
                             schema_boolean(given->is_permanent));
+    if (registry_reply_is_gone(session->reply))
+        deleted = deletable;
     if (!json_is_array(deleted) && !json_is_integer(deleted))
         return schema_session_fail(session);
     json_t *versions = json_is_array(deleted) ? json_incref(deleted) : json_pack("[O]", deleted);
@@ -250,6 +267,15 @@ static bool schema_test(struct schema_arguments *given)
 
 /* ---- compatibility, mode ---- */
 
+static bool schema_reset_setting(struct schema_session *session, const char *target)
+{
+    bool was_set = SCHEMA_GET(session, "%s", target) != NULL;
+    if (session->reply->status == 0)
+        return false;
+    return schema_session_send(session, IO_HTTP_DELETE, NULL, "%s", target) != NULL ||
+           (was_set && registry_reply_is_gone(session->reply));
+}
+
 /* A PUT and its response have the member `name`, and the response to a GET has `read_name`. */
 static bool schema_setting(struct schema_arguments *given, const char *route, const char *name, const char *read_name)
 {
@@ -261,7 +287,7 @@ static bool schema_setting(struct schema_arguments *given, const char *route, co
         return cli_out_of_memory();
     for (char *at = wanted; *at != '\0'; at++)
         *at = (char)(*at == '-' ? '_' : toupper((unsigned char)*at));
-    if (given->resets && schema_session_send(session, IO_HTTP_DELETE, NULL, "%s", target) == NULL)
+    if (given->resets && !schema_reset_setting(session, target))
         return schema_session_fail(session);
     const json_t *result = given->setting == NULL
                                ? SCHEMA_GET(session, "%s?defaultToGlobal=true", target)
@@ -312,7 +338,7 @@ static const struct schema_subcommand {
 
 /* An option is never ignored: `delete SUBJECT --id 3` must not delete the whole subject. */
 static bool schema_check_arguments(const struct cli *cli, const struct schema_subcommand *subcommand,
-                                   const struct schema_arguments *given)
+                                   struct schema_arguments *given)
 {
     const char *source = given->import.source.registry.options.url;
     int64_t number;
@@ -339,7 +365,7 @@ static bool schema_check_arguments(const struct cli *cli, const struct schema_su
         return cli_error("--type must be avro, protobuf or json, not '%s'.", given->type);
     if (subcommand->run == schema_import_all && (source == NULL || source[0] == '\0'))
         return cli_error("import needs --from URL.");
-    return cli_number_in("--version", given->version, 1, INT32_MAX, &number) &&
+    return cli_number_in("--version", given->version, 1, INT32_MAX, &given->version_number) &&
            cli_number_in("--id", given->id, 0, INT32_MAX, &number);
 }
 

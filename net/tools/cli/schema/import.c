@@ -275,7 +275,8 @@ static bool import_write(struct import *import)
         const struct import_version *version = &import->versions[import->order[i]];
         if (version->needs_deletion &&
             schema_session_send(import->target, IO_HTTP_DELETE, NULL, "/subjects/%s/versions/%lld",
-                                import_path(import, version), version->number) == NULL)
+                                import_path(import, version), version->number) == NULL &&
+            !registry_reply_is_gone(import->target->reply))
             return schema_session_fail(import->target);
     }
     for (int i = 0; i < import->level_count; i++) {
