@@ -44,8 +44,6 @@ static struct records_part records_scan_decode(struct records_run *run, enum fra
     struct records_part part = {.bytes = bytes, .result = REGISTRY_UNFRAMED};
     if (run->scan->decodes)
         part.result = registry_decode(run->registries[which], NULL, which, bytes, run->record.headers, &part.decoded);
-    if (part.result == REGISTRY_BAD_RECORD && part.decoded.schema_id == 0 && bytes.length == sizeof(int64_t))
-        part.result = REGISTRY_UNFRAMED; /* a small number from LongSerializer; only an import can have this id */
     run->scan->scanned_bytes += part.decoded.written_bytes;
     return part;
 }

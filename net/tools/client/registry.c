@@ -371,9 +371,10 @@ static const char *registry_decode_payload(struct registry_client *registry, con
     const struct schema_format *format = schema_format_of(value->schema->type);
     struct json_span root;
     struct json_fault fault;
+    bool skips_check = registry->options.skips_json_check && FRAME_ID_BYTES + frame->payload.length != sizeof(int64_t);
     value->json = frame->payload;
     if (value->schema->type == SCHEMA_JSON)
-        return registry->options.skips_json_check || json_scan(frame->payload, &root, &fault) ? NULL : fault.reason;
+        return skips_check || json_scan(frame->payload, &root, &fault) ? NULL : fault.reason;
     json_writer_reset(&registry->json);
     const char *why = (registry->options.uses_standard_json ? format->decode_standard : format->decode)(
         value->schema->parsed, frame->indexes, frame->payload, &registry->json);
@@ -383,16 +384,11 @@ static const char *registry_decode_payload(struct registry_client *registry, con
     return registry->json.failed ? "as JSON it needs more than 64 MiB, or more than the memory limit leaves" : why;
 }
 
-enum registry_result registry_decode(struct registry_client *registry, struct registry_waiter *waiter,
-                                     enum frame_part part, struct slice bytes, struct slice headers,
-                                     struct registry_value *value)
+static enum registry_result registry_decode_frame(struct registry_client *registry, struct registry_waiter *waiter,
+                                                  struct frame frame, struct registry_value *value)
 {
     static const char *const types[] = {[SCHEMA_AVRO] = "Avro", [SCHEMA_PROTOBUF] = "Protobuf", [SCHEMA_JSON] = "JSON"};
-    struct frame frame;
     char name[FRAME_NAME_SIZE];
-    *value = (struct registry_value){.schema_id = -1};
-    if (!frame_read(part, bytes, headers, &frame))
-        return REGISTRY_UNFRAMED;
     struct registry_selector selector = {.id = frame_id(frame.schema), .has_id = frame_id(frame.schema) >= 0};
     if (!selector.has_id)
         selector.guid = slice_from_string(frame_name(frame.schema, name));
@@ -409,6 +405,22 @@ enum registry_result registry_decode(struct registry_client *registry, struct re
     value->why = registry_say(registry, "not valid %s of schema %s: %s", types[value->schema->type],
                               frame_name(frame.schema, name), why);
     return REGISTRY_BAD_RECORD;
+}
+
+enum registry_result registry_decode(struct registry_client *registry, struct registry_waiter *waiter,
+                                     enum frame_part part, struct slice bytes, struct slice headers,
+                                     struct registry_value *value)
+{
+    struct frame frame;
+    *value = (struct registry_value){.schema_id = -1};
+    if (!frame_read(part, bytes, headers, &frame))
+        return REGISTRY_UNFRAMED;
+    bool may_be_number = bytes.length == sizeof(int64_t) && frame.schema.data == bytes.data;
+    if (may_be_number && registry_is_small_number(bytes))
+        return REGISTRY_UNFRAMED;
+    enum registry_result result = registry_decode_frame(registry, waiter, frame, value);
+    bool is_refused = result == REGISTRY_BAD_RECORD || result == REGISTRY_NO_ACCESS;
+    return is_refused && may_be_number && part == FRAME_KEY ? REGISTRY_MAY_BE_NUMBER : result;
 }
 
 bool registry_encode(struct registry_client *registry, struct slice message, struct slice json, struct arena *arena,

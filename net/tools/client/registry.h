@@ -6,6 +6,10 @@
  * One client has one user's rights, and so has its cache. With options.client or options.get, a call blocks while a
  * schema is requested. Otherwise it returns REGISTRY_WAITING, and its caller repeats it when the waiter is ready.
  *
+ * Eight bytes from Kafka's LongSerializer look like a schema id and a payload if the number is from 0 to 2^56 - 1.
+ * Below 2^24 the id is 0, which no registry assigns, so they name no schema. A larger key is decoded if that is
+ * possible, and is otherwise REGISTRY_MAY_BE_NUMBER. Neither applies if a header names the schema.
+ *
  * Threads: one. Memory: the mem given. The least recently used schemas are dropped beyond REGISTRY_CACHE_BYTES, and
  * results are valid until the next call. Errors: enum registry_result, with a phrase in `why`.
  */
@@ -38,7 +42,8 @@ struct registry_options {
 
 enum registry_result {
     REGISTRY_DONE,
-    REGISTRY_UNFRAMED, /* the key or value names no schema */
+    REGISTRY_UNFRAMED,      /* the key or value names no schema */
+    REGISTRY_MAY_BE_NUMBER, /* a key that cannot be decoded; the caller passes its bytes on */
     REGISTRY_WAITING,
     REGISTRY_BAD_RECORD, /* it does not fit its schema; registry_decode also returns this for the next two */
     REGISTRY_UNKNOWN_SCHEMA,
@@ -86,6 +91,11 @@ struct registry_waiter {
 struct registry_client *registry_client_open(struct mem *mem, const struct registry_options *options,
                                              const char **why) MUST_CHECK;
 void registry_client_close(struct registry_client *registry); /* may be NULL */
+
+static inline bool registry_is_small_number(struct slice bytes)
+{
+    return bytes.length == sizeof(int64_t) && frame_begins_with_id(bytes, 0);
+}
 
 /* The waiter is NULL if the client blocks. headers: the record's, as struct batch_record keeps them. */
 enum registry_result registry_decode(struct registry_client *registry, struct registry_waiter *waiter,

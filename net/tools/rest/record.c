@@ -313,6 +313,13 @@ static const char *rest_write_plain_record(struct json_writer *json, enum rest_f
     return NULL;
 }
 
+/* Small binary numbers are valid UTF-8 too, but begin with a zero byte. */
+static void rest_write_key_without_schema(struct json_writer *json, struct slice key)
+{
+    bool is_text = key.length == 0 || (key.data[0] != 0 && text_is_utf8(key));
+    rest_write_data(json, is_text ? "key" : "raw_key", key, is_text ? REST_TEXT : REST_BINARY);
+}
+
 static enum registry_result rest_write_decoded(struct rest_request *request, struct json_writer *json,
                                                enum frame_part part, const struct fetched_record *record,
                                                char why[REST_MESSAGE_SIZE])
@@ -322,7 +329,11 @@ static enum registry_result rest_write_decoded(struct rest_request *request, str
     struct registry_value value;
     enum registry_result result =
         registry_decode(request->user->registry, &request->waiter, part, bytes, record->headers, &value);
-    if (result == REGISTRY_UNFRAMED && (slice_is_null(bytes) || (part == FRAME_KEY && text_is_utf8(bytes)))) {
+    if (part == FRAME_KEY && (result == REGISTRY_UNFRAMED || result == REGISTRY_MAY_BE_NUMBER)) {
+        rest_write_key_without_schema(json, bytes);
+        return REGISTRY_DONE;
+    }
+    if (slice_is_null(bytes)) {
         rest_write_data(json, name, bytes, REST_TEXT);
         return REGISTRY_DONE;
     }

@@ -28,7 +28,7 @@ static bool rest_parse_offset(struct json_span span, int64_t *offset)
 }
 
 /* A client may send back the records that it has polled. */
-#define REST_OFFSET_MEMBERS "topic, partition, offset, metadata, key, value, timestamp, headers"
+#define REST_OFFSET_MEMBERS "topic, partition, offset, metadata, key, raw_key, value, timestamp, headers"
 
 static const struct rest_list_form rest_offset_list = {"offsets", "topic, partition and offset", REST_OFFSET_MEMBERS,
                                                        rest_parse_offset};

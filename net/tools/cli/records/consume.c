@@ -144,7 +144,6 @@ static bool give_positions_to_reader(struct consumer *consumer)
     return true;
 }
 
-/* A key of 8 bytes that cannot be decoded may be a number from LongSerializer. */
 static bool consumer_decode(struct consumer *consumer, const struct format_record *record, enum frame_part part,
                             struct slice *bytes, bool *is_decoded)
 {
@@ -152,8 +151,7 @@ static bool consumer_decode(struct consumer *consumer, const struct format_recor
     struct registry_value value;
     enum registry_result result =
         registry_decode(consumer->registry.client, NULL, part, *bytes, record->record->headers, &value);
-    if (result == REGISTRY_UNFRAMED ||
-        (result == REGISTRY_BAD_RECORD && part == FRAME_KEY && bytes->length == sizeof(int64_t)))
+    if (result == REGISTRY_UNFRAMED || result == REGISTRY_MAY_BE_NUMBER)
         return true;
     consumer->bad_record_count += result == REGISTRY_BAD_RECORD;
     if (result != REGISTRY_DONE)

@@ -8,8 +8,6 @@
 #include <ctype.h>
 #include <stdio.h>
 
-enum { SQL_FRAME_BYTES = 5 };
-
 void sql_row_init(struct sql_row *row, struct sql_query *query)
 {
     row->query = query;
@@ -59,6 +57,7 @@ static bool sql_part_query_registry(struct sql_row *row, struct sql_part *part)
         return row->query->client->interrupts > 0 ? sql_fail_client(row->query)
                                                   : sql_fail(row->query, "%s", decoded.why);
     part->schema_id = decoded.schema_id;
+    part->may_be_number = result == REGISTRY_MAY_BE_NUMBER;
     if (result != REGISTRY_DONE) {
         snprintf(part->error, sizeof part->error, "the %s cannot be decoded: %s", sql_part_name(row, part),
                  decoded.why);
@@ -78,18 +77,14 @@ static bool sql_part_decode(struct sql_row *row, struct sql_part *part)
         return true;
     part->state = SQL_PART_DECODED;
     part->bytes = part == &row->key ? row->record.data.key : row->record.data.value;
-    part->is_decoded = part->is_undecodable = part->is_json = false;
+    part->is_decoded = part->is_undecodable = part->may_be_number = part->is_json = false;
     part->schema_id = -1;
     part->error[0] = '\0';
     if (slice_is_null(part->bytes))
         return true;
-    /* A small number from LongSerializer looks like a frame with schema id 0, which no registry assigns. */
-    if (part->bytes.length == sizeof(int64_t) && part->bytes.data[0] == 0 && get_u32(part->bytes.data + 1) == 0 &&
-        row->record.data.header_count == 0)
-        return true;
     if (row->query->registry != NULL)
         return sql_part_query_registry(row, part);
-    if (part->bytes.length >= SQL_FRAME_BYTES && part->bytes.data[0] == 0)
+    if (part->bytes.length >= FRAME_ID_BYTES && part->bytes.data[0] == 0 && !registry_is_small_number(part->bytes))
         part->schema_id = get_u32(part->bytes.data + 1);
     return true;
 }
@@ -139,8 +134,7 @@ static bool sql_row_decoded(struct sql_row *row, struct sql_part *part, struct s
     return !query->scratch.failed || span.kind != JSON_KIND_STRING || sql_fail_memory(query);
 }
 
-/* INSERT passes undecodable bytes on as a blob, because NULL would write a tombstone. An undecodable key of 8 bytes is
- * shown too, since it may be a large number from LongSerializer. */
+/* INSERT passes undecodable bytes on as a blob, because NULL would write a tombstone. */
 static bool sql_row_content(struct sql_row *row, struct sql_part *part, struct sql_value *value)
 {
     bool shows_decoded = row->query->shows_decoded[part == &row->key ? FRAME_KEY : FRAME_VALUE];
@@ -149,7 +143,7 @@ static bool sql_row_content(struct sql_row *row, struct sql_part *part, struct s
         return false;
     if (is_checked && (sql_looks_like_json(part->bytes) || part->error[0] != '\0') && !sql_part_scan(row, part))
         return false;
-    bool is_shown = row->query->insert != NULL || (part == &row->key && part->bytes.length == sizeof(int64_t));
+    bool is_shown = row->query->insert != NULL || part->may_be_number;
     if (!shows_decoded)
         *value = sql_text_or_blob(part == &row->key ? row->record.data.key : row->record.data.value);
     else if (part->is_undecodable)

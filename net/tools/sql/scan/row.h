@@ -69,7 +69,7 @@ struct sql_part {
     enum { SQL_PART_RAW, SQL_PART_DECODED, SQL_PART_SCANNED } state;
     struct slice bytes; /* from SQL_PART_DECODED on */
     bool is_decoded;    /* by the schema registry */
-    bool is_undecodable, is_json;
+    bool is_undecodable, may_be_number, is_json;
     int64_t schema_id;
     char error[320]; /* empty: there is none so far */
     struct json_writer decoded;
