@@ -284,7 +284,8 @@ static void sql_insert_drop_schema_headers(struct sql_insert *insert, const stru
     insert->headers.length = length;
 }
 
-/* A blob is written as it is. */
+/* A blob is written as it is. So is a record that is copied with its schema, because its JSON names neither the branch
+ * of an Avro union nor the Protobuf message. */
 static bool sql_insert_encode(struct sql_insert *insert, const struct sql_value *values, enum frame_part part,
                               struct slice *bytes)
 {
@@ -297,6 +298,11 @@ static bool sql_insert_encode(struct sql_insert *insert, const struct sql_value 
                         "This user may not read the subject %s-%s. Grant Read on it, or give --raw to write without "
                         "a schema.",
                         query->statement.target, registry_part_name(part));
+    const struct sql_original *original = &query->originals[part];
+    if (type == SQL_TEXT && original->bytes.length > 0 && slice_equal(*bytes, json_writer_text(&original->text))) {
+        *bytes = json_writer_text(&original->bytes);
+        return true;
+    }
     const char *why =
         registry_encoder_apply(&query->encoders[part], query->registry,
                                type == SQL_TEXT ? registry_encode_text : registry_encode, &insert->encoded, bytes);

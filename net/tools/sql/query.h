@@ -33,6 +33,11 @@ struct sql_site;
 struct sql_topic;
 struct sql_windows;
 
+/* The key or value that was decoded last, if it has the schema of the INSERT's target. */
+struct sql_original {
+    struct json_writer text, bytes; /* what SQLite got, and what the record has */
+};
+
 struct sql_query {
     struct sql_session *session;
     const struct sql_options *options;
@@ -74,6 +79,7 @@ struct sql_query {
     bool shows_decoded[FRAME_PART_COUNT]; /* the column `key` or `value` is decoded, not only its fields */
     struct registry_encoder encoders[FRAME_PART_COUNT];
     bool is_subject_denied[FRAME_PART_COUNT]; /* so it is unknown whether the target has a schema */
+    struct sql_original originals[FRAME_PART_COUNT];
 
     bool is_dry_run; /* scans record their bounds and return no rows */
     enum sql_start_clause start_clause;

@@ -134,6 +134,23 @@ static bool sql_row_decoded(struct sql_row *row, struct sql_part *part, struct s
     return !query->scratch.failed || span.kind != JSON_KIND_STRING || sql_fail_memory(query);
 }
 
+static bool sql_row_keep_original(struct sql_row *row, const struct sql_part *part, struct slice text)
+{
+    enum frame_part which = part == &row->key ? FRAME_KEY : FRAME_VALUE;
+    const struct registry_encoder *encoder = &row->query->encoders[which];
+    struct sql_original *original = &row->query->originals[which];
+    struct slice bytes = which == FRAME_KEY ? row->record.data.key : row->record.data.value;
+    if (!encoder->selector.has_id || encoder->message.length > 0)
+        return true;
+    json_writer_reset(&original->text);
+    json_writer_reset(&original->bytes);
+    if (part->schema_id != encoder->selector.id || !frame_begins_with_id(bytes, part->schema_id))
+        return true;
+    json_write_bytes(&original->text, text);
+    json_write_bytes(&original->bytes, bytes);
+    return (!original->text.failed && !original->bytes.failed) || sql_fail_memory(row->query);
+}
+
 /* INSERT passes undecodable bytes on as a blob, because NULL would write a tombstone. */
 static bool sql_row_content(struct sql_row *row, struct sql_part *part, struct sql_value *value)
 {
@@ -152,7 +169,7 @@ static bool sql_row_content(struct sql_row *row, struct sql_part *part, struct s
         *value = sql_blob(part->bytes);
     else if (!part->is_decoded)
         *value = sql_text_or_blob(part->bytes);
-    else if (!sql_row_decoded(row, part, value))
+    else if (!sql_row_decoded(row, part, value) || !sql_row_keep_original(row, part, value->bytes))
         return false;
     if (part == &row->key && row->keys != NULL)
         sql_encodings_add(row->keys, *value);
