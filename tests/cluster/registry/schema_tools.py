@@ -6,14 +6,16 @@ import contextlib
 import http.server
 import json
 import socket
+import socketserver
 import struct
 import subprocess
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 from urllib.parse import unquote
 
+from tests.harness import frames
 from tests.harness.checks import PATIENCE, must, require, require_equal, wait_until
 from tests.harness.gateway import BINARY, ONE_NODE, Gateway, Reply, basic, create, encoded, values
 from tests.harness.nodes import TOP, Cluster
@@ -181,6 +183,110 @@ def bytes_stay_bytes_unless_a_schema_applies(cluster: Cluster) -> list[str]:
     for options in (["--raw"], ["--schema-registry", registry.url]):
         rows(cluster, "INSERT INTO next (n) VALUES (5)", *options)
     require_equal("plain JSON", must(cluster, "consume", "next", "--offset", "1", "--exit"), '{"n":5}\n' * 2)
+    return []
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SETTINGS, start=False)
+def keys_of_long_serializer_stop_no_tool(cluster: Cluster) -> list[str]:
+    registry = start_registries(cluster)[0]
+    registry.register("t-value", '"int"')
+    registry.register("other", {"type": "object"}, "JSON")
+    # They seem to have the schemas 0, 0, 1, 2 and 101,327, and none. The last key does have a schema.
+    numbers = [struct.pack(">q", number) for number in (7, 200, 20_000_000, 40_000_000, 1_700_000_000_000, -1)]
+    keys = [*numbers, framed(1, frames.varint(2 * 10_000))]
+    with Gateway(cluster) as gateway:
+        create(cluster, gateway, "t")
+        records = [{"key": encoded(key), "value": encoded(framed(1, b"\2")), "headers": [{"key": "trace", "value": ""}]} for key in keys]
+        post(gateway, "t", "binary", records=records).expect(200)
+        instance = gateway.instance("g", "a", "t", format="avro")
+        polled = gateway.poll(instance, len(keys))
+        require_equal("a poll", [each.get("raw_key") or each["key"] for each in polled], [*map(encoded, numbers), 10_000])
+        gateway.call("POST", instance + "/offsets", {"offsets": polled}).expect(200)
+    printed = [each["key"] for each in lines(must(cluster, "consume", "t", "--exit", "--decode", "--json"))]
+    require_equal("consume", printed, [*(each["key"] for each in lines(must(cluster, "consume", "t", "--count", "6", "--json"))), 10_000])
+    for options in ([], ["--decode"]):
+        require_equal("sql", rows(cluster, "SELECT hex(key) FROM t", *options), [(key.hex().upper(),) for key in (*numbers, b"10000")])
+    require_equal("small numbers", rows(cluster, "SELECT error FROM t WHERE offset < 2", "--decode", "--strict"), [(None,)] * 2)
+    return []
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SETTINGS, start=False)
+def a_copy_keeps_what_json_cannot_tell_apart(cluster: Cluster) -> list[str]:
+    registry = start_registries(cluster)[0]
+    avro = [avro_record("Created", id="int"), avro_record("Deleted", id="int")]
+    protobuf = 'syntax = "proto3"; message Created { int32 id = 1; } message Deleted { int32 id = 1; }'
+    for kind, text, created, deleted in (("AVRO", avro, b"\0\2", b"\2\2"), ("PROTOBUF", protobuf, b"\0\x08\1", b"\2\2\x08\1")):
+        for topic in (kind, f"{kind}_copy"):
+            cluster.create(topic, replicas=1)
+            number = registry.register(f"{topic}-value", text, kind)
+        first, second = (framed(number, payload).hex().upper() for payload in (created, deleted))
+        rows(cluster, f"INSERT INTO {kind} (value) VALUES (x'{first}'), (x'{second}')")
+        rows(cluster, f"INSERT INTO {kind}_copy SELECT * FROM {kind} WHERE value LIKE '%id%'")
+        rows(cluster, f"INSERT INTO {kind}_copy SELECT json_set(value, '$.id', 2) AS value FROM {kind} WHERE offset = 0")
+        copied = rows(cluster, f"SELECT hex(raw_value), value->>'id' FROM {kind}_copy")
+        require_equal(f"the copy of {kind}", (copied[:2], copied[2][1]), ([(first, 1), (second, 1)], 2))
+    return []
+
+
+@contextlib.contextmanager
+def changed_responses(cluster: Cluster, marker: bytes, change: Callable[[bytes], bytes | None]) -> Iterator[None]:
+    """Commands bootstrap through a relay, which changes the responses to requests with the marker. None closes the connection."""
+    node, options = cluster.brokers[0], cluster.client_options
+
+    class Relay(socketserver.BaseRequestHandler):
+        def handle(self) -> None:
+            with socket.create_connection((node.host, node.port), PATIENCE) as broker, contextlib.suppress(OSError):
+                while True:
+                    frames.send(broker, request := frames.receive(self.request))
+                    response = change(frames.receive(broker)) if marker in request else frames.receive(broker)
+                    if response is None:
+                        return
+                    frames.send(self.request, response)
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as server:
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        cluster.client_options = ["--bootstrap", f"127.0.0.1:{server.server_address[1]}"]
+        try:
+            yield
+        finally:
+            cluster.client_options = options
+            server.shutdown()
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SETTINGS, start=False)
+def insert_fails_unless_it_knows_whether_the_registry_is_on(cluster: Cluster) -> list[str]:
+    start_registries(cluster)[0].register("t-value", ORDER)
+    cluster.create("t", replicas=1)
+    with changed_responses(cluster, b"/ringmain/listener", lambda response: response[:-2] + struct.pack(">h", 500)):
+        fails(cluster, 1, "500", "sql", "INSERT INTO t (n, city) VALUES (1, 'a')", "--timeout", "1000")
+    require_equal("the records", must(cluster, "consume", "t", "--exit"), "")
+    return []
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SETTINGS, start=False)
+def a_delete_succeeds_although_its_response_is_lost(cluster: Cluster) -> list[str]:
+    registry = start_registries(cluster)[0]
+    registry.must("PUT", "/config/s", {"compatibility": "NONE"})
+    for text in ('"int"', '"long"', '"string"'):
+        registry.register("s", text)
+
+    def with_lost_response(*words: str) -> Any:
+        responses: list[bytes] = []
+
+        def lose_first(response: bytes) -> bytes | None:
+            responses.append(response)
+            return response if len(responses) > 1 else None
+
+        with changed_responses(cluster, b"DELETE", lose_first):
+            result = schema(cluster, *words)
+        require(len(responses) > 0, "a response was lost")
+        return result
+
+    require_equal("the level", with_lost_response("compatibility", "s", "--reset")["compatibility"], "BACKWARD")
+    for words, versions in ((["--version", "1"], [1]), ([], [2, 3])):
+        for permanent in ([], ["--permanent"]):
+            require_equal("the versions", with_lost_response("delete", "s", *words, *permanent)["versions"], versions)
+            fails(cluster, 1, "error 4040", "schema", "delete", "s", *words, *permanent)
     return []
 
 
