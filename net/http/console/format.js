@@ -62,6 +62,8 @@ export function asText(data, isCut) {
 
 export const asHex = data => Array.from(data, byte => byte.toString(16).padStart(2, "0")).join(" ");
 
+export const asInteger = data => BigInt.asIntN(8 * data.length, data.reduce((number, byte) => number << 8n | BigInt(byte), 0n));
+
 export function asHexDump(data) {
   const lines = [];
   for (let at = 0; at < data.length; at += 16) {

@@ -29,6 +29,7 @@ function contentOf(base64, length, prefersHex) {
     received.length < length ? `Download the first ${format.bytes(received.length)}` : "Download all");
   return {line: text?.slice(0, 300) ?? format.asHex(data.subarray(0, 64)),
     whole: () => [h("pre", text === null ? format.asHexDump(data) : format.indentJson(text)),
+      text === null && [2, 4, 8].includes(data.length) && h(".muted", `As an integer: ${format.asInteger(data)}`),
       isCut && h(".muted", `… ${format.count(length - data.length)} more bytes `, received.length > data.length && download())]};
 }
 
@@ -125,8 +126,8 @@ export class RecordList {
     const choice = this.form.elements.partition, chosen = choice.value;
     if (count === this.partitionCount) return;
     this.partitionCount = count;
-    fill(choice, h("option", {value: ""}, "All partitions"),
-      Array.from({length: count}, (_, value) => h("option", {value, selected: String(value) === chosen}, `Partition ${value}`)));
+    const values = new Set(["", ...Array.from({length: count}, (_, index) => String(index)), chosen]); // a link may name any partition
+    fill(choice, [...values].map(value => h("option", {value, selected: value === chosen}, value ? `Partition ${value}` : "All partitions")));
     if (!this.search) this.change();
   }
 
@@ -134,6 +135,7 @@ export class RecordList {
     const {start, offset, time} = this.form.elements;
     for (const input of [offset, time]) input.hidden = input.disabled = start.value !== input.name;
     if (this.form.checkValidity()) this.start();
+    else if (!this.search) fill(this.message, "Enter where to start.");
   }
 
   start() {

@@ -3,6 +3,8 @@
 #include "core/json/json_scan.h"
 #include "core/json/json_write.h"
 #include "core/wire/batch_convert.h"
+#include "io/base/hex.h"
+#include "io/base/prefix.h"
 #include "net/tools/client/consume/fetched.h"
 #include "net/tools/client/registry.h"
 
@@ -24,6 +26,11 @@ struct records_run {
     struct fetched_record record;
     struct records_part key, value;
     struct slice excerpt; /* around the text that was found */
+    /* Other readings of scan->key: */
+    bool has_integer_key;
+    int64_t integer_key;
+    struct slice hex_key; /* null: it is not hexadecimal */
+    uint8_t hex_key_bytes[KEY_BYTES];
 };
 
 static int records_scan_get_schema(void *context, const char *target, struct slice *body)
@@ -55,6 +62,40 @@ static bool records_scan_is_undecoded(const struct records_part *part)
 
 /* ---- matching ---------------------------------------------------------------------------------------------------- */
 
+/* Pairs of digits after 0x, or with spaces between them as the console shows them. Plain digits are text or decimal. */
+static struct slice records_scan_parse_hex(struct slice text, uint8_t bytes[KEY_BYTES])
+{
+    bool has_prefix = slice_starts_with(text, SLICE_LITERAL("0x"));
+    size_t length = 0;
+    for (size_t pos = has_prefix ? 2 : 0; pos < text.length; pos += has_prefix ? 2 : 3) {
+        int high = hex_digit_value(text.data[pos]),
+            low = pos + 1 < text.length ? hex_digit_value(text.data[pos + 1]) : -1;
+        bool is_separated = has_prefix || pos + 2 >= text.length || text.data[pos + 2] == ' ';
+        if (high < 0 || low < 0 || !is_separated || length == KEY_BYTES)
+            return SLICE_NULL;
+        bytes[length++] = (uint8_t)(high << 4 | low);
+    }
+    return length > (has_prefix ? 0U : 1U) ? slice_of(bytes, length) : SLICE_NULL;
+}
+
+static void records_scan_parse_key(struct records_run *run)
+{
+    struct slice wanted = run->scan->key;
+    struct json_span root;
+    struct json_fault fault;
+    run->has_integer_key =
+        wanted.length > 0 && json_scan(wanted, &root, &fault) && json_span_int64(root, &run->integer_key);
+    run->hex_key = records_scan_parse_hex(wanted, run->hex_key_bytes);
+}
+
+/* As ShortSerializer, IntegerSerializer and LongSerializer write it. */
+static bool records_scan_is_integer(struct slice bytes, int64_t number)
+{
+    return (bytes.length == sizeof(int16_t) && (int16_t)get_u16(bytes.data) == number) ||
+           (bytes.length == sizeof(int32_t) && (int32_t)get_u32(bytes.data) == number) ||
+           (bytes.length == sizeof(int64_t) && (int64_t)get_u64(bytes.data) == number);
+}
+
 /* A key that decodes to a string also matches without its quotes. */
 static bool records_scan_has_key(const struct records_run *run)
 {
@@ -62,6 +103,9 @@ static bool records_scan_has_key(const struct records_run *run)
     struct json_span root;
     struct json_fault fault;
     if (slice_is_null(wanted) || slice_equal(run->key.bytes, wanted))
+        return true;
+    if ((run->has_integer_key && records_scan_is_integer(run->key.bytes, run->integer_key)) ||
+        (run->hex_key.length > 0 && slice_equal(run->key.bytes, run->hex_key)))
         return true;
     return run->key.result == REGISTRY_DONE &&
            (slice_equal(json, wanted) || (json_scan(json, &root, &fault) && json_span_equals(root, wanted)));
@@ -249,6 +293,7 @@ void records_scan_run(struct records_scan *scan, struct mem *mem)
                        (size_t)data.aborted_transactions.count * sizeof *data.aborted_transactions.items);
     scan->needed_target[0] = '\0';
     scan->needed_capacity = 0;
+    records_scan_parse_key(&run);
     scan->err = ERR_NO_MEMORY;
     if (!arena.failed && run.registries[FRAME_KEY] != NULL && run.registries[FRAME_VALUE] != NULL) {
         fetched_begin(&run.fetched, &data, scan->next_offset, scan->before_offset);
