@@ -297,9 +297,11 @@ enum err registry_port_serve(struct registry_port *port, struct shard *control)
     enum err err = http_port_attach(&port->base, control);
     if (err != ERR_OK)
         return err;
+    bool is_ipv6 = port->base.address.is_ipv6;
     io_address_format(&port->base.address, address);
-    DIAG(control->io, DIAG_INFO, "the schema registry is served", "url=%s://%s max_connections=%u",
-         http_port_uses_tls(&port->base) ? "https" : "http", address, port->base.connections_max);
+    DIAG(control->io, DIAG_INFO, "the schema registry is served", "url=%s://%s%s%s:%u max_connections=%u",
+         http_port_uses_tls(&port->base) ? "https" : "http", is_ipv6 ? "[" : "", address, is_ipv6 ? "]" : "",
+         (unsigned)port->base.address.port, port->base.connections_max);
     return ERR_OK;
 }
 

@@ -127,6 +127,7 @@ def clients_wait_for_the_start_and_for_a_free_connection(cluster: Cluster) -> li
     for connection in connections:
         require_equal("a client that has waited", connection.getresponse().status, 200)
         connection.close()
+    wait_until(lambda: f"url={registry.url} " in broker.log(), "the log has the URL")
     return difference("without a controller", early, [503, 503])
 
 
