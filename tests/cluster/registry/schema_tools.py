@@ -136,6 +136,8 @@ def subjects_are_managed_over_the_kafka_port_and_a_url(cluster: Cluster) -> list
         fails(cluster, 1, "40405", "schema", "delete", subject, "--permanent", *where)
         schema(cluster, "delete", subject, "--version", "1", *where)
         require_equal("the versions", [row["state"] for row in schema(cluster, "list", subject, "--deleted", *where)], ["deleted", "live"])
+    require_equal("the latest version", schema(cluster, "show", "remote", "--version", "latest")["version"], 2)
+    fails(cluster, 2, "whole number", "schema", "delete", "remote", "--version", "latest")
     for words in (["delete", "remote", "--id", "1"], ["delete", "remote", "--version", ""], ["mode", "", "--set", "READONLY"], ["show"]):
         fails(cluster, 2, "ringmain: ", "schema", *words)
     fails(cluster, 1, "40401", "schema", "test", "typo", "-", text=ORDER)
