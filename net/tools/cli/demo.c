@@ -6,14 +6,14 @@
 #include <errno.h>
 
 enum { NODES = 3, DEFAULT_PORT = 9092, START_MS = 60000, POLL_MS = 250, RESTART_DELAY_MS = 5000, STOP_MS = 20000 };
-enum { DEFAULT_REGISTRY_PORT = 8081 };
+enum { DEFAULT_REGISTRY_PORT = 8081, CONSOLE_PORT = 9404 };
 
 struct demo {
     struct cli cli;
     const char *directory;
     int port, registry_port;
     char hosts[128];
-    bool is_secure;
+    bool is_secure, has_console;
     char security[FS_PATH_MAX]; /* the directory of `ringmain secure` */
     int processes[NODES];       /* -1: none runs */
     int restart_in_ms[NODES];   /* until one that ended starts again */
@@ -151,6 +151,10 @@ static void demo_print_examples(const struct demo *demo)
             "It requires TLS and a login. Without --command-config these commands are refused. The user is admin, its\n"
             "password is in %s/admin.password, and the CA's certificate is %s/ca.pem.\n",
             demo->security, demo->security);
+    if (demo->has_console)
+        printf("The web console is at %s://127.0.0.1:%d/.\n", demo->is_secure ? "https" : "http", CONSOLE_PORT);
+    else
+        printf("Node 1 has no web console, because port %d is already in use.\n", CONSOLE_PORT);
     printf("The schema registry is at %s://127.0.0.1:%d.\n", demo->is_secure ? "https" : "http", demo->registry_port);
     printf("Press Ctrl-C to stop the cluster.\n");
     fflush(stdout);
@@ -236,6 +240,7 @@ static int run(struct demo *demo)
 {
     if (!ports_are_free(demo) || !demo_choose_registry_port(demo))
         return CLI_FAILED;
+    demo->has_console = demo_probe(demo, 0, CONSOLE_PORT) == ERR_OK;
     enum err err = fs_make_directories(io_fs(demo->cli.client.io), demo->directory);
     bool ok = err == ERR_OK;
     if (!ok)

@@ -6,6 +6,7 @@ import base64
 import json
 import os
 import re
+import signal
 import socket
 import struct
 import subprocess
@@ -16,7 +17,7 @@ from typing import Any
 
 from tests.harness import frames, tiered
 from tests.harness.browser import Browser
-from tests.harness.checks import must, require, require_equal, wait_until
+from tests.harness.checks import PATIENCE, must, require, require_equal, wait_until
 from tests.harness.minio import Minio
 from tests.harness.monitoring import MARKUP, commit_offset, get, open_metrics_ports, url_of
 from tests.harness.nodes import Cluster, Node
@@ -349,3 +350,19 @@ def the_console_searches_tiered_storage(cluster: Cluster) -> list[str]:
         browser.wait_for_text("Aborted")
         require_equal("from a time", console.find(tiered.TOPIC, "e", start="time", time=TIME_MS + 1000), expected)
         return browser.errors
+
+
+@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="")
+def the_demo_names_its_console_only_if_it_has_the_port(cluster: Cluster) -> list[str]:
+    def line_about_the_console() -> str:
+        with subprocess.Popen([cluster.binary, "demo"], cwd=cluster.folder, stdout=subprocess.PIPE, text=True) as demo:
+            assert demo.stdout is not None
+            line = next((each for each in demo.stdout if "console" in each or "Ctrl-C" in each), "")
+            demo.send_signal(signal.SIGINT)
+            demo.communicate(timeout=PATIENCE)
+            return line
+
+    require_equal("with a free port", line_about_the_console(), "The web console is at http://127.0.0.1:9404/.\n")
+    with socket.create_server(("127.0.0.1", 9404)):
+        require("9404 is already in use" in line_about_the_console(), "another program's page is not advertised")
+    return []

@@ -366,7 +366,8 @@ static bool schema_check_arguments(const struct cli *cli, const struct schema_su
     if (subcommand->run == schema_import_all && (source == NULL || source[0] == '\0'))
         return cli_error("import needs --from URL.");
     /* A repeated DELETE of the latest version would delete two. */
-    bool is_latest = subcommand->run != schema_delete && given->version != NULL && strcmp(given->version, "latest") == 0;
+    bool is_latest =
+        subcommand->run != schema_delete && given->version != NULL && strcmp(given->version, "latest") == 0;
     return (is_latest || cli_number_in("--version", given->version, 1, INT32_MAX, &given->version_number)) &&
            cli_number_in("--id", given->id, 0, INT32_MAX, &number);
 }
@@ -417,7 +418,8 @@ int schema_command(int argc, char **argv)
     struct schema_arguments given = {0};
     struct cli_registry *source = &given.import.source.registry;
     const struct cli_option options[] = {
-        {"--version", "N", "Show, delete or test against this version. Except for delete, N may be latest.", .texts = &given.version},
+        {"--version", "N", "Show, delete or test against this version. Except for delete, N may be latest.",
+         .texts = &given.version},
         {"--id", "N", "Show the schema with this id.", .texts = &given.id},
         {"--deleted", NULL, "Also list or show what is soft-deleted.", .flag = &given.has_deleted},
         {"--type", "TYPE", "Read the file as avro, protobuf or json (default: by its name or content).",
