@@ -10,6 +10,7 @@ const RESTRICTED = "Nothing to show. This needs the Describe permission on the c
 const STAGES = {queue: "queue", local: "processing", wait: "waiting", answered: "response queue", send: "sending"};
 
 const latest = (node, key) => node.report?.history?.at(-1)?.[key];
+const whyNoHistory = nodes => (nodes.some(node => node?.report && !node.report.history) ? RESTRICTED : null);
 const nodeColumn = {title: "Node", value: row => row.node, show: id => link("nodes", id, `Node ${id}`)};
 
 function statusOf(node) {
@@ -64,7 +65,7 @@ function charts(note) {
     new Chart("Records and requests", null, format.rate, {records_in: "Records", requests: "Requests"}),
     new Chart("Fetch latency", "without waiting for data", format.latency, {fetch_p50: "p50", fetch_p99: "p99"}),
   ];
-  return {all, setPoints: points => all.forEach(chart => chart.setPoints(points))};
+  return {all, setPoints: (points, whyEmpty) => all.forEach(chart => chart.setPoints(points, whyEmpty))};
 }
 
 function overviewTiles({nodes, topics, groups, history}) {
@@ -99,7 +100,7 @@ export function overviewPage() {
       fill(heading, title("Overview", null, healthBadge(snapshot)));
       fill(notices, snapshot.problems.map(problem => notice(...problem)));
       fill(tiles, overviewTiles(snapshot));
-      load.setPoints(snapshot.history);
+      load.setPoints(snapshot.history, whyNoHistory(snapshot.nodes));
       nodes.setRows(snapshot.nodes);
       topics.setRows(top(snapshot.topics.filter(topic => !topic.isInternal), topic => topic.bytesIn ?? 0));
       groups.setRows(top(snapshot.groups, group => group.lag));
@@ -150,8 +151,8 @@ export function nodePage(id) {
       fill(notices, !node && notice("warn", "There is no such node.", ""), node?.error && notice("warn", "No report.", node.error.message),
         (node?.report?.problems ?? []).map(({text, directory}) => notice("bad", "Not ready.", `${text} ${directory ?? ""}`)));
       fill(tiles, node && nodeTiles(node));
-      load.setPoints(node?.report?.history ?? []);
-      flushes.setPoints(node?.report?.history ?? []);
+      load.setPoints(node?.report?.history ?? [], whyNoHistory([node]));
+      flushes.setPoints(node?.report?.history ?? [], whyNoHistory([node]));
       shards.setRows((node?.report?.shards ?? []).map((shard, index) => ({...shard, index})));
       directories.setRows(snapshot.directories.filter(directory => directory.node === node?.id));
     },

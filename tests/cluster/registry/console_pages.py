@@ -232,6 +232,20 @@ def the_console_applies_the_acls_of_subjects(cluster: Cluster) -> list[str]:
 
 
 @scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS | {"ringmain.http.listener.name": "BROKER"})
+def charts_name_the_permission_that_they_need(cluster: Cluster) -> list[str]:
+    open_metrics_ports(cluster)
+    start_registries(cluster, secure(cluster, "SASL_PLAINTEXT/PLAIN", "PLAINTEXT"))
+    with Browser() as browser:
+        console = Console(browser, cluster.node(1))
+        console.url = console.url.replace("//", f"//alice:{PASSWORDS['alice']}@")
+        plots = "[...document.querySelectorAll('.plot')].map(plot => plot.textContent.includes('Describe permission'))"
+        for page in ("", "nodes/1"):
+            console.visit(page, "Throughput")
+            wait_until(lambda: set(browser.evaluate(plots)) == {True}, "every chart names the permission")
+        return browser.errors
+
+
+@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS | {"ringmain.http.listener.name": "BROKER"})
 def odd_names_fit_the_console_and_its_commands_run(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
     security = secure(cluster, "SASL_PLAINTEXT/PLAIN", "PLAINTEXT")
