@@ -224,7 +224,10 @@ def a_copy_keeps_what_json_cannot_tell_apart(cluster: Cluster) -> list[str]:
         first, second = (framed(number, payload).hex().upper() for payload in (created, deleted))
         rows(cluster, f"INSERT INTO {kind} (value) VALUES (x'{first}'), (x'{second}')")
         rows(cluster, f"INSERT INTO {kind}_copy SELECT * FROM {kind} WHERE value LIKE '%id%'")
-        rows(cluster, f"INSERT INTO {kind}_copy SELECT json_set(value, '$.id', 2) AS value FROM {kind} WHERE offset = 0")
+        changed = "json_set(value, '$.id', 2)"
+        if kind == "AVRO":
+            changed = f"json_object('{avro[0]['name']}', {changed})"
+        rows(cluster, f"INSERT INTO {kind}_copy SELECT {changed} AS value FROM {kind} WHERE offset = 0")
         copied = rows(cluster, f"SELECT hex(raw_value), value->>'id' FROM {kind}_copy")
         require_equal(f"the copy of {kind}", (copied[:2], copied[2][1]), ([(first, 1), (second, 1)], 2))
     return []

@@ -232,6 +232,27 @@ static void avro_encodes_both_json_forms_to_the_same_bytes(void **state)
     }
 }
 
+#define WITH_ID(name, more) "{'type':'record','name':'" name "','fields':[{'name':'id','type':'int'}" more "]}"
+
+static const char *branch_of(const char *text, const char *value)
+{
+    const void *schema = must_parse(text);
+    return decode(format->decode_standard, schema, format->encode(&names, schema, SLICE_NULL, span(value)));
+}
+
+static void avro_does_not_guess_the_branch_of_an_object(void **state)
+{
+    const char *twins = "[" WITH_ID("A", "") "," WITH_ID("B", "") "]";
+    const char *wider = "[" WITH_ID("A", ",{'name':'n','type':'int','default':0}") "," WITH_ID("B", "") "]";
+    const char *with_map = "[{'type':'map','values':'int'}," WITH_ID("B", "") "]";
+    assert_string_equal(branch_of(wider, "{'id':1}"), "{'B':{'id':1}}");
+    assert_string_equal(branch_of(wider, "{'id':1,'n':0}"), "{'A':{'id':1,'n':0}}");
+    assert_contains(branch_of(twins, "{'id':1}"), "fits several branches");
+    assert_string_equal(branch_of(twins, "{'B':{'id':1}}"), "{'B':{'id':1}}");
+    assert_contains(branch_of(with_map, "{'id':1}"), "fits several branches");
+    assert_string_equal(branch_of(with_map, "{'x':1}"), "{'map':{'x':1}}");
+}
+
 static void avro_fills_in_defaults_and_refuses_what_would_be_lost(void **state)
 {
     static const char record[] = RECORD("R", FIELD("n", "['null','int']") "," FIELD("b", "'bytes','default':'abcd'"));
@@ -384,6 +405,7 @@ int main(void)
         TEST(avro_references_stay_names_and_are_compared, use_avro),
         TEST(a_match_under_a_false_assumption_is_forgotten, use_avro),
         TEST(avro_encodes_both_json_forms_to_the_same_bytes, use_avro),
+        TEST(avro_does_not_guess_the_branch_of_an_object, use_avro),
         TEST(avro_fills_in_defaults_and_refuses_what_would_be_lost, use_avro),
         TEST(avro_costs_are_bounded, use_avro),
         TEST(an_invalid_json_schema_is_refused, use_json),
