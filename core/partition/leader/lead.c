@@ -1,5 +1,6 @@
 #include "core/partition/leader/lead.h"
 
+#include "core/controller/controller.h"
 #include "core/log/follower/log_follow.h"
 #include "core/partition/follower/follow.h"
 #include "core/partition/internal.h"
@@ -22,7 +23,15 @@ struct replicas_leader lead_position(const struct partition *partition)
                                     .min_in_sync = partition->config->min_insync_replicas};
 }
 
-/* Which replicas the image allows into the ISR, like Kafka's Partition.isReplicaIsrEligible. */
+static bool lead_is_replica_offline(const struct partition *partition, const struct image_broker *broker)
+{
+    const struct image_topic *topic = image_topic_by_id(partition->_context->image, partition->topic_id);
+    const struct image_partition *state = topic == NULL ? NULL : image_partition_at(topic, partition->index);
+    return state != NULL && !controller_replica_is_online(broker, state);
+}
+
+/* Which replicas the image allows into the ISR, like Kafka's Partition.isReplicaIsrEligible. A replica in a failed
+ * directory is also kept out: its last fetch may have reached the log end, and then it would never lag. */
 static void lead_update_eligibility(const struct partition *partition)
 {
     const struct image *image = partition->_context->image;
@@ -30,7 +39,8 @@ static void lead_update_eligibility(const struct partition *partition)
         struct replica *replica = &partition->replicas->items[i];
         const struct image_broker *broker = image == NULL ? NULL : image_broker_by_id(image, replica->id);
         replica->may_join = broker != NULL && !broker->fenced && !broker->in_controlled_shutdown &&
-                            (replica->broker_epoch == -1 || replica->broker_epoch == broker->epoch);
+                            (replica->broker_epoch == -1 || replica->broker_epoch == broker->epoch) &&
+                            (replica->in_isr || !lead_is_replica_offline(partition, broker));
     }
 }
 

@@ -34,7 +34,7 @@ struct replica {
     int32_t id;
     bool in_isr;                         /* committed */
     bool joins, leaves;                  /* in the pending change */
-    bool may_join;                       /* unfenced, not shutting down, fetches with the broker epoch of the image */
+    bool may_join;                       /* online, not shutting down, fetches with the broker epoch of the image */
     bool is_stalled;                     /* rule 7 */
     int64_t broker_epoch;                /* of its last fetch; -1: not sent */
     int64_t end_offset;                  /* -1: has not fetched in this leader epoch */

@@ -1,5 +1,6 @@
 /* Goal: who has caught up counts as in sync, and who lags does not, as the controller agrees.
  * Method: a whole simulated broker, 1, that is its own controller and leads; the test fetches as broker 2. */
+#include "core/controller/controller.h"
 #include "net/broker/control.h"
 #include "tests/support/handler_test.h"
 #include "tests/support/sim_far.h"
@@ -157,6 +158,30 @@ static void one_of_an_earlier_life_does_not_join(void **state)
     assert_int_equal(in_sync(), 1); /* fenced */
 }
 
+static void assign_follower_directory(struct uuid id)
+{
+    struct uuid directories[] = {image_topic_by_id(newest(), topic.id)->partitions[0].directories[0], id};
+    meta_record_init(&record, META_PARTITION_CHANGE);
+    record.partition_change.topic_id = topic.id;
+    record.partition_change.partition_id = 0;
+    record.partition_change.directories.items = directories;
+    record.partition_change.directories.count = 2;
+    handler_commit(&record);
+}
+
+/* The fetch was sent before its directory failed. An idle partition would never remove the replica again. */
+static void an_offline_replica_joins_only_when_it_has_a_directory_again(void **state)
+{
+    assign_follower_directory(CONTROLLER_DIRECTORY_LOST);
+    fetch_as(follower_epoch, 1);
+    pass(50);
+    assert_int_equal(in_sync(), 1);
+    assign_follower_directory((struct uuid){{200, FOLLOWER}});
+    fetch_as(follower_epoch, 1);
+    pass(50);
+    assert_int_equal(in_sync(), 2);
+}
+
 static struct io_msg message;
 static struct metadata_change change;
 static bool is_committed;
@@ -239,6 +264,7 @@ int main(void)
         TEST(on_the_brokers_listener_its_id_makes_a_follower),
         cmocka_unit_test_setup_teardown(on_a_listener_of_clients_it_takes_the_brokers_epoch_too, open_apart, close_all),
         TEST(one_of_an_earlier_life_does_not_join),
+        TEST(an_offline_replica_joins_only_when_it_has_a_directory_again),
         TEST(one_that_is_started_anew_meanwhile_joins_with_its_next_life),
         TEST(a_follower_that_has_more_to_ask_does_not_wait),
     };
