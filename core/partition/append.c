@@ -190,10 +190,9 @@ void partition_log_corrupt(struct log_listener *listener, const struct log_damag
 
 void partition_offline(struct partition *partition)
 {
-    int16_t error = partition->state == PARTITION_DELETING ? KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION
-                                                           : KAFKA_ERROR_KAFKA_STORAGE_ERROR;
     if (partition->state != PARTITION_DELETING)
         partition->state = PARTITION_OFFLINE;
+    int16_t error = partition_check_access(partition, -1);
     /* A failed write or flush seals the whole directory; its other partitions hear of it at their next tick. */
     if (partition->log != NULL && log_is_sealed(partition->log)) {
         DIAG(partition->_context->io, DIAG_ERROR, "taking a log directory offline because a write or fsync failed",

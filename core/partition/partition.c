@@ -55,8 +55,10 @@ void partition_moved(struct partition *partition)
 
 int16_t partition_check_access(const struct partition *partition, int32_t current_leader_epoch)
 {
-    if (partition == NULL || partition->state == PARTITION_DELETING)
+    if (partition == NULL)
         return KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    if (partition->state == PARTITION_DELETING)
+        return partition->leads ? KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
     if (partition->state == PARTITION_OFFLINE)
         return KAFKA_ERROR_KAFKA_STORAGE_ERROR;
     if (current_leader_epoch != -1 && current_leader_epoch < partition->leader_epoch)

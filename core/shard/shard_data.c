@@ -68,10 +68,11 @@ static bool delete_topic(struct image_differ *image_differ, const struct image_t
     struct differ *differ = CONTAINER_OF(image_differ, struct differ, differ);
     for (int32_t i = 0; before != NULL && i < before->partition_count; i++) {
         struct partition *partition = shard_data_find(differ->data, before->id, i);
-        bool stays = after != NULL && uuid_equal(after->id, before->id) && i < after->partition_count &&
-                     is_ours(differ->data, after, i);
-        if (partition == NULL || stays)
+        bool exists = after != NULL && uuid_equal(after->id, before->id) && i < after->partition_count;
+        if (partition == NULL || (exists && is_ours(differ->data, after, i)))
             continue;
+        if (exists) /* it was reassigned, so its waiting requests have to look for the new leader */
+            partition->leads = false;
         differ->apply->_deleted = true;
         shard_delete_partition(differ->data, differ->apply, partition);
     }
@@ -98,6 +99,13 @@ static bool create_topic(struct image_differ *image_differ, const struct image_t
 static struct shard_data_apply *first_apply(struct shard_data *data)
 {
     return list_empty(&data->applies) ? NULL : CONTAINER_OF(data->applies.next, struct shard_data_apply, _link);
+}
+
+bool shard_data_partition_exists(struct shard_data *data, struct uuid topic_id, int32_t index)
+{
+    const struct image *image = first_apply(data) == NULL ? data->image : first_apply(data)->image;
+    const struct image_topic *topic = image == NULL ? NULL : image_topic_by_id(image, topic_id);
+    return topic != NULL && image_partition_at(topic, index) != NULL;
 }
 
 static void apply_run(struct shard_data *data, struct shard_data_apply *apply)

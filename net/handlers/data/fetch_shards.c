@@ -210,6 +210,9 @@ static void fetch_slice_read(struct io_call *call)
         bool is_answered = partition_read(partition, &part->read);
         if (UNLIKELY(is_answered && part->read.error == KAFKA_ERROR_OFFSET_OUT_OF_RANGE))
             is_answered = fetch_check_range(part, partition, may_go);
+        if (UNLIKELY(partition == NULL) &&
+            shard_data_partition_exists(shard->data, part->topic_id, part->position.partition))
+            part->read.error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER; /* it was reassigned */
         if (!is_answered)
             io_call_hold(call);
         part->rests = part->may_rest && is_answered && idle_set_add(partition, &slice->fetch->rest_owner, &part->read);

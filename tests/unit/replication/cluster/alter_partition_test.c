@@ -256,6 +256,51 @@ static void a_follower_that_has_more_to_ask_does_not_wait(void **state)
     assert_in_range(ms_of_a_fetch_with_a_request_behind_it(-1), 500, 550);
 }
 
+/* Completes a reassignment that leaves only the follower. */
+static void give_partition_away(void)
+{
+    static int32_t replicas[] = {FOLLOWER};
+    static struct uuid directories[1];
+    meta_record_init(&record, META_PARTITION_CHANGE);
+    record.partition_change.topic_id = topic.id;
+    record.partition_change.partition_id = 0;
+    record.partition_change.leader = FOLLOWER;
+    record.partition_change.replicas.items = record.partition_change.isr.items = replicas;
+    record.partition_change.replicas.count = record.partition_change.isr.count = 1;
+    record.partition_change.directories.items = directories;
+    record.partition_change.directories.count = 1;
+    handler_commit(&record);
+}
+
+static void a_waiting_producer_learns_that_the_leader_was_reassigned(void **state)
+{
+    struct produce_request_partition_produce_data partition = {.records.data = handler_text("v")};
+    struct produce_request_topic_produce_data data = {.topic_id = topic.id, .partition_data = {&partition, 1}};
+    struct produce_request request = {
+        .acks = -1, .timeout_ms = 10000, .transactional_id = SLICE_NULL, .topic_data = {&data, 1}};
+    struct produce_response response;
+    fetch_as(follower_epoch, 1);
+    pass(50);
+    assert_int_equal(client_send(&handler.client, CLIENT_ANY_BROKER, API_PRODUCE, &request), ERR_OK);
+    pass(20);
+    give_partition_away();
+    assert_int_equal(client_receive(&handler.client, CLIENT_ANY_BROKER, &response, &handler.arena), ERR_OK);
+    assert_int_equal(response.responses.items[0].partition_responses.items[0].error_code,
+                     KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+}
+
+static void a_waiting_consumer_learns_that_the_leader_was_reassigned(void **state)
+{
+    struct fetch_request request;
+    struct fetch_response response;
+    handler_fetch_request(&topic, 0, 1, 10000, &request);
+    assert_int_equal(client_send(&handler.client, CLIENT_ANY_BROKER, API_FETCH, &request), ERR_OK);
+    pass(20);
+    give_partition_away();
+    assert_int_equal(client_receive(&handler.client, CLIENT_ANY_BROKER, &response, &handler.arena), ERR_OK);
+    assert_int_equal(response.responses.items[0].partitions.items[0].error_code, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
@@ -267,6 +312,8 @@ int main(void)
         TEST(an_offline_replica_joins_only_when_it_has_a_directory_again),
         TEST(one_that_is_started_anew_meanwhile_joins_with_its_next_life),
         TEST(a_follower_that_has_more_to_ask_does_not_wait),
+        TEST(a_waiting_producer_learns_that_the_leader_was_reassigned),
+        TEST(a_waiting_consumer_learns_that_the_leader_was_reassigned),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
