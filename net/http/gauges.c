@@ -322,5 +322,6 @@ void gauges_of_node(struct control *control)
     values[METRIC_GROUP_LOAD] = (uint64_t)coordinator_longest_load_ms(groups_coordinator(control->groups));
     values[METRIC_TXN_LOAD] = (uint64_t)coordinator_longest_load_ms(txns_coordinator(control->txns));
     of_txns(control->txns, values);
+    values[METRIC_BALANCER_ENABLED] = metadata_current(control->metadata)->config->ringmain_balancer_enable;
     gauges_of_balancer(&control->member.balancer, values);
 }

@@ -56,6 +56,13 @@ groups:
         annotations:
           summary: 'The balancer of {{ $labels.job }} is stalled.'
           runbook: docs/monitoring.md#availability
+      - alert: RingmainBalancerNotRunning
+        expr: max by (job) (ringmain_balancer_enabled) == 1 unless max by (job) (ringmain_balancer_state) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The balancer of {{ $labels.job }} is enabled, but the active controller does not run it.'
+          runbook: docs/monitoring.md#availability
       - alert: RingmainBrokerFenced
         expr: max by (job) (ringmain_fenced_brokers) > 0
         for: 5m

@@ -251,6 +251,23 @@ tests:
         eval_time: 8m
         exp_samples:
           - {labels: '{instance="n1"}', value: 1}
+  - name: An enabled balancer alerts if no controller runs it for long.
+    interval: 1m
+    input_series:
+      - {series: 'ringmain_balancer_enabled{job="unsupported",instance="n1"}', values: '1+0x40'}
+      - {series: 'ringmain_balancer_state{job="unsupported",instance="n1"}', values: '0+0x40'}
+      - {series: 'ringmain_balancer_enabled{job="off",instance="n1"}', values: '0+0x40'}
+      - {series: 'ringmain_balancer_state{job="off",instance="n1"}', values: '0+0x40'}
+      - {series: 'ringmain_balancer_enabled{job="running",instance="n1"}', values: '1+0x40'}
+      - {series: 'ringmain_balancer_state{job="running",instance="n1"}', values: '0+0x40'}
+      - {series: 'ringmain_balancer_state{job="running",instance="n2"}', values: '2+0x40'}
+      - {series: 'ringmain_balancer_enabled{job="upgrade",instance="n1"}', values: '1+0x40'}
+      - {series: 'ringmain_balancer_state{job="upgrade",instance="n1"}', values: '2+0x19 0+0x12 1 2+0x6'}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertstate="firing",alertname="RingmainBalancerNotRunning"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{job="unsupported"}', value: 1}
   - name: A balancer alerts only while it stays stalled, also across a change of the active controller.
     interval: 1m
     input_series:

@@ -36,6 +36,7 @@ def the_balancer_is_tried_switched_on_watched_and_switched_off(cluster: Cluster)
                         for move in json.loads(cluster.run("cluster", "balancer", "--dry-run", "--json").stdout).get("moves", [])]
                == [("orders", 2, 3, 10, False)] * 2, "the plan is in JSON")
     wait_for_state(cluster, "off")
+    require_equal("the gauge while it is off", metrics(cluster.node(2))["ringmain_balancer_enabled"], 0)
     require_equal("moves of a dry run", balancer.logged(cluster, "started a move"), [])
 
     must(cluster, "cluster", "balancer", "on")
@@ -45,6 +46,7 @@ def the_balancer_is_tried_switched_on_watched_and_switched_off(cluster: Cluster)
     gauges = [f"ringmain_balancer_{name}" for name in ("state", "running_moves", "remaining_bytes", "remaining_seconds")]
     wait_until(lambda: all(map(metrics(cluster.node(1)).get, gauges)), "the controller exports the progress")
     require_equal("the state on a broker", metrics(cluster.node(2))["ringmain_balancer_state"], 0)
+    wait_until(lambda: metrics(cluster.node(2))["ringmain_balancer_enabled"] == 1, "a broker exports that it is enabled")
 
     require(must(cluster, "cluster", "balancer", "off").startswith("Balancer: off"), "it is off at once")
     wait_for_cluster(cluster, "the moves are canceled", lambda seen: not seen["moving"] and seen["brokers"][1]["replicas"] == 0)
