@@ -104,7 +104,13 @@ void move_forget(struct controller *controller, const struct balancer_move *move
 /* throttles.c */
 /* Makes the balancer's throttles those of exactly these moves. It looks at every topic. */
 void throttles_update(struct controller *controller, const struct balancer_moves *moves);
-/* In bytes per second, considering an operator's rates. INT64_MAX: no limit. */
+/* The lowest of the rates that apply to a move, which may be an operator's. */
+struct throttles_limit {
+    int64_t rate; /* bytes per second; INT64_MAX: no limit */
+    int32_t broker_id;
+    const char *operator_key; /* NULL, unless it is an operator's rate and lower than the balancer's */
+};
+struct throttles_limit throttles_limit(const struct image *image, const struct balancer_move *move);
 int64_t throttles_rate(const struct image *image, const struct balancer_move *move);
 
 #endif

@@ -240,6 +240,18 @@ static enum move_outcome policy_dir_outcome(const struct balancer_move *move, co
                                                                                        : MOVE_CONTINUES;
 }
 
+/* A rate that was left behind by an earlier reassignment would otherwise slow a repair without any explanation. */
+static void policy_report_limit(struct policy *policy, struct balancer_round *round, const struct balancer_move *move)
+{
+    struct throttles_limit limit = throttles_limit(round->image, move);
+    if (limit.operator_key != NULL)
+        POLICY_REPORT(policy, round, "operator_throttle",
+                      arena_printf(&round->arena, "The setting %s=%lld limits the moves of broker %d.",
+                                   limit.operator_key, (long long)limit.rate, (int)limit.broker_id),
+                      .advice = "It takes precedence over the balancer's higher rate. If it is left from an earlier "
+                                "reassignment, delete it with `ringmain config alter broker ID --delete KEY`.");
+}
+
 static void policy_watch(struct policy *policy, struct balancer_round *round, struct balancer_move *move,
                          const struct move_sample *sample, int64_t burst_bytes)
 {
@@ -255,6 +267,7 @@ static void policy_watch(struct policy *policy, struct balancer_round *round, st
                       spread_obstacle_text(SPREAD_NO_LEADER), .is_stall = round->lost_count > 0,
                       .topic = image_topic_by_id(image, move->id.topic_id)->name, .partition = move->id.partition);
     }
+    policy_report_limit(policy, round, move);
     int64_t idle_ms = round->now_ms - progress->copied_ms;
     const struct round_broker *receiver = registered == NULL ? NULL : &round->brokers[registered - image->brokers];
     bool is_down = receiver == NULL || receiver->down_ms >= 0;

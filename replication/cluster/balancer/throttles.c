@@ -125,23 +125,33 @@ void throttles_update(struct controller *controller, const struct balancer_moves
     ASSERT(first == count);
 }
 
-static int64_t throttles_broker_rate(const struct image *image, int32_t broker_id, const char *key)
+static struct throttles_limit throttles_broker_limit(const struct image *image, int32_t broker_id, const char *key)
 {
     char name[12];
     snprintf(name, sizeof name, "%d", (int)broker_id);
     const char *value = throttles_setting(image, name, key);
     if (value == NULL)
         value = throttles_operator_default(image, key);
-    int64_t rate =
-        value == NULL ? image->config->ringmain_balancer_throttle_bytes_per_second : strtoll(value, NULL, 10);
-    return rate < 0 ? INT64_MAX : rate == 0 ? 1 : rate;
+    int64_t own_rate = image->config->ringmain_balancer_throttle_bytes_per_second;
+    int64_t rate = value == NULL ? own_rate : strtoll(value, NULL, 10);
+    bool is_lower = rate >= 0 && rate < INT64_MAX && (own_rate < 0 || rate < own_rate);
+    return (struct throttles_limit){.rate = rate < 0    ? INT64_MAX
+                                            : rate == 0 ? 1
+                                                        : rate,
+                                    .broker_id = broker_id,
+                                    .operator_key = is_lower ? key : NULL};
+}
+
+struct throttles_limit throttles_limit(const struct image *image, const struct balancer_move *move)
+{
+    if (move->kind == SPREAD_MOVE_DIR)
+        return throttles_broker_limit(image, move->to, THROTTLES_DIR_RATE);
+    struct throttles_limit sending = throttles_broker_limit(image, move_partition(move)->leader, THROTTLES_LEADER_RATE);
+    struct throttles_limit receiving = throttles_broker_limit(image, move->to, THROTTLES_FOLLOWER_RATE);
+    return sending.rate < receiving.rate ? sending : receiving;
 }
 
 int64_t throttles_rate(const struct image *image, const struct balancer_move *move)
 {
-    if (move->kind == SPREAD_MOVE_DIR)
-        return throttles_broker_rate(image, move->to, THROTTLES_DIR_RATE);
-    int64_t sending = throttles_broker_rate(image, move_partition(move)->leader, THROTTLES_LEADER_RATE);
-    int64_t receiving = throttles_broker_rate(image, move->to, THROTTLES_FOLLOWER_RATE);
-    return sending < receiving ? sending : receiving;
+    return throttles_limit(image, move).rate;
 }

@@ -199,7 +199,7 @@ struct trial {
     struct policy policy;
     struct balancer_moves running;
     int32_t flapping, garbled; /* broker ids */
-    const char *problem, *stall;
+    const char *problem, *text, *stall;
 };
 
 static struct trial trial_of(struct cluster *cluster)
@@ -232,6 +232,8 @@ static int run(struct trial *trial, int64_t minute)
     policy_update(&trial->policy, &round, &trial->running);
     int count = policy_choose(&trial->policy, &round, &trial->running);
     trial->problem = trial->policy.problem_count == 0 ? "none" : trial->policy.problems[0].code;
+    trial->text =
+        arena_printf(&cluster->arena, "%s", trial->policy.problem_count == 0 ? "" : trial->policy.problems[0].text);
     trial->stall = "none";
     for (int i = 0; i < trial->policy.problem_count; i++)
         if (trial->policy.problems[i].is_stall)
@@ -297,6 +299,24 @@ static void a_move_that_copies_nothing_is_given_up(void **state)
     assert_int_equal(policy_judge(trial.running.items, trial.cluster->image), MOVE_CONTINUES);
     run(&trial, 6);
     assert_int_equal(policy_judge(trial.running.items, trial.cluster->image), MOVE_NO_PROGRESS);
+}
+
+static void an_operators_lower_rate_is_named(void **state)
+{
+    start(*state);
+    struct trial trial = trial_of(*state);
+    set(*state, "1", LEADER_RATE, "90000000");
+    set(*state, "2", LEADER_RATE, "1000"); /* it does not lead */
+    run(&trial, 0);
+    assert_string_equal(trial.problem, "none");
+    set(*state, "4", FOLLOWER_RATE, "10000");
+    run(&trial, 1);
+    assert_string_equal(trial.problem, "operator_throttle");
+    assert_non_null(strstr(trial.text, FOLLOWER_RATE "=10000 limits the moves of broker 4"));
+    assert_string_equal(trial.stall, "none");
+    set(*state, "1", LEADER_RATE, "9000");
+    run(&trial, 2);
+    assert_non_null(strstr(trial.text, LEADER_RATE "=9000 limits the moves of broker 1"));
 }
 
 static void a_flapping_broker_is_a_stall_and_a_rolling_restart_is_not(void **state)
@@ -415,6 +435,7 @@ int main(void)
         RULE_TEST(half_of_the_brokers_are_not_replaced),
         RULE_TEST(a_broker_without_a_measurement_stops_the_balancing),
         RULE_TEST(a_move_that_copies_nothing_is_given_up),
+        RULE_TEST(an_operators_lower_rate_is_named),
         RULE_TEST(a_flapping_broker_is_a_stall_and_a_rolling_restart_is_not),
         RULE_TEST(a_directory_move_that_twice_does_not_begin_is_a_stall),
         RULE_TEST(a_stall_lasts_while_the_next_attempt_copies_nothing),
