@@ -31,7 +31,8 @@ def the_balancer_is_tried_switched_on_watched_and_switched_off(cluster: Cluster)
     require(cluster.wait_on_every_broker(lambda: cluster.run("cluster", "balancer").stdout == "Balancer: off\n"), "each broker reports")
     for words in (["of"], ["on", "off"], ["off", "--dry-run"]):
         require_equal(f"the exit code of {words}", cluster.run("cluster", "balancer", *words).returncode, 2)
-    wait_for_output(cluster, "cluster balancer on --dry-run", 0, "0 running, 2 planned, 2.0 MB", "new_broker", "changed nothing")
+    wait_for_output(cluster, "cluster balancer on --dry-run", 0, "0 running, 2 planned, 2.0 MB", "new_broker", "changed nothing",
+                    "Expected duration: ")
     wait_until(lambda: [(move["topic"], move["from"], move["to"], move["bytes"] // 100_000, move["running"])
                         for move in json.loads(cluster.run("cluster", "balancer", "--dry-run", "--json").stdout).get("moves", [])]
                == [("orders", 2, 3, 10, False)] * 2, "the plan is in JSON")

@@ -145,20 +145,22 @@ static void cluster_balancer_print_moves(const json_t *report, size_t count)
     }
 }
 
-static void cluster_balancer_print_end(const struct cli *cli, long long remaining_ms)
+/* Moves that have not begun may wait for any time, so only their duration is known. */
+static void cluster_balancer_print_end(const struct cli *cli, long long remaining_ms, bool has_begun)
 {
     long long seconds = remaining_ms / 1000 + 1, minutes = (seconds + 30) / 60;
     time_t end = (time_t)(io_wall_ms(cli->client.io) / 1000 + seconds);
     struct tm local;
     char when[64];
+    const char *duration = seconds < 120   ? CLI_CELL("%lld s", seconds)
+                           : minutes < 120 ? CLI_CELL("%lld min", minutes)
+                                           : CLI_CELL("%lld h %lld min", minutes / 60, minutes % 60);
     if (remaining_ms < 0 || localtime_r(&end, &local) == NULL || strftime(when, sizeof when, "%F %R %Z", &local) == 0)
         puts("  Expected end: unknown.");
-    else if (seconds < 120)
-        printf("  Expected end: in %lld s, at %s.\n", seconds, when);
-    else if (minutes < 120)
-        printf("  Expected end: in %lld min, at %s.\n", minutes, when);
+    else if (has_begun)
+        printf("  Expected end: in %s, at %s.\n", duration, when);
     else
-        printf("  Expected end: in %lld h %lld min, at %s.\n", minutes / 60, minutes % 60, when);
+        printf("  Expected duration: %s after the moves start.\n", duration);
 }
 
 static bool cluster_balancer_unreadable(void)
@@ -188,7 +190,8 @@ bool cluster_balancer_print(const struct cluster_view *view, size_t moves_max)
         size_t all = (size_t)running + (size_t)planned;
         printf("  Moves: %lld running, %lld planned, %.1f MB left to copy.\n", running, planned,
                (double)cluster_balancer_number(report, "remaining_bytes") / 1e6);
-        cluster_balancer_print_end(view->cli, cluster_balancer_number(report, "remaining_ms"));
+        cluster_balancer_print_end(view->cli, cluster_balancer_number(report, "remaining_ms"),
+                                   running > 0 || cluster_balancer_has(report, "state", "in_progress"));
         cluster_balancer_print_moves(report, shown);
         if (shown < all)
             printf("  ... and %zu more; `ringmain cluster balancer --dry-run` lists all of them.\n", all - shown);
