@@ -101,11 +101,12 @@ static double spread_amount_tolerance(const struct spread_planner *planner)
 }
 
 /* The level above which a broker is relieved and receives nothing. It is lower if the traffic comes from a few busy
- * partitions, because that varies more. */
+ * partitions, because that varies more. It is higher while a broker leads too few, so that it can take more. */
 static double spread_peak_level(const struct spread_planner *planner, const struct spread_node *node)
 {
     double concentration = planner->counts_leaders ? node->squares / (planner->amount_unit * planner->amount_unit) : 0;
-    return (spread_bands[SPREAD_AIM].peak - fmin(concentration, 1)) * spread_amount_tolerance(planner);
+    double allowance = planner->counts_leaders && node->count_level < -planner->tolerance / 2 ? 0.2 : 0;
+    return (spread_bands[SPREAD_AIM].peak + allowance - fmin(concentration, 1)) * spread_amount_tolerance(planner);
 }
 
 /* A distance of a few mean partitions starts nothing, because Kafka's placement leaves that. */

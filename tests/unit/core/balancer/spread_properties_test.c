@@ -121,13 +121,20 @@ static void kafkas_placement_of_equal_partitions_needs_no_move(void **state)
     check_figures();
 }
 
+/* Adds an empty broker to each rack of a balanced cluster, and returns their number. */
+static int32_t start_join(void)
+{
+    int32_t racks = start_skewed();
+    settle();
+    for (int32_t rack = 0; rack < racks; rack++)
+        add_broker(rack, AMPLE);
+    return racks;
+}
+
 static void check_joins(bool is_in_parts)
 {
     for (seed = 0; seed < seed_count; seed++) {
-        int32_t racks = start_skewed();
-        settle();
-        for (int32_t rack = 0; rack < racks; rack++)
-            add_broker(rack, AMPLE);
+        int32_t racks = start_join();
         if (is_in_parts)
             execute_in_parts();
         else
@@ -153,6 +160,20 @@ static void a_new_broker_gets_its_share_and_little_more_is_copied(void **state)
 static void a_join_that_is_planned_again_and_again_ends_as_well(void **state)
 {
     check_joins(true);
+}
+
+/* In these clusters with two replicas, a few busy partitions bring one broker's traffic slightly above the mean. */
+static void a_broker_with_busy_partitions_still_leads_its_share(void **state)
+{
+    static const int seeds[] = {213, 248, 273};
+    for (size_t i = 0; i < COUNT_OF(seeds); i++) {
+        seed = seeds[i];
+        start_join();
+        execute();
+        at_most("leaders, % from the mean", range_of(LEADERS, -1).percent, 10);
+        check_next_plans();
+    }
+    check_figures();
 }
 
 /* Some of: unequal and full disks, a new broker with several directories, a lost broker, a failed directory, a cordon,
@@ -200,10 +221,7 @@ static void planning_again_after_any_prefix_reverses_nothing(void **state)
 static void a_join_ends_even_if_every_plan_forgets_the_last(void **state)
 {
     for (seed = 0; seed < seed_count; seed++) {
-        int32_t racks = start_skewed();
-        settle();
-        for (int32_t rack = 0; rack < racks; rack++)
-            add_broker(rack, AMPLE);
+        int32_t racks = start_join();
         for (int round = 0; plan() > 0; round++) {
             assert_true(round < 200);
             begin_moves(between(1, model.plan.move_count));
@@ -387,6 +405,7 @@ int main(void)
         cmocka_unit_test(kafkas_placement_of_equal_partitions_needs_no_move),
         cmocka_unit_test(a_new_broker_gets_its_share_and_little_more_is_copied),
         cmocka_unit_test(a_join_that_is_planned_again_and_again_ends_as_well),
+        cmocka_unit_test(a_broker_with_busy_partitions_still_leads_its_share),
         cmocka_unit_test(planning_again_after_any_prefix_reverses_nothing),
         cmocka_unit_test(a_join_ends_even_if_every_plan_forgets_the_last),
         cmocka_unit_test(new_directories_get_their_share),
