@@ -222,13 +222,19 @@ bool follow_restarts(const struct partition *partition)
 
 /* ---- append ------------------------------------------------------------------------------------------------------ */
 
+static void follow_update_lag(struct partition_follow *follow)
+{
+    int64_t end = log_end_offset(follow->_partition->log);
+    follow->_partition->lag = follow->high_watermark > end ? follow->high_watermark - end : 0;
+}
+
 /* Adopts the leader's log start offset and high watermark, up to this log's end offset. */
 static void follow_update_watermarks(struct partition_follow *follow)
 {
     struct partition *partition = follow->_partition;
     int64_t end = log_end_offset(partition->log), start = follow->log_start_offset;
     start = start < end ? start : end;
-    partition->lag = follow->high_watermark > end ? follow->high_watermark - end : 0;
+    follow_update_lag(follow);
     if (start > log_start_offset(partition->log)) {
         enum err err = log_advance_start(partition->log, start);
         MAYBE(err != ERR_OK); /* the start has advanced; the files are deleted later */
@@ -437,6 +443,7 @@ static void follow_append_step(struct partition_follow *follow)
         follow_finish(follow, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
         return;
     }
+    follow_update_lag(follow); /* so that this response's next step does not count as a new catch-up */
     struct log_batches *batches = &follow->_scratch->batches;
     for (;;) {
         int appended = 0;

@@ -220,6 +220,22 @@ static void a_write_by_a_thread_preallocates_its_segment(void **state)
     assert_true(info.allocated_bytes >= topic.config.segment_bytes);
 }
 
+/* The append continues in a second step after a thread's write, and that step belongs to the same copy. The timestamps
+ * are from 1970, and the leader's high watermark is 100. */
+static void a_copy_of_an_old_compacted_log_is_not_restarted_after_a_write_by_a_thread(void **state)
+{
+    topic.config.cleanup_policy = CONFIG_CLEANUP_COMPACT;
+    topic.config.delete_retention_ms = 86400000;
+    led_by(2, 5, 3, 3);
+    with_budget(0);
+    for (int64_t offset = 3; offset < 30; offset += 6) {
+        struct sent_batches sent = {.length = 0};
+        add_batch(&sent, offset, 5, -1, -1, 0);
+        assert_int_equal(take_over(sent_slice(&sent), 5, 100, 0), KAFKA_ERROR_NONE);
+        assert_int_equal(partition_log_end(first()), offset + 1);
+    }
+}
+
 /* A follower's producers count as used at the timestamps of their batches, which are old here. */
 static void producers_do_not_expire_before_their_failed_write_is_undone(void **state)
 {
@@ -443,6 +459,7 @@ int main(void)
         ON_DISK(what_is_acknowledged_is_visible_while_the_next_write_is_running),
         ON_DISK(a_write_by_a_thread_preallocates_its_segment),
         ON_DISK(producers_do_not_expire_before_their_failed_write_is_undone),
+        ON_DISK(a_copy_of_an_old_compacted_log_is_not_restarted_after_a_write_by_a_thread),
         ON_DISK(a_topic_deleted_while_a_write_is_on_its_way_answers_all_of_them),
         ON_DISK(a_full_disk_refuses_and_loses_nothing),
         ON_DISK(below_the_reserve_produce_is_refused_and_goes_on_when_there_is_room_again),
