@@ -63,6 +63,15 @@ groups:
         annotations:
           summary: 'The balancer of {{ $labels.job }} is enabled, but the active controller does not run it.'
           runbook: docs/monitoring.md#availability
+      - alert: RingmainSchemaRegistryFailing
+        expr: >-
+          sum without (shard) (increase(ringmain_registry_failed_requests_total[5m])) > 0
+          or sum without (shard) (increase(ringmain_schema_validation_unavailable_batches_total[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Schema registry requests or validated produce requests keep failing on {{ $labels.instance }}.'
+          runbook: docs/monitoring.md#availability
       - alert: RingmainBrokerFenced
         expr: max by (job) (ringmain_fenced_brokers) > 0
         for: 5m

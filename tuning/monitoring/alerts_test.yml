@@ -251,6 +251,19 @@ tests:
         eval_time: 8m
         exp_samples:
           - {labels: '{instance="n1"}', value: 1}
+  - name: The schema registry alerts if its failures last longer than a leader change.
+    interval: 1m
+    input_series:
+      - {series: 'ringmain_registry_failed_requests_total{job="requests",instance="n1"}', values: '0+1x30'}
+      - {series: 'ringmain_schema_validation_unavailable_batches_total{job="validation",instance="n1"}', values: '0+1x30'}
+      - {series: 'ringmain_registry_failed_requests_total{job="election",instance="n1"}', values: '0+0x16 50+0x13'}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertstate="firing",alertname="RingmainSchemaRegistryFailing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{job="requests"}', value: 1}
+          - {labels: '{job="validation"}', value: 1}
+
   - name: An enabled balancer alerts if no controller runs it for long.
     interval: 1m
     input_series:
