@@ -129,7 +129,7 @@ static int alter(struct cli *cli, int8_t type, const char *name, const char **se
     if (cli->json)
         cli_print_json(json_pack("{s:o,s:i}", "name", cli_json_word(name), "changed", count));
     else
-        printf("changed %d setting%s of %s\n", count, count == 1 ? "" : "s", name);
+        printf("changed %d setting%s of %s\n", count, count == 1 ? "" : "s", *name == '\0' ? "all brokers" : name);
     return CLI_OK;
 }
 
