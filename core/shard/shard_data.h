@@ -112,8 +112,7 @@ void shard_data_drop_local(struct partition *partition, int64_t offset);
 struct io *shard_data_io(struct shard_data *data);
 struct partition_context *shard_data_context(struct shard_data *data);
 const struct image *shard_data_newest_image(const struct shard_data *data); /* also while it is applied; NULL: none */
-/* Whether the cluster has the partition, on any broker, according to the image that is being applied or the last one.
- * */
+/* Whether any broker has the partition, according to the image that is being applied or the last one. */
 bool shard_data_partition_exists(struct shard_data *data, struct uuid topic_id, int32_t index);
 /* For a wait that is over before it begins. */
 struct wait_waker *shard_data_waker(struct shard_data *data);
