@@ -59,7 +59,9 @@ static void protobuf_compare_types(struct schema_walk *walk, const struct schema
 static void protobuf_compare_fields(struct schema_walk *walk, const struct schema_path *path,
                                     const struct protobuf_node *reader, const struct protobuf_node *writer)
 {
-    if (reader->is_repeated != writer->is_repeated || reader->is_required != writer->is_required)
+    enum protobuf_kind family = protobuf_family_of(writer->kind);
+    bool may_be_packed = family != PROTOBUF_STRING && family != PROTOBUF_MESSAGE;
+    if ((may_be_packed && reader->is_repeated != writer->is_repeated) || reader->is_required != writer->is_required)
         schema_differ(walk, path, "the field has another label", SLICE_NULL);
     if (protobuf_is_map(reader) && protobuf_is_map(writer)) {
         for (int i = 0; i < 2; i++)
@@ -88,6 +90,16 @@ static void protobuf_compare_oneofs(struct schema_walk *walk, const struct schem
     }
 }
 
+/* Whether the message reserves the number, which says that its field was removed on purpose. */
+static bool protobuf_reserves(struct schema_walk *walk, const struct protobuf_node *message, int32_t number)
+{
+    for (const struct protobuf_node *at = message->first_child; at != NULL && schema_step(walk->names, 1);
+         at = at->sibling)
+        if (at->role == PROTOBUF_ROLE_RESERVED_RANGE && at->number <= number && number < at->end)
+            return true;
+    return false;
+}
+
 /* It always returns true, so that each pair is visited and reported once. */
 static bool protobuf_compare_messages(struct schema_walk *walk, const struct schema_path *above,
                                       const struct schema_pair *pair)
@@ -98,7 +110,8 @@ static bool protobuf_compare_messages(struct schema_walk *walk, const struct sch
         const struct protobuf_node *old = writer->fields[i], *field = protobuf_find_field(reader, old->number);
         const struct protobuf_node *named = protobuf_find_named(reader, PROTOBUF_BY_NAME, old->name);
         const struct schema_path *field_path = SCHEMA_PATH(path, old->name);
-        if (named != NULL && named->number != old->number)
+        if (named != NULL && named->number != old->number && !protobuf_reserves(walk, reader, old->number) &&
+            !protobuf_reserves(walk, writer, named->number))
             schema_differ(walk, field_path, "the field has another number", SLICE_NULL);
         else if (protobuf_declared_oneof(old) != 0 && (field == NULL || field->oneof == 0))
             schema_differ(walk, field_path, "the reader does not have this field in a oneof", SLICE_NULL);
