@@ -18,6 +18,7 @@ enum schema_type { SCHEMA_AVRO, SCHEMA_PROTOBUF, SCHEMA_JSON, SCHEMA_TYPE_COUNT 
 struct schema_import {
     struct slice name; /* of the reference */
     struct slice text;
+    struct slice subject; /* only for the registry, which authorizes it */
 };
 
 struct schema_source {
@@ -31,6 +32,7 @@ enum schema_form {
     SCHEMA_CANONICAL,  /* what is stored and returned: the same text for all spellings of one schema */
     SCHEMA_NORMALIZED, /* likewise for normalize=true */
     SCHEMA_SERIALIZED, /* for format=serialized; only Protobuf's differs from the canonical text */
+    SCHEMA_RESOLVED,   /* for format=resolved; only Avro's differs, and defines the types of its references */
 };
 
 enum { SCHEMA_DIFFERENCES_MAX = 16 };

@@ -84,7 +84,7 @@ static void check_value(const void *schema, struct slice text)
 static void check_input(uint8_t options, struct slice input)
 {
     struct schema_source source = {.text = take_part(&input), .is_strict = (options & OPTION_STRICT) != 0};
-    struct schema_import second = {SLICE_LITERAL("b"), take_part(&input)};
+    struct schema_import second = {.name = SLICE_LITERAL("b"), .text = take_part(&input)};
     const struct schema_record_name *list;
     source.imports = &second;
     source.import_count = (options & OPTION_IMPORT) != 0;

@@ -1,4 +1,5 @@
-/* An Avro schema as Java's Schema.toString writes it. The types of references stay names. */
+/* An Avro schema as Java's Schema.toString writes it. The types of references stay names, unless it is
+ * resolved. */
 #include "core/registry/avro/avro.h"
 
 #include <stdlib.h>
@@ -6,6 +7,7 @@
 struct avro_printer {
     struct schema_output output;
     struct schema_table defined;
+    bool defines_imported;
     int depth;
 };
 
@@ -18,7 +20,7 @@ static void avro_print_type(struct avro_printer *printer, struct slice scope, co
 
 struct slice avro_print(struct schema_names *names, const void *schema, enum schema_form form)
 {
-    struct avro_printer printer = {.output = schema_output_start(names)};
+    struct avro_printer printer = {.output = schema_output_start(names), .defines_imported = form == SCHEMA_RESOLVED};
     struct json_span root;
     struct json_fault fault;
     printer.output.has_java_numbers = true;
@@ -155,7 +157,8 @@ static void avro_print_definition(struct avro_printer *printer, struct slice sco
 static bool avro_needs_definition(struct avro_printer *printer, const struct avro_type *type)
 {
     if (!slice_is_null(type->name))
-        return !type->is_imported && schema_table_find(&printer->defined, type->name) != type;
+        return (printer->defines_imported || !type->is_imported) &&
+               schema_table_find(&printer->defined, type->name) != type;
     SCHEMA_EACH (member, type->json)
         if (avro_is_property(member, avro_type_attributes + 1))
             return true;

@@ -32,22 +32,36 @@ bool route_get_contexts(struct route *route)
 
 /* ---- one schema ---- */
 
+/* A resolved schema shows what its direct and indirect references define. */
+static bool reads_authorize_references(struct route *route, const struct registry_schema *schema)
+{
+    struct schema_source source;
+    const char *problem = registry_store_source(route->store, schema, &route->arena, &source);
+    if (problem != NULL)
+        return ROUTE_FAIL(route, REGISTRY_BAD_SCHEMA, "The stored schema cannot be converted: %s", problem);
+    for (size_t i = 0; i < source.import_count; i++)
+        if (!route_authorize(route, REGISTRY_READ, source.imports[i].subject))
+            return false;
+    return true;
+}
+
 /* *text stays null if the stored text has the requested format. */
 static bool reads_format(struct route *route, const struct registry_schema *schema, struct slice *text)
 {
     struct slice format = route_parameter(route, "format");
     *text = SLICE_NULL;
-    if (schema->type == SCHEMA_AVRO && schema->references.kind != JSON_KIND_MISSING &&
-        slice_equal_string(format, "resolved"))
-        return ROUTE_FAIL(route, REGISTRY_BAD_REQUEST, "This registry does not support format=resolved.");
-    if (schema->type != SCHEMA_PROTOBUF || !slice_equal_string(format, "serialized"))
+    bool resolves = schema->type == SCHEMA_AVRO && schema->references.kind != JSON_KIND_MISSING &&
+                    slice_equal_string(format, "resolved");
+    if (!resolves && (schema->type != SCHEMA_PROTOBUF || !slice_equal_string(format, "serialized")))
         return true;
     if (route->steps > ROUTE_STEPS_MAX)
         return ROUTE_FAIL(route, REGISTRY_TOO_LARGE, "These are too many schemas to convert. Use offset and limit.");
+    if (resolves && !reads_authorize_references(route, schema))
+        return false;
     struct schema_names names = {.arena = &route->arena};
     const void *parsed = route_parse(route, schema, &names);
     if (parsed != NULL)
-        *text = protobuf_format.print(&names, parsed, SCHEMA_SERIALIZED);
+        *text = schema_format_of(schema->type)->print(&names, parsed, resolves ? SCHEMA_RESOLVED : SCHEMA_SERIALIZED);
     return names.why == NULL ||
            ROUTE_FAIL(route, REGISTRY_BAD_SCHEMA, "The stored schema cannot be converted: %s", names.why);
 }

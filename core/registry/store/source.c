@@ -62,7 +62,8 @@ static const char *source_visit(struct source_walk *walk, const struct registry_
         if (walk->count == REGISTRY_IMPORTS_MAX)
             return "it has more than 1000 direct and indirect references";
         struct schema_import import = {source_copy(walk->arena, reference.name),
-                                       source_text(walk->arena, &version->schema)};
+                                       source_text(walk->arena, &version->schema),
+                                       source_copy(walk->arena, version->subject->name)};
         walk->versions[walk->count] = version;
         ARRAY_APPEND(walk->arena, walk->imports, walk->count, &import);
     }

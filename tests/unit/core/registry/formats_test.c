@@ -325,9 +325,9 @@ static void a_json_schema_keeps_its_numbers_and_its_order(void **state)
 static void json_references_are_followed(void **state)
 {
     static const char list[] = "{'$id':'app:/a/list','properties':{'next':{'$ref':'#'},'n':{'$ref':'../b/n#/x/a~1b'}}}";
-    import = (struct schema_import){json("app:/b/n"), json("{'x':{'a/b':{'type':'number'}}}")};
+    import = (struct schema_import){.name = json("app:/b/n"), .text = json("{'x':{'a/b':{'type':'number'}}}")};
     const void *wide = must_parse(list);
-    import = (struct schema_import){json("../b/n"), json("{'x':{'a/b':{'type':'integer'}}}")};
+    import = (struct schema_import){.name = json("../b/n"), .text = json("{'x':{'a/b':{'type':'integer'}}}")};
     assert_string_equal(first_difference(wide, must_parse(list)), "");
     assert_contains(first_difference(must_parse(list), wide), "at /properties/n: ");
     assert_contains(round_trip(list, "{'next':{'n':1.5}}"), "at /next/n: ");

@@ -51,7 +51,7 @@ static const void *parse_source(struct schema_source source)
 /* imported: the text of the reference "i", or NULL. */
 static const void *parse(const char *text, const char *imported)
 {
-    struct schema_import import = {SLICE_LITERAL("i"), slice_from_string(imported)};
+    struct schema_import import = {.name = SLICE_LITERAL("i"), .text = slice_from_string(imported)};
     return parse_source((struct schema_source){slice_from_string(text), &import, imported != NULL, true});
 }
 
