@@ -123,6 +123,7 @@ def a_restore_aborts_the_transactions_that_were_open_in_the_schemas(cluster: Clu
         output = restore_and_start(cluster)
         return differences({
             "the subjects": (["committed"], registry.get("/subjects")),
-            "the next id": (100_003, registry.register("new", avro_record("New"))),
+            "the next id": (100_002, registry.register("new", avro_record("New"))),
+            "the count": (True, "Schemas: 1. " in output),
             "the report": (True, "Open transactions that were aborted: 1." in output),
         })  # fmt: skip

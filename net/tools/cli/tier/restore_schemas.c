@@ -3,14 +3,15 @@
  * must not name other schemas. */
 #include "core/producers/producer_state.h"
 #include "core/registry/store/record.h"
+#include "io/base/array.h"
 #include "net/tools/cli/tier/restore.h"
 #include "net/tools/client/consume/fetched.h"
 
 enum { RESTORE_SCHEMA_ID_MARGIN = 100000, RESTORE_LAST_BATCH_BYTES = 512, RESTORE_UNPACKED_BYTES = 64 << 20 };
 
-static enum err restore_load_schemas(struct mem *mem, struct slice bytes, struct registry_store *store)
+static enum err restore_load_schemas(struct mem *mem, struct fetch_response_partition_data data,
+                                     struct registry_store *store)
 {
-    struct fetch_response_partition_data data = {.records.data = bytes};
     struct fetched fetched;
     struct fetched_record record;
     const char *problem; /* the broker logs it when it loads the topic */
@@ -23,12 +24,20 @@ static enum err restore_load_schemas(struct mem *mem, struct slice bytes, struct
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* Checks the batches, and finds their end and the open transactions. */
-static enum err restore_scan_schemas(struct slice saved, struct producer_state *producers, int64_t *end_offset)
+static void restore_add_aborted(struct arena *arena, struct fetch_response_partition_data *data, int64_t producer_id,
+                                int64_t first_offset)
 {
+    struct fetch_response_aborted_transaction aborted = {.producer_id = producer_id, .first_offset = first_offset};
+    ARRAY_APPEND(arena, data->aborted_transactions.items, data->aborted_transactions.count, &aborted);
+}
+
+/* Checks the batches, and finds their end and their transactions. It lists the open ones as aborted too. */
+static enum err restore_scan_schemas(struct arena *arena, struct fetch_response_partition_data *data,
+                                     struct producer_state *producers, int64_t *end_offset)
+{
+    struct slice saved = data->records.data;
     struct batch_header header;
     struct log_aborted aborted;
-    bool is_aborted;
     enum err err = ERR_OK;
     *end_offset = 0;
     for (size_t pos = 0; err == ERR_OK && pos < saved.length; pos += header.size) {
@@ -36,10 +45,19 @@ static enum err restore_scan_schemas(struct slice saved, struct producer_state *
         if (!backup_has_batch(rest, &header) || header.base_offset < *end_offset || header.base_offset >= INT32_MAX)
             return ERR_CORRUPT;
         *end_offset = batch_last_offset(&header) + 1;
+        bool is_aborted = false;
         if (header.magic == BATCH_MAGIC)
             err = producer_txn_replay(producers, &header, rest, 0, &is_aborted, &aborted);
+        if (is_aborted)
+            restore_add_aborted(arena, data, aborted.producer_id, aborted.first_offset);
     }
-    return err;
+    MAP_EACH(i, &producers->entries)
+    {
+        const struct producer_entry *entry = producers->entries.entries[i].value;
+        if (entry->transaction_offset >= 0)
+            restore_add_aborted(arena, data, entry->id, entry->transaction_offset);
+    }
+    return arena->failed ? ERR_NO_MEMORY : err;
 }
 
 /* Gives all batches the new leader epoch. */
@@ -68,12 +86,13 @@ static size_t restore_put_highest_id(struct restore *restore, uint8_t *to, int32
 }
 
 /* Adds the abort markers and the highest id to the saved batches. */
-static enum err restore_end_schemas(struct restore *restore, struct slice saved, const struct producer_state *producers,
-                                    int64_t end_offset, int32_t leader_epoch)
+static enum err restore_end_schemas(struct restore *restore, struct fetch_response_partition_data data,
+                                    const struct producer_state *producers, int64_t end_offset, int32_t leader_epoch)
 {
+    struct slice saved = data.records.data;
     struct registry_store store;
     registry_store_init(&store, restore->cli.client.mem, SIZE_MAX, io_random(restore->cli.client.io));
-    enum err err = restore_load_schemas(restore->cli.client.mem, saved, &store);
+    enum err err = restore_load_schemas(restore->cli.client.mem, data, &store);
     size_t count = store.indexes[REGISTRY_BY_ID].count;
     int32_t highest_id =
         store.highest_id + (int32_t)size_min(RESTORE_SCHEMA_ID_MARGIN, (size_t)(INT32_MAX - store.highest_id) / 2);
@@ -97,12 +116,13 @@ static enum err restore_end_schemas(struct restore *restore, struct slice saved,
 
 static enum err restore_take_schemas(struct restore *restore, struct slice saved, int32_t leader_epoch)
 {
+    struct fetch_response_partition_data data = {.records.data = saved};
     struct producer_state producers;
     int64_t end_offset;
     producer_state_init(&producers, restore->cli.client.mem);
-    enum err err = restore_scan_schemas(saved, &producers, &end_offset);
+    enum err err = restore_scan_schemas(&restore->cli.arena, &data, &producers, &end_offset);
     if (err == ERR_OK)
-        err = restore_end_schemas(restore, saved, &producers, end_offset, leader_epoch);
+        err = restore_end_schemas(restore, data, &producers, end_offset, leader_epoch);
     producer_state_fini(&producers);
     return err;
 }
