@@ -219,11 +219,12 @@ static void registry_port_call_done(struct registry_call *call)
     http_exchange_resume(&request->base);
 }
 
-/* Confluent's older Java clients fail on an unknown field. A parameter, unlike a header, is forwarded to the leader. */
+/* Confluent's older Java clients fail on an unknown field, and KafkaJS's client hands a registration's response to the
+ * application as {id}. A parameter, unlike a header, is forwarded to the leader. */
 static void registry_port_mark_old_client(struct registry_port_request *request)
 {
     const char *agent = http_exchange_header(&request->base, MHD_HTTP_HEADER_USER_AGENT);
-    if (agent == NULL || strncmp(agent, "Java/", strlen("Java/")) != 0 ||
+    if (agent == NULL || (strncmp(agent, "Java/", strlen("Java/")) != 0 && strstr(agent, "@kafkajs/") == NULL) ||
         http_exchange_header(&request->base, "Confluent-Accept-Unknown-Properties") != NULL)
         return;
     size_t length = request->call.target.length;

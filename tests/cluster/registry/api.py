@@ -170,6 +170,8 @@ def check_client_expectations(registry: Registry) -> Iterator[str]:
         ("GET", "/schemas/ids/1", {"schema"}),
     ):
         yield from difference(f"{path} for an old Java client", set(registry.call(method, path, body, java).json), fields)
+    kafkajs = registry.call("POST", "/subjects/new/versions", body, {"User-Agent": "@kafkajs/confluent-schema-registry"})
+    yield from difference("a registration for KafkaJS", set(kafkajs.json), {"id"})
     new = registry.call("POST", "/subjects/new", body, java | {"Confluent-Accept-Unknown-Properties": "true"}).json
     yield from expect(registry, f"GET /schemas/guids/{new['guid']}/ids", [{"context": ".", "id": new["id"]}])
     for method, path, data, start in (
