@@ -416,7 +416,7 @@ bool partition_writes_earlier_epoch(const struct partition *partition)
 int64_t partition_appended_end(const struct partition *partition)
 {
     return partition->_appends.write != NULL ? partition->_appends.write->group.appends[0]->base_offset
-                                     : log_end_offset(partition->log);
+                                             : log_end_offset(partition->log);
 }
 
 /* A write that fails is undone in the entries of its producers, so those must stay. A follower's count as used at the
@@ -554,8 +554,8 @@ static bool wait_for_index(struct partition *partition)
 static bool has_room_for(const struct partition *partition, const struct partition_append *append)
 {
     const struct log_dirs *dirs = partition->_context->dirs;
-    bool is_full = append->by_coordinator ? log_dirs_is_exhausted(dirs, partition->_dir)
-                                          : log_dirs_is_full(dirs, partition->_dir);
+    bool is_full =
+        append->by_coordinator ? log_dirs_is_exhausted(dirs, partition->_dir) : log_dirs_is_full(dirs, partition->_dir);
     return !is_full || remote_log_is_catalog(partition);
 }
 

@@ -271,9 +271,11 @@ bool partition_read(struct partition *partition, struct partition_read *read)
                                                                   : read->high_watermark;
     if (is_remote && partition_read_remote(partition, read, below))
         return true;
-    read->_log_read = (struct log_read){
-        .done = read_done, .offset = is_remote ? local_start : read->fetch_offset, .below = below,
-        .max_bytes = read->max_bytes, .accepts_buffered = read->accepts_buffered};
+    read->_log_read = (struct log_read){.done = read_done,
+                                        .offset = is_remote ? local_start : read->fetch_offset,
+                                        .below = below,
+                                        .max_bytes = read->max_bytes,
+                                        .accepts_buffered = read->accepts_buffered};
     return log_read(partition->log, &read->_log_read) && answer_read(read);
 }
 

@@ -104,8 +104,9 @@ struct uuid registry_text_digest(const struct registry_schema *schema, struct sl
 
 struct uuid registry_content_digest(const struct registry_schema *schema)
 {
-    return uuid_is_zero(schema->contract_digest) ? schema->text_digest
-                                                 : record_chain(schema->text_digest, schema->contract_digest);
+    if (uuid_is_zero(schema->metadata_digest) && uuid_is_zero(schema->rule_set_digest))
+        return schema->text_digest;
+    return record_chain(schema->text_digest, record_chain(schema->metadata_digest, schema->rule_set_digest));
 }
 
 static bool record_guid_has_dash(size_t byte)
@@ -141,8 +142,7 @@ bool registry_reference_read(struct json_span element, struct arena *arena, stru
 
 static bool record_read_part(struct json_span value, enum json_kind kind, struct json_span *part)
 {
-    if (value.kind == kind && !registry_is_empty(value))
-        *part = value;
+    *part = value.kind == kind && !registry_is_empty(value) ? value : (struct json_span){0};
     return value.kind == kind || registry_is_empty(value);
 }
 
@@ -155,6 +155,16 @@ static bool record_read_type(struct json_span name, enum schema_type *type)
     return name.kind <= JSON_KIND_NULL || json_span_equals(name, SLICE_LITERAL(""));
 }
 
+const char *registry_contract_read(const struct json_index *object, struct arena *arena, struct registry_schema *schema)
+{
+    if (!record_read_part(REGISTRY_FIELD(object, "metadata"), JSON_KIND_OBJECT, &schema->metadata) ||
+        !record_read_part(REGISTRY_FIELD(object, "ruleSet"), JSON_KIND_OBJECT, &schema->rule_set))
+        return "metadata and ruleSet must be objects";
+    schema->metadata_digest = record_digest_json(schema->metadata, 0, arena);
+    schema->rule_set_digest = record_digest_json(schema->rule_set, 0, arena);
+    return NULL;
+}
+
 const char *registry_schema_read(const struct json_index *object, struct arena *arena, struct registry_schema *schema)
 {
     *schema = (struct registry_schema){.text = REGISTRY_FIELD(object, "schema")};
@@ -162,21 +172,15 @@ const char *registry_schema_read(const struct json_index *object, struct arena *
         return "the field schema must be a string";
     if (!record_read_type(REGISTRY_FIELD(object, "schemaType"), &schema->type))
         return "schemaType must be AVRO, PROTOBUF or JSON";
-    if (!record_read_part(REGISTRY_FIELD(object, "references"), JSON_KIND_ARRAY, &schema->references) ||
-        !record_read_part(REGISTRY_FIELD(object, "metadata"), JSON_KIND_OBJECT, &schema->metadata) ||
-        !record_read_part(REGISTRY_FIELD(object, "ruleSet"), JSON_KIND_OBJECT, &schema->rule_set))
-        return "references must be an array, and metadata and ruleSet must be objects";
+    if (!record_read_part(REGISTRY_FIELD(object, "references"), JSON_KIND_ARRAY, &schema->references))
+        return "references must be an array";
     struct json_items items = json_items_of(schema->references);
     struct registry_reference reference;
     for (struct json_span element; json_next_element(&items, &element);)
         if (!registry_reference_read(element, arena, &reference))
             return "a reference needs a name, a subject and a version";
     schema->text_digest = registry_text_digest(schema, registry_string(schema->text, arena), arena);
-    struct uuid metadata = record_digest_json(schema->metadata, 0, arena);
-    struct uuid rules = record_digest_json(schema->rule_set, 0, arena);
-    if (!uuid_is_zero(metadata) || !uuid_is_zero(rules))
-        schema->contract_digest = record_chain(metadata, rules);
-    return NULL;
+    return registry_contract_read(object, arena, schema);
 }
 
 static const char *record_read_key(struct registry_record *record, struct arena *arena)

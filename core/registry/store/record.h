@@ -43,6 +43,9 @@ struct registry_reference {
 const char *registry_record_read(struct slice key, struct slice value, struct arena *arena,
                                  struct registry_record *record);
 const char *registry_schema_read(const struct json_index *object, struct arena *arena, struct registry_schema *schema);
+/* Only the metadata and the rules, which Confluent calls a data contract. */
+const char *registry_contract_read(const struct json_index *object, struct arena *arena,
+                                   struct registry_schema *schema);
 bool registry_reference_read(struct json_span element, struct arena *arena, struct registry_reference *reference);
 /* The version that it names, or NULL. */
 struct registry_version *registry_reference_find(const struct registry_store *store,

@@ -8,7 +8,8 @@ struct register_input {
     struct registry_schema schema;
     struct json_writer references; /* with "latest" resolved */
     bool references_deleted;
-    struct arena arena; /* of the parsed schema */
+    bool omits_metadata, omits_rule_set; /* such a part matches any, until it is inherited */
+    struct arena arena;                  /* of the parsed schema */
     const void *parsed;
     enum schema_form form; /* the one to store */
     struct slice texts[2];
@@ -52,18 +53,64 @@ static bool register_is_valid(struct register_input *input, const char *why)
                                      schema_format_of(input->schema.type)->name, why);
 }
 
+/* A request with only metadata or rules is about the schema of the latest version. */
+static const char *register_read_parts(struct register_input *input)
+{
+    const struct registry_version *latest = registry_subject_find(input->route->subject, -1);
+    input->omits_metadata = REGISTRY_FIELD(&input->body, "metadata").kind <= JSON_KIND_NULL;
+    input->omits_rule_set = REGISTRY_FIELD(&input->body, "ruleSet").kind <= JSON_KIND_NULL;
+    if (latest == NULL || (input->omits_metadata && input->omits_rule_set) ||
+        REGISTRY_FIELD(&input->body, "schema").kind > JSON_KIND_NULL ||
+        !registry_is_empty(REGISTRY_FIELD(&input->body, "references")))
+        return registry_schema_read(&input->body, &input->route->arena, &input->schema);
+    input->schema = latest->schema;
+    return registry_contract_read(&input->body, &input->route->arena, &input->schema);
+}
+
+static size_t register_contract_bytes(const struct register_input *input)
+{
+    return input->schema.metadata.text.length + input->schema.rule_set.text.length;
+}
+
+static bool register_check_size(struct register_input *input)
+{
+    return (registry_string(input->schema.text, &input->route->arena).length <= REGISTRY_SCHEMA_BYTES_MAX &&
+            register_contract_bytes(input) <= REGISTRY_CONTRACT_BYTES_MAX) ||
+           ROUTE_FAIL(input->route, REGISTRY_TOO_LARGE, "A schema may have 1 MiB, and its metadata and rules 64 KiB.");
+}
+
+/* Completes a new version with the latest one's metadata and rules, and finds its compatibility group. */
+static bool register_inherit(struct register_input *input)
+{
+    struct route *route = input->route;
+    struct registry_schema *schema = &input->schema;
+    const struct registry_version *latest = registry_subject_find(route->subject, -1);
+    if (latest != NULL && input->omits_metadata) {
+        schema->metadata = latest->schema.metadata;
+        schema->metadata_digest = latest->schema.metadata_digest;
+    }
+    if (latest != NULL && input->omits_rule_set) {
+        schema->rule_set = latest->schema.rule_set;
+        schema->rule_set_digest = latest->schema.rule_set_digest;
+    }
+    input->omits_metadata = input->omits_rule_set = false;
+    input->group_property = route_group_property(route);
+    if (input->group_property.length > 0)
+        input->group = registry_string(registry_property(schema, input->group_property), &route->arena);
+    return register_check_size(input);
+}
+
 static bool register_read(struct register_input *input)
 {
     struct route *route = input->route;
     struct registry_schema *schema = &input->schema;
     if (!route_read_body(route, &input->body))
         return false;
-    const char *problem = registry_schema_read(&input->body, &route->arena, schema);
+    const char *problem = register_read_parts(input);
     if (problem != NULL)
         return ROUTE_FAIL(route, REGISTRY_BAD_SCHEMA, "Invalid request: %s.", problem);
-    if (registry_string(schema->text, &route->arena).length > REGISTRY_SCHEMA_BYTES_MAX ||
-        schema->metadata.text.length + schema->rule_set.text.length > REGISTRY_CONTRACT_BYTES_MAX)
-        return ROUTE_FAIL(route, REGISTRY_TOO_LARGE, "A schema may have 1 MiB, and its metadata and rules 64 KiB.");
+    if (!register_check_size(input))
+        return false;
     if (schema->references.kind != JSON_KIND_MISSING && !register_resolve_references(input))
         return false;
     struct schema_names names = {.arena = &input->arena};
@@ -74,9 +121,6 @@ static bool register_read(struct register_input *input)
     }
     input->form = route_normalizes(route) ? SCHEMA_NORMALIZED : SCHEMA_CANONICAL;
     input->parse_steps = route->steps;
-    input->group_property = route_group_property(route);
-    if (input->group_property.length > 0)
-        input->group = registry_string(registry_property(schema, input->group_property), &route->arena);
     return register_is_valid(input, names.why);
 }
 
@@ -144,17 +188,20 @@ static bool register_owns_id(struct register_input *input, const struct registry
     return register_has_schema(input, registry_store_find_id(input->route->store, version->id));
 }
 
-/* The newest version of the subject that is this schema. A client that sends no metadata or rules finds a live version
- * that has some. The first pass parses nothing. */
+static bool register_has_contract(const struct register_input *input, const struct registry_version *version)
+{
+    return (input->omits_metadata || uuid_equal(input->schema.metadata_digest, version->schema.metadata_digest)) &&
+           (input->omits_rule_set || uuid_equal(input->schema.rule_set_digest, version->schema.rule_set_digest));
+}
+
+/* The newest version of the subject that is this schema. The first pass parses nothing. */
 static struct registry_version *register_find(struct register_input *input, bool is_deleted)
 {
     const struct registry_subject *subject = input->route->subject;
-    struct uuid contract = input->schema.contract_digest;
     for (int pass = 0; pass < 2; pass++)
         for (int32_t i = subject->version_count - 1; i >= 0 && !register_has_ended(input); i--) {
             struct registry_version *version = subject->versions[i];
-            if (version->is_deleted == is_deleted &&
-                ((uuid_is_zero(contract) && !is_deleted) || uuid_equal(contract, version->schema.contract_digest)) &&
+            if (version->is_deleted == is_deleted && register_has_contract(input, version) &&
                 (pass == 0 ? register_has_text : register_has_schema)(input, version) &&
                 register_owns_id(input, version))
                 return version;
@@ -247,7 +294,7 @@ static bool register_compare(struct register_input *input, const struct registry
     return has_verdict;
 }
 
-/* A schema without the property is compared with all versions, so that omitting it does not avoid the check. */
+/* A schema without the property is compared with all versions, so that removing it does not avoid the check. */
 static bool register_shares_group(const struct register_input *input, const struct registry_version *version)
 {
     return slice_is_null(input->group) ||
@@ -273,7 +320,7 @@ static bool register_test(struct register_input *input)
 {
     struct route *route = input->route;
     struct names messages = {0};
-    if (!register_check_strictly(input))
+    if (!register_inherit(input) || !register_check_strictly(input))
         return false;
     if (slice_is_null(route->argument)) {
         if (!register_compare_by_level(input, &messages))
@@ -325,7 +372,7 @@ static bool register_append(struct register_input *input, struct registry_versio
                             const struct registry_version *same, struct slice text)
 {
     struct route *route = input->route;
-    if (!route_has_space(route, text.length + route->request->body.length))
+    if (!route_has_space(route, text.length + route->request->body.length + register_contract_bytes(input)))
         return false;
     added->schema = input->schema;
     added->schema.text_digest = registry_text_digest(&added->schema, text, &route->arena);
@@ -353,8 +400,7 @@ static bool register_next_number(struct route *route, int32_t *number)
 
 static bool register_may_share(struct register_input *input, struct registry_version *known)
 {
-    if (known == NULL ||
-        (uuid_equal(known->schema.contract_digest, input->schema.contract_digest) && register_has_schema(input, known)))
+    if (known == NULL || (register_has_contract(input, known) && register_has_schema(input, known)))
         return true;
     return !register_has_ended(input) && ROUTE_FAIL(input->route, REGISTRY_NOT_PERMITTED,
                                                     "The id %d, or its GUID, already names another schema.", known->id);
@@ -365,6 +411,7 @@ static bool register_import(struct register_input *input, struct registry_versio
 {
     struct route *route = input->route;
     struct slice guid = registry_string(REGISTRY_FIELD(&input->body, "guid"), &route->arena);
+    input->omits_metadata = input->omits_rule_set = false; /* it inherits nothing */
     if (guid.length > 0 && !registry_guid_parse(guid, &added->guid))
         return ROUTE_FAIL(route, REGISTRY_BAD_SCHEMA, "Invalid request: the guid is not a UUID.");
     struct registry_version *same = registry_store_find_id(route->store, added->id);
@@ -393,7 +440,7 @@ static bool register_new_version(struct register_input *input, int32_t wanted_nu
     struct route *route = input->route;
     struct registry_version added = {0};
     struct names messages = {0};
-    if (!route_may_change(route) || !register_next_number(route, &added.number))
+    if (!route_may_change(route) || !register_next_number(route, &added.number) || !register_inherit(input))
         return false;
     if (wanted_number > 0 && wanted_number != added.number)
         return ROUTE_FAIL(route, REGISTRY_BAD_SCHEMA, "The next version is %d, not %d.", added.number, wanted_number);

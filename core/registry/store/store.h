@@ -33,8 +33,8 @@ struct registry_key {
 struct registry_schema {
     enum schema_type type;
     struct json_span text, references, metadata, rule_set;
-    struct uuid text_digest;     /* of the type, the text and the references */
-    struct uuid contract_digest; /* of metadata and rule_set; zero without them */
+    struct uuid text_digest;                      /* of the type, the text and the references */
+    struct uuid metadata_digest, rule_set_digest; /* zero if the part says nothing */
 };
 
 struct registry_version {

@@ -182,10 +182,62 @@ static void metadata_and_rules_are_part_of_a_schema(void **state)
     expect("POST", path, "{'schema':'`int`','metadata':{'properties':{'x':'1','y':'2'}}}", "'id':1,");
     expect("POST", path, "{'schema':'`int`','metadata':{'tags':{},'properties':{'y':'2','x':'1'}}}", "'id':1,");
     expect("POST", path, "{'schema':'`int`','metadata':null,'ruleSet':{}}", "'id':1,");
-    expect("POST", path, "{'schema':'`int`','ruleSet':{'domainRules':[{'name':'r'}]}}", "'id':2,");
+    expect("POST", path, "{'schema':'`int`','metadata':{},'ruleSet':{'domainRules':[{'name':'r'}]}}", "'id':2,");
     expect("GET", "/schemas/ids/2", NULL, "'ruleSet':{'domainRules':[{'name':'r'}]}");
     expect("GET", "/subjects/a/metadata?key=y&key=x&value=2&value=1", NULL, "'version':1,");
     assert_int_equal(call("GET", "/subjects/a/metadata?key=x&value=2", NULL), REGISTRY_NO_SCHEMA);
+}
+
+static void a_new_version_inherits_what_the_request_omits(void **state)
+{
+#define OWNER "'metadata':{'properties':{'owner':'x'}}"
+#define RULES "'ruleSet':{'domainRules':[{'name':'r'}]}"
+    const char *path = "/subjects/a/versions", *latest = "/subjects/a/versions/latest";
+    assert_int_equal(call("POST", path, "{" OWNER "}"), REGISTRY_BAD_SCHEMA);
+    expect("POST", path, "{'schema':'`int`'," OWNER "}", "'version':1,");
+    assert_int_equal(call("POST", path, "{}"), REGISTRY_BAD_SCHEMA);
+    for (int i = 0; i < 2; i++) {
+        expect("POST", path, "{" RULES "}", "'version':2,");
+        expect("GET", latest, NULL, OWNER "," RULES ",'schema':'`int`'");
+    }
+    expect("POST", path, "{'schema':'`long`','metadata':null}", "'version':3,'id':3,");
+    expect("GET", latest, NULL, OWNER "," RULES ",'schema':'`long`'");
+    expect("POST", "/subjects/a", "{'schema':'`long`'}", "'version':3,");
+    expect("POST", "/subjects/b/versions", "{'schema':'`long`'," OWNER "," RULES "}", "'id':3,");
+    expect("POST", path, "{'schema':'`long`','ruleSet':{}}", "'version':4,");
+    expect("GET", latest, NULL, OWNER ",'schema':'`long`'");
+    assert_int_equal(call("PUT", "/mode/a?force=true", "{'mode':'IMPORT'}"), 200);
+    assert_int_equal(call("POST", path, "{'schema':'`int`','id':9}"), 200);
+    expect("GET", latest, NULL, "'id':9,");
+    assert_null(strstr(response, "owner"));
+}
+
+static void a_test_inherits_the_compatibility_group_as_a_registration_does(void **state)
+{
+    const char *path = "/subjects/a/versions";
+    assert_int_equal(call("PUT", "/config", "{'compatibility':'BACKWARD_TRANSITIVE','compatibilityGroup':'v'}"), 200);
+    assert_int_equal(call("POST", path, "{'schema':'`string`','metadata':{'properties':{'v':'1'}}}"), 200);
+    assert_int_equal(call("POST", path, "{'schema':'`int`','metadata':{'properties':{'v':'2'}}}"), 200);
+    expect("POST", "/compatibility/subjects/a/versions", "{'schema':'`long`'}", "true");
+    assert_int_equal(call("POST", path, "{'schema':'`long`','metadata':{}}"), REGISTRY_INCOMPATIBLE);
+    assert_int_equal(call("POST", path, "{'schema':'`bytes`'}"), REGISTRY_INCOMPATIBLE);
+    assert_int_equal(call("POST", path, "{'schema':'`long`'}"), 200);
+}
+
+static void a_resolved_schema_defines_each_referenced_type_once_and_needs_the_right_to_read_it(void **state)
+{
+    assert_null(apply(KEY("a", 1), VALUE(1, "n.A")));
+    assert_null(apply(KEY("b", 1), "{'id':2,'references':[{'name':'A','subject':'a','version':1}],'schema':"
+                                   "'{`type`:`record`,`name`:`B`,`fields`:[{`name`:`a`,`type`:`n.A`}]}'}"));
+    assert_null(apply(KEY("c", 1), "{'id':3,'references':[{'name':'B','subject':'b','version':1}],'schema':"
+                                   "'[`B`,`n.A`]'}"));
+    expect("GET", "/schemas/ids/3/schema?format=resolved", NULL,
+           "[{'type':'record','name':'B','fields':[{'name':'a','type':"
+           "{'type':'record','name':'A','namespace':'n','fields':[]}}]},'n.A']");
+    expect("GET", "/subjects/b/versions/1?format=resolved", NULL, "`namespace`:`n`");
+    hidden_subject = "a";
+    assert_int_equal(call("GET", "/schemas/ids/3", NULL), 200);
+    assert_int_equal(call("GET", "/schemas/ids/3?format=resolved", NULL), REGISTRY_DENIED);
 }
 
 static void references_stay_as_long_as_an_id_needs_them(void **state)
@@ -307,6 +359,9 @@ int main(void)
         STORE_TEST(another_registrys_spelling_is_found_and_its_fields_are_kept),
         STORE_TEST(a_derived_guid_never_changes),
         STORE_TEST(metadata_and_rules_are_part_of_a_schema),
+        STORE_TEST(a_new_version_inherits_what_the_request_omits),
+        STORE_TEST(a_test_inherits_the_compatibility_group_as_a_registration_does),
+        STORE_TEST(a_resolved_schema_defines_each_referenced_type_once_and_needs_the_right_to_read_it),
         STORE_TEST(references_stay_as_long_as_an_id_needs_them),
         STORE_TEST(a_hidden_subject_is_in_no_response),
         STORE_TEST(a_batch_may_not_contradict_the_store_or_itself),
