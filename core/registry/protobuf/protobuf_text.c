@@ -1,5 +1,6 @@
 /* The declarations of a .proto file. Options are kept as text, because their types are not known yet. */
 #include "core/registry/protobuf/protobuf_tokens.h"
+#include "io/base/prefix.h"
 
 static void proto_parse_block(struct proto_parser *parser, struct protobuf_node *node);
 
@@ -288,6 +289,30 @@ static void proto_parse_import(struct proto_parser *parser)
     protobuf_add(&parser->file->root, PROTOBUF_ROLE_IMPORT, proto_string(parser))->label = label;
 }
 
+static bool proto_uses_confluents_options(const struct protobuf_file *file)
+{
+    for (const struct protobuf_node *node = &file->root; node != NULL; node = node->next)
+        for (int i = 0; i < node->option_count; i++)
+            if (slice_starts_with(node->options[i], SLICE_LITERAL("(confluent.")) ||
+                slice_starts_with(node->options[i], SLICE_LITERAL("(.confluent.")))
+                return true;
+    return false;
+}
+
+/* The schemas that converters generate for Kafka Connect and Flink use these options without importing them. */
+static void proto_import_confluents_options(struct protobuf_file *file)
+{
+    struct slice path = SLICE_LITERAL("confluent/meta.proto"), package = SLICE_LITERAL("confluent");
+    const struct protobuf_node *known = schema_find(file->names, package, SLICE_LITERAL("field_meta"));
+    if ((known != NULL && !slice_equal(known->file->path, path)) || slice_equal(file->root.name, package) ||
+        !proto_uses_confluents_options(file))
+        return;
+    PROTOBUF_FOR_EACH (import, &file->root, PROTOBUF_ROLE_IMPORT)
+        if (slice_equal(import->name, path))
+            return;
+    protobuf_add(&file->root, PROTOBUF_ROLE_IMPORT, path)->label = 0;
+}
+
 void protobuf_read_text(struct protobuf_file *file, struct slice text)
 {
     struct proto_parser parser = proto_start(file, text);
@@ -307,4 +332,5 @@ void protobuf_read_text(struct protobuf_file *file, struct slice text)
             proto_parse_import(&parser);
         proto_expect(&parser, ";");
     }
+    proto_import_confluents_options(file);
 }

@@ -198,6 +198,19 @@ static const char *compare(const void *reader, const void *writer)
     return differences.count == 0 ? "compatible" : differences.messages[0];
 }
 
+static void confluents_options_need_no_import(void **state)
+{
+#define WITH_META MESSAGE("int32 a = 1 [(confluent.field_meta) = {params: [{key: 'connect.type', value: 'int8'}]}];")
+    const char *imported = WITH_META "import 'confluent/meta.proto';";
+    assert_string_equal(print(WITH_META, SCHEMA_CANONICAL), print(imported, SCHEMA_CANONICAL));
+    assert_string_equal(print(WITH_META, SCHEMA_SERIALIZED), print(imported, SCHEMA_SERIALIZED));
+    valid(parse(MESSAGE("option (.confluent.message_meta).doc = 'a';"), NULL));
+    valid(parse(MESSAGE("E a = 1 [(confluent.field_meta) = 1];") "import 'i';",
+                PROTO3 "package confluent; import 'google/protobuf/descriptor.proto';"
+                       "extend google.protobuf.FieldOptions { int32 field_meta = 1088; }"));
+    assert_null(parse(MESSAGE("E a = 1 [(confluent.other) = 1];"), NULL));
+}
+
 static void each_compatibility_rule_accepts_one_change_and_refuses_another(void **state)
 {
     static const struct {
@@ -388,6 +401,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(message_indexes_keep_their_meaning_in_the_canonical_text, set_up, tear_down),
         cmocka_unit_test_setup_teardown(invalid_files_are_refused_with_the_reason, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_stored_file_keeps_what_cannot_be_resolved, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(confluents_options_need_no_import, set_up, tear_down),
         cmocka_unit_test_setup_teardown(each_compatibility_rule_accepts_one_change_and_refuses_another, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_type_may_change_only_within_its_group, set_up, tear_down),
