@@ -49,6 +49,7 @@ static struct recovery_tally recovery_count(const struct recovery_partition *par
 {
     const struct image_partition *state = &topic->partitions[partition->index];
     struct recovery_tally tally = {0};
+    const struct recovery_replica *best_member = NULL;
     for (int32_t i = 0; i < partition->replica_count; i++) {
         const struct recovery_replica *replica = &partition->replicas[i];
         int64_t broker_epoch = recovery_broker_epoch(image, state, replica->broker_id);
@@ -72,6 +73,15 @@ static struct recovery_tally recovery_count(const struct recovery_partition *par
             tally.best = replica;
             tally.best_is_member = is_member;
         }
+        if (is_member && (best_member == NULL || recovery_compare(replica, best_member) > 0))
+            best_member = replica;
+    }
+    /* The better of two members that fsync has every committed record. A newer epoch on another replica is then an
+     * uncommitted tail, which may have replaced records that a later leader committed without writing any itself. */
+    if (best_member != NULL && tally.durable_members >= 2 && best_member->last_epoch >= 0 &&
+        tally.best->last_epoch > best_member->last_epoch) {
+        tally.best = best_member;
+        tally.best_is_member = true;
     }
     return tally;
 }

@@ -13,6 +13,7 @@
  *   3. all members have reported, or one that fsyncs and some other replica; no replica is ahead of the best member;
  *      and the missing replicas have had ringmain.recovery.wait.ms to return.
  *
+ * Under rule 2, a replica outside the last known ISR does not win by a newer leader epoch.
  * With unclean.leader.election.enable the reports of the live replicas are enough. The reasons are in
  * docs/decisions/leader-recovery.md.
  *

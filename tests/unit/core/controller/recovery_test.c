@@ -183,6 +183,18 @@ static void a_newer_epoch_beats_a_longer_log(void **state)
     assert_true(request_count <= 2 * 12);
 }
 
+/* Broker 3 led in epoch 999 and committed nothing. Its successor then committed older records, and wrote no new one. */
+static void two_members_beat_a_newer_epoch_outside_the_last_known_isr(void **state)
+{
+    struct cluster *cluster = *state;
+    cluster_heartbeat(cluster, 3, true, false);
+    cut_power(cluster);
+    restart(cluster, 3, NO_MARKER, LOG(999, 55));
+    restart(cluster, 1, NO_MARKER, LOG(998, 59));
+    restart(cluster, 2, NO_MARKER, LOG(998, 59));
+    assert_string_equal(recover(cluster, 0), "1 12 - -");
+}
+
 static void the_only_member_leads_after_the_wait(void **state)
 {
     struct cluster *cluster = *state;
@@ -385,6 +397,7 @@ int main(void)
         RECOVERY_TEST(a_leader_that_acknowledges_alone_leaves_no_eligible_replicas),
         RECOVERY_TEST(a_restored_last_leader_loses_to_a_longer_log),
         RECOVERY_TEST(a_newer_epoch_beats_a_longer_log),
+        RECOVERY_TEST(two_members_beat_a_newer_epoch_outside_the_last_known_isr),
         RECOVERY_TEST(the_only_member_leads_after_the_wait),
         RECOVERY_TEST(one_of_two_members_leads_only_with_a_second_log_to_compare),
         RECOVERY_TEST(a_member_that_is_behind_another_replica_waits_for_all),
