@@ -108,6 +108,8 @@ static void stop_partition(struct shard_data *data, struct partition *partition)
     }
     enum err err = data->stop->_together ? log_stop_together(partition->log, fs) : log_stop(partition->log, fs);
     note(data, err == ERR_OK ? snapshot_store(partition) : err);
+    if (log_is_sealed(partition->log)) /* the write of its buffered records has failed */
+        partition_offline(partition);
 }
 
 static void reported(struct shard_data *data)
