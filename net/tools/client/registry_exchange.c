@@ -90,7 +90,9 @@ static void registry_exchange_http_done(struct io_http *http)
 
 static enum err registry_exchange_send_http(struct registry_exchange *exchange)
 {
-    static const char *const headers[] = {"Content-Type: application/vnd.schemaregistry.v1+json"};
+    /* As Confluent's clients do, it asks for the fields that older clients reject, such as the GUID. */
+    static const char *const headers[] = {"Confluent-Accept-Unknown-Properties: true",
+                                          "Content-Type: application/vnd.schemaregistry.v1+json"};
     const struct registry_link *link = exchange->_link;
     const struct registry_query *query = &exchange->_query;
     int base_length = (int)strlen(link->url) - string_ends_with(link->url, "/");
@@ -104,7 +106,7 @@ static enum err registry_exchange_send_http(struct registry_exchange *exchange)
                          &(struct io_http_request){.method = query->method,
                                                    .url = url,
                                                    .headers = headers,
-                                                   .header_count = query->body.length > 0,
+                                                   .header_count = 1 + (query->body.length > 0),
                                                    .body = query->body.data,
                                                    .body_bytes = (int64_t)query->body.length,
                                                    .buffer = exchange->_buffer,
