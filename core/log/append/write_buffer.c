@@ -344,6 +344,8 @@ static void write_buffer_close_done(struct io_job *job)
     write_buffer_end_write(&buffer->idle_range, buffer->idle_err);
     if (!log_has_buffered_bytes(log))
         write_buffer_discard(log);
+    if (log->sealed && log->listener != NULL && !log->retired)
+        log->listener->moved(log->listener);
 }
 
 void write_buffer_close_by_job(struct log *log)
