@@ -36,6 +36,9 @@ static const struct spread_band {
     [SPREAD_START] = {.gap = 1, .peak = 1, .margin = 1, .worth = 0.25},
 };
 
+/* What a broker that leads too few partitions may carry above the peak level, in tolerances. */
+static const double SPREAD_FEW_LEADERS_ALLOWANCE = 0.2;
+
 struct spread_search {
     struct spread_planner *planner;
     enum spread_measure measure;
@@ -105,7 +108,8 @@ static double spread_amount_tolerance(const struct spread_planner *planner)
 static double spread_peak_level(const struct spread_planner *planner, const struct spread_node *node)
 {
     double concentration = planner->counts_leaders ? node->squares / (planner->amount_unit * planner->amount_unit) : 0;
-    double allowance = planner->counts_leaders && node->count_level < -planner->tolerance / 2 ? 0.2 : 0;
+    bool leads_too_few = planner->counts_leaders && node->count_level < -planner->tolerance / 2;
+    double allowance = leads_too_few ? SPREAD_FEW_LEADERS_ALLOWANCE : 0;
     return (spread_bands[SPREAD_AIM].peak + allowance - fmin(concentration, 1)) * spread_amount_tolerance(planner);
 }
 

@@ -333,6 +333,12 @@ static void write_buffer_close_work(struct io_job *job, struct fs *fs)
     buffer->idle_err = write_buffer_work(fs, &buffer->idle_range);
 }
 
+static void write_buffer_report_failure(struct log *log)
+{
+    if (log->listener != NULL && !log->retired)
+        log->listener->moved(log->listener);
+}
+
 static void write_buffer_close_done(struct io_job *job)
 {
     struct write_buffer *buffer = CONTAINER_OF(job, struct write_buffer, idle_job);
@@ -344,8 +350,8 @@ static void write_buffer_close_done(struct io_job *job)
     write_buffer_end_write(&buffer->idle_range, buffer->idle_err);
     if (!log_has_buffered_bytes(log))
         write_buffer_discard(log);
-    if (log->sealed && log->listener != NULL && !log->retired)
-        log->listener->moved(log->listener);
+    if (log->sealed)
+        write_buffer_report_failure(log);
 }
 
 void write_buffer_close_by_job(struct log *log)
@@ -355,8 +361,7 @@ void write_buffer_close_by_job(struct log *log)
         write_buffer_discard(log);
     } else if (log->sealed) { /* perhaps by a write for a reader, without notifying the listener */
         io_timer_stop(log->io, &buffer->idle_timer);
-        if (log->listener != NULL && !log->retired)
-            log->listener->moved(log->listener);
+        write_buffer_report_failure(log);
     } else if (buffer->idle_range.buffer == NULL && !log_is_stalled(log)) {
         buffer->idle_range = write_buffer_begin_write(log);
         buffer->idle_job = (struct io_job){.work = write_buffer_close_work, .done = write_buffer_close_done};

@@ -1,5 +1,4 @@
-/* An Avro schema as Java's Schema.toString writes it. The types of references stay names, unless it is
- * resolved. */
+/* An Avro schema as Java's Schema.toString writes it. Referenced types stay names, except in SCHEMA_RESOLVED. */
 #include "core/registry/avro/avro.h"
 
 #include <stdlib.h>

@@ -180,7 +180,7 @@ bool move_may_start(const struct balancer_move *move, const struct image *image)
         !controller_is_acceptable(image, now, move->to) ||
         image_broker_is_cordoned(image_broker_by_id(image, move->to)))
         return false;
-    if (move->reason == SPREAD_FAILED_DIR) /* an older leader of an idle partition may keep it in the ISR */
+    if (move->reason == SPREAD_FAILED_DIR) /* an Apache Kafka leader of an idle partition may keep it in the ISR */
         return !controller_replica_is_online(image_broker_by_id(image, move->from), now);
     if (move->reason == SPREAD_LOST_BROKER)
         return !move_is_in_sync(now, move->from);
