@@ -330,7 +330,8 @@ enum err compress_unpack(enum compress_codec codec, struct slice in, size_t most
         return ERR_LIMIT;
     switch (codec) {
     case COMPRESS_NONE:
-        return in.length > most ? ERR_LIMIT : append(out, in.data, in.length);
+        err = in.length > most ? ERR_LIMIT : append(out, in.data, in.length);
+        break;
     case COMPRESS_GZIP:
         err = gzip_unpack(in, limit, out);
         break;
@@ -344,5 +345,7 @@ enum err compress_unpack(enum compress_codec codec, struct slice in, size_t most
         err = zstd_unpack(in, limit, out);
         break;
     }
+    if (err == ERR_OK && out->data == NULL)
+        err = compress_buffer_reserve(out, 1);
     return err == ERR_OK && out->length > limit ? ERR_LIMIT : err;
 }

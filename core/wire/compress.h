@@ -29,6 +29,7 @@ enum err compress_buffer_reserve(struct compress_buffer *buffer, size_t more) MU
 
 /* Appends to out. level: the codec's own; INT32_MIN asks for its usual one. */
 enum err compress_pack(enum compress_codec codec, int level, struct slice in, struct compress_buffer *out) MUST_CHECK;
+/* After ERR_OK, out->data is not NULL even if the result is empty. */
 enum err compress_unpack(enum compress_codec codec, struct slice in, size_t most,
                          struct compress_buffer *out) MUST_CHECK;
 

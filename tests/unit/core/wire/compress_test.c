@@ -45,6 +45,22 @@ static void every_codec_gives_back_what_it_was_given(void **state)
     assert_int_equal(mem->used, 0);
 }
 
+/* A snappy-java stream of no blocks is the case that needs no room. Callers would take a null pointer for a null value. */
+static void an_empty_result_is_not_null(void **state)
+{
+    for (int codec = COMPRESS_NONE; codec <= COMPRESS_ZSTD; codec++) {
+        struct compress_buffer packed, unpacked;
+        compress_buffer_init(&packed, test_mem());
+        compress_buffer_init(&unpacked, test_mem());
+        assert_int_equal(compress_pack(codec, INT32_MIN, slice_from_string(""), &packed), ERR_OK);
+        assert_int_equal(compress_unpack(codec, slice_of(packed.data, packed.length), 100, &unpacked), ERR_OK);
+        assert_int_equal(unpacked.length, 0);
+        assert_non_null(unpacked.data);
+        compress_buffer_fini(&packed);
+        compress_buffer_fini(&unpacked);
+    }
+}
+
 /* As `cat a.gz b.gz` makes one, and clients that pack piece by piece. */
 static void gzip_may_have_several_members(void **state)
 {
@@ -101,6 +117,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_codec_gives_back_what_it_was_given),
+        cmocka_unit_test(an_empty_result_is_not_null),
         cmocka_unit_test(gzip_may_have_several_members),
         cmocka_unit_test(a_bomb_costs_no_more_than_was_allowed),
     };
