@@ -75,8 +75,11 @@ static void note(struct shard_data *data, enum err err)
 
 static void write_partition(struct shard_data *data, struct partition *partition)
 {
-    if (partition->state == PARTITION_ONLINE && !log_dirs_is_exhausted(data->context.dirs, partition->_dir))
-        note(data, log_stop_write(partition->log, io_fs(data->io)));
+    if (partition->state != PARTITION_ONLINE || log_dirs_is_exhausted(data->context.dirs, partition->_dir))
+        return;
+    note(data, log_stop_write(partition->log, io_fs(data->io)));
+    if (log_is_sealed(partition->log))
+        partition_offline(partition);
 }
 
 /* Other people's bytes on the same file system are waited for, too: the price of one call for all. */

@@ -1,5 +1,6 @@
 /* The clean stop of many partitions at once: how often it flushes, what is there afterwards, and when a flush fails. */
 #include "core/dirs/log_dirs_internal.h"
+#include "core/log/log_internal.h"
 #include "io/reactor/backend.h"
 #include "tests/unit/core/partition/fixture.h"
 
@@ -12,7 +13,7 @@ static struct image_partition many_partitions[MANY];
 static struct image_topic many;
 static struct image_topic *both[] = {&many, &topic};
 static struct image wide;
-static bool is_full;
+static bool is_full, next_write_fails;
 
 static enum err counting_sync(struct fs *fs, io_file file)
 {
@@ -41,6 +42,13 @@ static enum err counting_space(struct fs *fs, const char *path, int64_t *total_b
     enum err err = real_fs->space(fs, path, total_bytes, free_bytes);
     *free_bytes = is_full ? 0 : *free_bytes;
     return err;
+}
+
+static enum err counting_write(struct fs *fs, io_file file, const void *buffer, size_t length, int64_t pos)
+{
+    bool fails = next_write_fails;
+    next_write_fails = false;
+    return fails ? ERR_IO : real_fs->write(fs, file, buffer, length, pos);
 }
 
 static struct partition *nth(int index)
@@ -82,6 +90,7 @@ static enum err stop_counted(void)
     counting.sync_directory = counting_sync_directory;
     counting.sync_all = counting_sync_all;
     counting.space = counting_space;
+    counting.write = counting_write;
     io_fs(io)->backend = &counting;
     stopped = false;
     shard_data_stop(data, &stop);
@@ -97,6 +106,8 @@ static void start_again(bool clean)
     log_dirs_close(dirs, io_fs(io), clean);
     machine_close(machine);
     open_all();
+    if (broker.ringmain_journal_bytes > 0)
+        assert_int_equal(shard_data_replay_journals(io, io_fs(io), dirs, true), ERR_OK);
     apply(&wide);
 }
 
@@ -169,6 +180,51 @@ static void a_shutdown_is_clean_as_soon_as_a_full_file_system_has_space_again(vo
     }
 }
 
+static void use_write_buffers(void)
+{
+    close_all();
+    broker.ringmain_journal_bytes = 16 << 20;
+    broker.ringmain_write_buffer_bytes = 4096;
+    open_all();
+    apply(&image);
+}
+
+/* The first partition of the image is the first to write during the shutdown. */
+static void fail_buffered_write_at_shutdown(void)
+{
+    static struct sent sent;
+    struct partition *partition = shard_data_find(data, wide.topics[0]->id, 0);
+    for (int i = 0; !log_has_buffered_bytes(partition->log); i++) {
+        assert_true(i < 10000);
+        send_batch_to(partition, &sent, -1, -1, 0, 3);
+        await(&sent);
+        assert_int_equal(sent.append.error, KAFKA_ERROR_NONE);
+    }
+    int64_t acknowledged = log_end_offset(partition->log);
+    whole_fails_at = 1; /* the drive fails the flush of many partitions too */
+    next_write_fails = true;
+    assert_int_equal(stop_counted(), ERR_IO);
+    bool went_offline = partition->state == PARTITION_OFFLINE && log_dirs_is_offline(dirs, 0);
+    start_again(false);
+    assert_true(went_offline);
+    assert_int_equal(log_end_offset(shard_data_find(data, wide.topics[0]->id, 0)->log), acknowledged);
+}
+
+static void a_failed_write_of_buffered_records_takes_the_partition_offline(void **state)
+{
+    use_write_buffers();
+    wide = image;
+    fail_buffered_write_at_shutdown();
+}
+
+static void a_failed_write_of_buffered_records_takes_one_of_many_partitions_offline(void **state)
+{
+    use_write_buffers();
+    write_to_many();
+    many.config.segment_bytes = topic.config.segment_bytes;
+    fail_buffered_write_at_shutdown();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -177,6 +233,8 @@ int main(void)
         ON_DISK(bytes_of_one_file_that_did_not_reach_the_device_make_the_stop_unclean),
         ON_DISK(a_flush_that_fails_makes_the_stop_unclean_and_takes_the_directory_offline),
         ON_DISK(a_shutdown_is_clean_as_soon_as_a_full_file_system_has_space_again),
+        ON_DISK(a_failed_write_of_buffered_records_takes_the_partition_offline),
+        ON_DISK(a_failed_write_of_buffered_records_takes_one_of_many_partitions_offline),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
