@@ -85,7 +85,7 @@ struct group {
     int32_t unfit_batch_bytes; /* an upgrade of `unfit_generation` has exceeded this max.message.bytes; 0: none has */
     const char *rebalance_reason; /* the first since the last rebalance ended; NULL: none is known */
     int64_t rebalance_began_ms;
-    struct group_deadline join_deadline, sync_deadline; /* join: kind INITIAL or JOIN */
+    struct group_deadline join_deadline, sync_deadline; /* join: kind INITIAL, JOIN or STORE_EMPTY */
     int32_t initial_delay_ms, initial_remaining_ms;
     int32_t unfit_generation;
     bool subscribed_known; /* subscribed: a sorted block of names */

@@ -58,9 +58,10 @@ static bool elect_leader(struct group *group)
     return false;
 }
 
+/* A group that is being deleted counts too, because it is empty again if the deletion fails. */
 static bool is_empty_classic(const struct group *group)
 {
-    return group->state == GROUP_EMPTY && group->modern == NULL;
+    return (group->state == GROUP_EMPTY || group->state == GROUP_DEAD) && !group->removed && group->modern == NULL;
 }
 
 /* Until the record is written, a new coordinator would load the former members. The next join cancels the retry,
@@ -86,7 +87,9 @@ static struct group_append *store_empty(struct group *group)
 
 void group_on_store_empty(struct group *group)
 {
-    if (is_empty_classic(group))
+    if (group->state == GROUP_DEAD) /* the record must not follow the group's tombstone */
+        start_join_deadline(group, DEADLINE_STORE_EMPTY, STORE_RETRY_MS);
+    else if (is_empty_classic(group))
         store_empty(group);
 }
 

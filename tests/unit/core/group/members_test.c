@@ -191,6 +191,25 @@ static void a_failed_write_of_an_empty_group_is_retried(void **state)
     ASSERT_STATE(world, "g", "Empty");
 }
 
+static void a_failed_deletion_does_not_end_the_retries_for_an_empty_group(void **state)
+{
+    struct world *world = *state;
+    struct consumer a = consumer("g"), b = consumer("g");
+    settle_two(world, &a, &b);
+    world->refuse = KAFKA_ERROR_NOT_ENOUGH_REPLICAS;
+    pass(world, 3600 * 1000);
+    world->hold = true;
+    struct asked *deletion = ask(world, 2);
+    group_delete(&world->machine, SLICE_LITERAL("g"), &deletion->call);
+    pass(world, 2000);
+    release(world);
+    assert_int_equal(error_of(deletion), KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
+    world->refuse = KAFKA_ERROR_NONE;
+    pass(world, 1000);
+    restart(world);
+    ASSERT_STATE(world, "g", "Empty");
+}
+
 static void a_retry_for_an_empty_group_does_not_disturb_new_members(void **state)
 {
     struct world *world = *state;
@@ -630,6 +649,7 @@ int main(void)
         CASE(who_does_not_sync_in_time_is_left_behind),
         CASE(a_member_that_leaves_makes_room_at_once),
         CASE(a_failed_write_of_an_empty_group_is_retried),
+        CASE(a_failed_deletion_does_not_end_the_retries_for_an_empty_group),
         CASE(a_retry_for_an_empty_group_does_not_disturb_new_members),
         CASE(a_static_member_comes_back_without_a_rebalance),
         CASE(an_old_static_leader_is_not_told_that_it_leads),
