@@ -322,32 +322,28 @@ static bool avro_encode_branch(struct avro_encoder *encoder, struct avro_datum d
 enum { AVRO_RANK_COUNT = 3 };
 
 /* Branches that keep a value as it is written come first, so ["float","double"] does not round and ["bytes","string"]
- * stores text, and a record that needs no default precedes one that does. A default belongs to the first branch that it
- * fits. */
+ * stores text. A default belongs to the first branch that it fits. */
 static int avro_rank_branch(const struct avro_datum *datum, const struct avro_type *type)
 {
     if (datum->dialect != AVRO_READABLE)
         return 0;
     if (type->kind == AVRO_FLOAT)
         return 2;
-    if (type->kind == AVRO_RECORD)
-        return type->member_count != datum->value->count;
     if (type->kind == AVRO_INT || type->kind == AVRO_LONG)
         return type->logical != AVRO_PLAIN && datum->value->kind != JSON_KIND_STRING;
     return type->kind == AVRO_DOUBLE ||
            ((type->kind == AVRO_BYTES || type->kind == AVRO_FIXED) && type->logical == AVRO_PLAIN);
 }
 
-/* Two records with the same fields are printed alike, and a guess could turn one kind of event into another. */
+/* Two records with the same fields are printed alike, and a guess could turn one kind of event into another.
+ * A record that needs a default counts too: the object may come from a version of it that lacked the field. */
 static bool avro_check_only_branch(struct avro_encoder *encoder, struct avro_datum datum, size_t chosen)
 {
     if (datum.dialect != AVRO_READABLE || datum.value->kind != JSON_KIND_OBJECT)
         return true;
     const struct avro_member *branches = datum.type->members;
-    int rank = avro_rank_branch(&datum, branches[chosen].type);
     for (size_t i = chosen + 1; i < datum.type->member_count && schema_step(encoder->walk.names, 1); i++)
-        if (avro_rank_branch(&datum, branches[i].type) == rank &&
-            SCHEMA_TRY(&encoder->walk, avro_encode_branch(encoder, datum, &branches[i])))
+        if (SCHEMA_TRY(&encoder->walk, avro_encode_branch(encoder, datum, &branches[i])))
             schema_fail(encoder->walk.names,
                         "an object fits several branches of a union; write {\"BRANCH\": VALUE} to choose one, such as",
                         branches[i].name);

@@ -245,7 +245,8 @@ static void avro_does_not_guess_the_branch_of_an_object(void **state)
     const char *twins = "[" WITH_ID("A", "") "," WITH_ID("B", "") "]";
     const char *wider = "[" WITH_ID("A", ",{'name':'n','type':'int','default':0}") "," WITH_ID("B", "") "]";
     const char *with_map = "[{'type':'map','values':'int'}," WITH_ID("B", "") "]";
-    assert_string_equal(branch_of(wider, "{'id':1}"), "{'B':{'id':1}}");
+    assert_contains(branch_of(wider, "{'id':1}"), "fits several branches"); /* it may be an A from before field n */
+    assert_string_equal(branch_of(wider, "{'A':{'id':1}}"), "{'A':{'id':1,'n':0}}");
     assert_string_equal(branch_of(wider, "{'id':1,'n':0}"), "{'A':{'id':1,'n':0}}");
     assert_contains(branch_of(twins, "{'id':1}"), "fits several branches");
     assert_string_equal(branch_of(twins, "{'B':{'id':1}}"), "{'B':{'id':1}}");
