@@ -29,6 +29,7 @@ struct sql_listing;
 struct sql_live;
 struct sql_outline_line;
 struct sql_plan;
+struct sql_row;
 struct sql_site;
 struct sql_topic;
 struct sql_windows;
@@ -36,6 +37,7 @@ struct sql_windows;
 /* The key or value that was decoded last, if it has the schema of the INSERT's target. */
 struct sql_original {
     struct json_writer text, bytes; /* what SQLite got, and what the record has */
+    const struct sql_row *row;      /* of the scan that read it */
 };
 
 struct sql_query {

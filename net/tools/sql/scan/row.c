@@ -146,9 +146,17 @@ static bool sql_row_keep_original(struct sql_row *row, const struct sql_part *pa
     json_writer_reset(&original->bytes);
     if (part->schema_id != encoder->selector.id || !frame_begins_with_id(bytes, part->schema_id))
         return true;
+    original->row = row;
     json_write_bytes(&original->text, text);
     json_write_bytes(&original->bytes, bytes);
     return (!original->text.failed && !original->bytes.failed) || sql_fail_memory(row->query);
+}
+
+void sql_row_forget_originals(const struct sql_row *row)
+{
+    for (enum frame_part part = FRAME_KEY; part < FRAME_PART_COUNT; part++)
+        if (row->query->originals[part].row == row)
+            json_writer_reset(&row->query->originals[part].bytes);
 }
 
 /* INSERT passes undecodable bytes on as a blob, because NULL would write a tombstone. */

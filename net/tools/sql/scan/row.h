@@ -91,6 +91,8 @@ void sql_row_fini(struct sql_row *row);
 bool sql_row_column(struct sql_row *row, int column, struct sql_value *value) MUST_CHECK;
 /* Brings row->key or row->value to SQL_PART_SCANNED. */
 bool sql_part_scan(struct sql_row *row, struct sql_part *part) MUST_CHECK;
+/* Call it before the scan moves on. A later result with the same JSON, such as a sorted row, may be another record. */
+void sql_row_forget_originals(const struct sql_row *row);
 /* The column that an alias such as ROWTIME stands for. */
 int sql_column_meant(const struct sql_query *query, int column);
 

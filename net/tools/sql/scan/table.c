@@ -98,6 +98,7 @@ static int sql_cursor_close(sqlite3_vtab_cursor *base)
 
 static int sql_cursor_next(sqlite3_vtab_cursor *base)
 {
+    sql_row_forget_originals(&sql_scan_of(base)->row);
     return sql_scan_next(sql_scan_of(base)) ? SQLITE_OK : SQLITE_ERROR;
 }
 
