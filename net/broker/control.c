@@ -4,6 +4,7 @@
 #include "core/coordinator/txns.h"
 #include "core/dirs/log_dirs_cordon.h"
 #include "core/meta/acl_index.h"
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 #include "net/broker/node_tls.h"
 #include "net/broker/registry.h"
@@ -187,9 +188,10 @@ enum err control_init(struct control *control, struct shard *shard)
     return quotas_init(control);
 }
 
-static void control_lost_broker(struct conn_gate *gate, int32_t broker_id)
+static void control_lost_broker(struct conn_gate *gate, int32_t broker_id, int64_t heartbeat_ns)
 {
-    active_controller_lost_connection(&CONTAINER_OF(gate, struct control, gate)->member.active, broker_id);
+    struct control *control = CONTAINER_OF(gate, struct control, gate);
+    active_controller_lost_connection(&control->member.active, broker_id, heartbeat_ns / NS_PER_MS);
 }
 
 enum err control_open_gate(struct control *control, const struct broker_config *config)

@@ -150,7 +150,8 @@ static inline bool conn_is_muted(const struct conn *conn)
 
 /* server.c */
 void conn_server_leave(struct conn_visitor *visitor); /* its connection has ended; it is freed when the gate knows */
-void conn_server_note_broker(struct conn_visitor *visitor, int32_t broker_id); /* it sends its heartbeats here */
+/* The broker has just sent a heartbeat over this connection. */
+void conn_server_note_broker(struct conn_visitor *visitor, int32_t broker_id, int64_t now_ns);
 void conn_server_retry_in(struct conn_server *server, int64_t after_ms); /* the starved connections, at the latest */
 void conn_server_forget(struct conn_server *server, struct conn *conn); /* before the struct is freed */
 

@@ -307,7 +307,7 @@ static void on_returned(struct io_msg *msg, struct io *io)
     atomic_fetch_sub_explicit(&gate->_pass_count, 1, memory_order_relaxed);
     give_ip(gate, pass->_ip);
     if (pass->is_of_broker && gate->lost_broker != NULL)
-        gate->lost_broker(gate, pass->broker_id);
+        gate->lost_broker(gate, pass->broker_id, pass->heartbeat_ns);
     pass->_msg.run = on_gone;
     io_post(gate->io, pass->_home, &pass->_msg);
     serve_queues(gate);

@@ -66,7 +66,8 @@ struct conn_gate {
     int64_t _turn_ns; /* as a listener's, of the node */
     struct io_timer _timer;
     bool _open, _stopping;
-    void (*lost_broker)(struct conn_gate *gate, int32_t broker_id); /* the connection of its heartbeats has ended */
+    /* A connection has closed that carried this broker's heartbeats, the last one at heartbeat_ns. */
+    void (*lost_broker)(struct conn_gate *gate, int32_t broker_id, int64_t heartbeat_ns);
 };
 
 struct ip_count;
@@ -79,6 +80,7 @@ struct conn_pass {
     bool only_count; /* it is let in already, there was no limit: always granted */
     bool is_of_broker;  /* a broker has sent its heartbeats over it: */
     int32_t broker_id;
+    int64_t heartbeat_ns;
     const char *why; /* out: what it was refused for, with the key's name */
     bool _granted;
     struct conn_gate *_gate;

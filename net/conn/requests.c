@@ -315,7 +315,7 @@ void conn_complete_request(struct request *request, int32_t throttle_ms)
     if (request->_error != REQUEST_NO_ERROR_CODE)
         metrics_error(conn->server->metrics, request->header.api_key, request->_error, 1);
     if (request->speaks_for != NULL)
-        conn_server_note_broker(conn->visitor, *request->speaks_for);
+        conn_server_note_broker(conn->visitor, *request->speaks_for, io_now_ns(request->io));
     conn->held_back = conn->held_back && !request->_holds;
     if (request->_outcome == OUTCOME_CLOSE || conn->closing) {
         conn_close(conn);

@@ -179,12 +179,13 @@ static void on_gone(struct conn_pass *pass)
     stop_when_empty(server);
 }
 
-void conn_server_note_broker(struct conn_visitor *visitor, int32_t broker_id)
+void conn_server_note_broker(struct conn_visitor *visitor, int32_t broker_id, int64_t now_ns)
 {
     if (!visitor->decided) /* the pass is on its way: the next heartbeat will do */
         return;
     visitor->pass.is_of_broker = true;
     visitor->pass.broker_id = broker_id;
+    visitor->pass.heartbeat_ns = now_ns;
 }
 
 static void on_decided(struct conn_pass *pass, bool granted)

@@ -62,9 +62,15 @@ struct sessions *active_controller_sessions(struct active_controller *active)
     return active_open_sessions(active);
 }
 
-void active_controller_lost_connection(struct active_controller *active, int32_t broker_id)
+/* A connection that the broker has replaced may close long afterwards, which does not show that its process ended. */
+void active_controller_lost_connection(struct active_controller *active, int32_t broker_id, int64_t heartbeat_ms)
 {
-    if (active->_has_sessions && !active->_is_stopping && metadata_is_active(active->node->metadata))
+    enum { SKEW_MS = 50 }; /* the connection's shard read the clock at the start of its own iteration */
+    if (!active->_has_sessions || active->_is_stopping || !metadata_is_active(active->node->metadata))
+        return;
+    if (sessions_contact_ms(&active->_sessions, broker_id) > heartbeat_ms + SKEW_MS)
+        broker_probes_suspect(&active->_probes, broker_id);
+    else
         broker_probes_note_disconnect(&active->_probes, broker_id);
 }
 

@@ -52,8 +52,8 @@ void active_controller_init(struct active_controller *active, const struct clust
 void active_controller_check(struct active_controller *active);
 /* The sessions of this quorum epoch; NULL: no memory. Only where this node is the active controller. */
 struct sessions *active_controller_sessions(struct active_controller *active);
-/* The connection over which a broker has sent its heartbeats is closed. */
-void active_controller_lost_connection(struct active_controller *active, int32_t broker_id);
+/* A connection has closed over which a broker has sent heartbeats, the last one at heartbeat_ms. */
+void active_controller_lost_connection(struct active_controller *active, int32_t broker_id, int64_t heartbeat_ms);
 /* After each image, also on a standby controller: it learns which brokers it can reach. */
 void active_controller_track_brokers(struct active_controller *active);
 /* Before a registration is decided, with the sessions open: it may show that a broker's previous process has ended. */

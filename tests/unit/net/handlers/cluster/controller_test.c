@@ -185,6 +185,36 @@ static void a_broker_whose_process_has_ended_is_fenced_at_once(void **state)
     sim_far_close(&far);
 }
 
+/* After a network partition, the controller may learn only much later that the broker has closed a connection. */
+static void the_end_of_a_replaced_connection_does_not_fence_a_broker(void **state)
+{
+    struct node_link old_link;
+    struct broker_heartbeat_request request;
+    struct node_call call = {
+        .done = told, .api_key = API_BROKER_HEARTBEAT, .timeout_ms = SECOND_MS, .request = &request, .arena = &arena};
+    memset(&far, 0, sizeof far);
+    sim_far_open(&far, sim_broker_other_io(&host), BROKERS_PORT);
+    WIRE_DEFAULTS(broker_heartbeat_request_schema, &request);
+    request.broker_id = 2;
+    request.broker_epoch = enter(2, 5).broker_epoch;
+    request.current_metadata_offset = image_now()->offset;
+    node_link_init(&old_link, sim_broker_other_io(&host));
+    node_link_aim(&old_link, SLICE_LITERAL("10.0.0.1"), CONTROLLERS_PORT);
+    node_link_request(&old_link, &call);
+    wait_ms(100);
+    assert_int_equal(call.err, ERR_OK);
+    beat_steadily(request.broker_epoch);
+    far_closes_its_port(); /* as behind a new firewall */
+    node_link_close(&old_link, closed);
+    wait_ms(100);
+    assert_true(is_closed);
+    bool is_fenced = image_broker_by_id(image_now(), 2)->fenced;
+    is_closed = false;
+    node_link_fini(&old_link);
+    sim_far_close(&far);
+    assert_false(is_fenced);
+}
+
 /* Its kernel takes connections, its process does not answer. */
 static void a_broker_that_hangs_is_fenced_within_a_second(void **state)
 {
@@ -393,6 +423,7 @@ int main(void)
         TEST(a_broker_that_hangs_is_fenced_within_a_second),
         TEST(the_session_decides_for_a_broker_that_was_never_reachable),
         TEST(a_broker_whose_process_has_ended_is_fenced_at_once),
+        TEST(the_end_of_a_replaced_connection_does_not_fence_a_broker),
         TEST(a_broker_with_several_directories_says_where_replicas_lie),
         TEST(controllers_are_found_on_their_own_listener),
         TEST(only_another_registered_controller_can_be_unregistered),
