@@ -11,8 +11,6 @@
 #include <sys/auxv.h>
 #endif
 
-#define POLYNOMIAL 0x82f63b78u /* reflected */
-
 /* One nibble at a time over 16 entries: short, and only for machines without the instruction. */
 static uint32_t crc32c_table(uint32_t crc, const void *data, size_t length)
 {
@@ -28,43 +26,6 @@ static uint32_t crc32c_table(uint32_t crc, const void *data, size_t length)
         crc = (crc >> 4) ^ nibbles[crc & 15];
     }
     return ~crc;
-}
-
-/* ---- joining --------------------------------------------------------------------------------------------------------
- */
-
-/* Polynomials modulo the CRC's, reflected: bit 31 is x^0. */
-static uint32_t multiply(uint32_t a, uint32_t b)
-{
-    uint32_t product = 0;
-    for (; b != 0; b <<= 1) {
-        if (b & 0x80000000u)
-            product ^= a;
-        a = (a >> 1) ^ (a & 1 ? POLYNOMIAL : 0);
-    }
-    return product;
-}
-
-/* x^bits: squares of x. */
-static uint32_t power_of_x(size_t bits)
-{
-    uint32_t power = 0x80000000u >> 1, result = 0x80000000u;
-    for (; bits != 0; bits >>= 1) {
-        if (bits & 1)
-            result = multiply(result, power);
-        power = multiply(power, power);
-    }
-    return result;
-}
-
-static uint32_t shift_of(size_t length)
-{
-    return power_of_x(8 * length);
-}
-
-uint32_t crc32c_join(uint32_t first, uint32_t second, size_t second_length)
-{
-    return multiply(first, shift_of(second_length)) ^ second;
 }
 
 /* ---- the instructions of each architecture ----------------------------------------------------------------------- */

@@ -10,8 +10,6 @@
 
 /* crc: 0 to begin, or the value of the bytes before. */
 uint32_t crc32c(uint32_t crc, const void *data, size_t length);
-/* The CRC of two pieces joined, from theirs. */
-uint32_t crc32c_join(uint32_t first, uint32_t second, size_t second_length);
 
 /* For tests. A processor has all variants up to its best one, and no other may be passed. */
 enum crc32c_variant {

@@ -68,9 +68,8 @@ static void crc32c_gives_the_known_value_and_the_same_on_every_path(void **state
             uint32_t crc = crc32c(0, buffer + start, size);
             assert_int_equal(crc, crc32c_with(CRC32C_TABLE, 0, buffer + start, size));
             size_t cut = size / 3;
-            uint32_t a = crc32c(0, buffer + start, cut), b = crc32c(0, buffer + start + cut, size - cut);
+            uint32_t a = crc32c(0, buffer + start, cut);
             assert_int_equal(crc32c(a, buffer + start + cut, size - cut), crc);
-            assert_int_equal(crc32c_join(a, b, size - cut), crc);
         }
 }
 
