@@ -287,7 +287,7 @@ static void following_apply_response(struct following *following, const struct f
     following->is_busy = true;
     following->leader->busy_count++;
     if (data->error_code == KAFKA_ERROR_OFFSET_OUT_OF_RANGE) {
-        offset_reset_start(following);
+        truncate_out_of_range(following);
         return;
     }
     if (remote_restart_is_due(following, data)) {
@@ -311,14 +311,8 @@ static void following_apply_response(struct following *following, const struct f
         partition_follow_append(partition, &following->follow);
         return;
     }
-    following->follow.offset =
-        partition_follow_common_offset(partition, data->diverging_epoch.epoch, data->diverging_epoch.end_offset);
-    if (following->follow.offset < following->sent.fetch_offset) /* otherwise only an empty epoch is removed */
-        DIAG(following->leader->fetchers->io, DIAG_INFO, "truncating a replica whose log diverges from its leader",
-             "topic=%s partition=%d offset=%lld leader=%d", partition->topic, partition->index,
-             (long long)following->follow.offset, following->leader->id);
     leader_reset_session(following->leader);
-    partition_follow_truncate(partition, &following->follow);
+    truncate_diverged(following, data->diverging_epoch.epoch, data->diverging_epoch.end_offset);
 }
 
 /* The session continues if the response belongs to it. */

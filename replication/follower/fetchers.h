@@ -11,8 +11,8 @@
  *
  * What follows from the leader's response for a partition (Kafka's AbstractFetcherThread):
  *   records, or none       they are appended, and the high watermark is updated
- *   DivergingEpoch         the log is truncated to the last offset that both logs may have in common
- *   OFFSET_OUT_OF_RANGE    the log is truncated to the leader's end, or restarts at its start (offset_reset.c)
+ *   DivergingEpoch         the log is truncated to the last offset that both logs may have in common (truncate.c)
+ *   OFFSET_OUT_OF_RANGE    the log is truncated to the leader's end, or restarts at its start (truncate.c)
  *   any other error        the fetch is retried with a backoff of up to replica.fetch.backoff.ms
  *
  * Core: the data shard. Memory: io_mem of the shard; a response is kept until all its partitions are appended. Errors:

@@ -107,8 +107,9 @@ bool following_start_repair(struct following *following, const struct partition_
 /* plan.c: builds the next Fetch request. 0: there is nothing to fetch now; below 0: no memory. */
 int plan_fetch(struct leader *leader, int64_t *pause_until_ns);
 
-/* offset_reset.c: after OFFSET_OUT_OF_RANGE. */
-void offset_reset_start(struct following *following);
+/* truncate.c. The first needs following->follow, whose callback it calls; the second calls following_done. */
+void truncate_diverged(struct following *following, int32_t epoch, int64_t end_offset);
+void truncate_out_of_range(struct following *following);
 /* remote_restart.c: the response is not appended, because the replica is to skip the records in remote storage. */
 bool remote_restart_is_due(const struct following *following, const struct fetch_response_partition_data *data);
 void remote_restart_start(struct following *following);
