@@ -11,16 +11,22 @@
 
 enum { LOOK_AGAIN_NS = 2000000, STALLED_AGAIN_NS = 250000000, SLICE_NS = 50000000, TOGETHER_MIN = 64 };
 
+static bool shutdown_has_busy_log(struct list *partitions)
+{
+    LIST_EACH(link, partitions)
+    if (PARTITION_OF(link)->log != NULL && log_is_busy(PARTITION_OF(link)->log))
+        return true;
+    return false;
+}
+
 static bool is_quiet(struct shard_data *data)
 {
     if (data->context.jobs > 0 || data->context.follows.count > 0 || data->report.is_running ||
         journals_busy_dirs(data) != 0 || moves_busy_dirs(data) != 0 || !list_empty(&data->applies) ||
         !list_empty(&data->context.appends.queued))
         return false;
-    LIST_EACH(link, &data->in_order)
-    if (PARTITION_OF(link)->log != NULL && log_is_busy(PARTITION_OF(link)->log))
-        return false;
-    return true;
+    return !shutdown_has_busy_log(&data->in_order) && !shutdown_has_busy_log(&data->deleting) &&
+           !shutdown_has_busy_log(&data->replaced);
 }
 
 static bool shutdown_is_partition_busy(const struct partition *partition)

@@ -225,6 +225,32 @@ static void a_failed_write_of_buffered_records_takes_one_of_many_partitions_offl
     fail_buffered_write_at_shutdown();
 }
 
+/* A reference to a segment stands for any operation in progress, such as a write on a slow drive. */
+static void a_shutdown_waits_for_the_log_of_a_deleted_partition(void **state)
+{
+    enum { WAIT_NS = 50000000 };
+    struct sent sent;
+    struct shard_data_stop stop = {.done = stop_done};
+    struct partition_read read = {
+        .replica_id = -1, .current_leader_epoch = -1, .last_fetched_epoch = -1, .max_bytes = 1000};
+    send_batch(&sent, -1, -1, -1, 1);
+    await(&sent);
+    read_partition(shard_data_find(data, topic.id, 0), &read);
+    assert_non_null(read.ref);
+    apply(&empty);
+    stopped = false;
+    shard_data_stop(data, &stop);
+    for (int64_t until_ns = io_now_ns(io) + WAIT_NS; !stopped && io_now_ns(io) < until_ns;)
+        machine_turn(machine, true);
+    bool has_waited = !stopped;
+    partition_release_read(&read);
+    while (!stopped)
+        machine_turn(machine, true);
+    wide = empty;
+    start_again(true);
+    assert_true(has_waited);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -235,6 +261,7 @@ int main(void)
         ON_DISK(a_shutdown_is_clean_as_soon_as_a_full_file_system_has_space_again),
         ON_DISK(a_failed_write_of_buffered_records_takes_the_partition_offline),
         ON_DISK(a_failed_write_of_buffered_records_takes_one_of_many_partitions_offline),
+        ON_DISK(a_shutdown_waits_for_the_log_of_a_deleted_partition),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
