@@ -44,19 +44,67 @@ static bool recovery_is_discarded(const struct image *image, const struct image_
            uuid_equal(controller_directory_of(state, id), CONTROLLER_DIRECTORY_LOST);
 }
 
+static bool recovery_has_report(const struct recovery_replica *replica, const struct image *image,
+                                const struct image_partition *state)
+{
+    return replica->has_reported && replica->broker_epoch == recovery_broker_epoch(image, state, replica->broker_id);
+}
+
+/* NULL: no member has reported. */
+static const struct recovery_replica *recovery_best_member(const struct recovery_partition *partition,
+                                                           const struct image *image,
+                                                           const struct image_partition *state)
+{
+    const struct recovery_replica *best = NULL;
+    for (int32_t i = 0; i < partition->replica_count; i++) {
+        const struct recovery_replica *replica = &partition->replicas[i];
+        if (recovery_is_member(state, replica->broker_id) && recovery_has_report(replica, image, state) &&
+            (best == NULL || recovery_compare(replica, best) > 0))
+            best = replica;
+    }
+    return best;
+}
+
+static bool recovery_has_newer_epoch(const struct recovery_replica *replica, const struct recovery_replica *member)
+{
+    return member != NULL && member->last_epoch >= 0 && replica->last_epoch > member->last_epoch;
+}
+
+/* A leader can commit older records without writing any itself. A newer epoch on a replica that had left the ISR may
+ * therefore be an uncommitted tail in their place, unless the replica shows that the member has lost records. */
+static bool recovery_may_lack_commits(const struct recovery_replica *replica, const struct recovery_replica *member)
+{
+    const struct recovery_overlap *overlap = &replica->_overlap;
+    return recovery_has_newer_epoch(replica, member) &&
+           (overlap->epoch != member->last_epoch ||
+            (overlap->end_offset < member->end_offset && !overlap->has_newer_commit));
+}
+
+static void recovery_query_overlaps(struct recovery_partition *partition, const struct image *image,
+                                    const struct image_partition *state)
+{
+    const struct recovery_replica *member = recovery_best_member(partition, image, state);
+    for (int32_t i = 0; i < partition->replica_count; i++) {
+        struct recovery_replica *replica = &partition->replicas[i];
+        if (replica->has_reported && recovery_has_newer_epoch(replica, member) &&
+            replica->_overlap.epoch != member->last_epoch)
+            recovery_query_overlap(replica, member->last_epoch);
+    }
+}
+
 static struct recovery_tally recovery_count(const struct recovery_partition *partition, const struct image *image,
                                             const struct image_topic *topic)
 {
     const struct image_partition *state = &topic->partitions[partition->index];
     struct recovery_tally tally = {0};
-    const struct recovery_replica *best_member = NULL;
+    const struct recovery_replica *best_member = recovery_best_member(partition, image, state);
     for (int32_t i = 0; i < partition->replica_count; i++) {
         const struct recovery_replica *replica = &partition->replicas[i];
-        int64_t broker_epoch = recovery_broker_epoch(image, state, replica->broker_id);
-        bool is_member = recovery_is_member(state, replica->broker_id), is_online = broker_epoch >= 0;
+        bool is_member = recovery_is_member(state, replica->broker_id);
+        bool is_online = recovery_broker_epoch(image, state, replica->broker_id) >= 0;
         tally.online += is_online;
         tally.responded += replica->has_responded;
-        if (!replica->has_reported || replica->broker_epoch != broker_epoch) {
+        if (!recovery_has_report(replica, image, state)) {
             bool is_discarded = recovery_is_discarded(image, state, replica->broker_id);
             tally.discarded += is_discarded;
             tally.missing += !is_discarded;
@@ -68,20 +116,13 @@ static struct recovery_tally recovery_count(const struct recovery_partition *par
         tally.reported_members += is_member;
         tally.durable_members +=
             is_member && replica->is_ringmain && topic->config.durability == CONFIG_DURABILITY_FLUSHED;
+        if (recovery_may_lack_commits(replica, best_member))
+            continue;
         int order = tally.best == NULL ? 1 : recovery_compare(replica, tally.best);
         if (order > 0 || (order == 0 && is_member && !tally.best_is_member)) {
             tally.best = replica;
             tally.best_is_member = is_member;
         }
-        if (is_member && (best_member == NULL || recovery_compare(replica, best_member) > 0))
-            best_member = replica;
-    }
-    /* The better of two members that fsync has every committed record. A newer epoch on another replica is then an
-     * uncommitted tail, which may have replaced records that a later leader committed without writing any itself. */
-    if (best_member != NULL && tally.durable_members >= 2 && best_member->last_epoch >= 0 &&
-        tally.best->last_epoch > best_member->last_epoch) {
-        tally.best = best_member;
-        tally.best_is_member = true;
     }
     return tally;
 }
@@ -145,6 +186,7 @@ static const struct recovery_replica *recovery_choose(const struct controller *c
                                                       struct recovery_partition *partition, int64_t now_ms,
                                                       enum recovery_outcome *outcome)
 {
+    recovery_query_overlaps(partition, controller->image, &topic->partitions[partition->index]);
     struct recovery_tally tally = recovery_count(partition, controller->image, topic);
     int64_t wait_ms = controller->image->config->ringmain_recovery_wait_ms;
     *outcome = recovery_judge(partition, &tally, wait_ms, now_ms);

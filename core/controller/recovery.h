@@ -13,7 +13,9 @@
  *   3. all members have reported, or one that fsyncs and some other replica; no replica is ahead of the best member;
  *      and the missing replicas have had ringmain.recovery.wait.ms to return.
  *
- * Under rule 2, a replica outside the last known ISR does not win by a newer leader epoch.
+ * A replica outside the last known ISR that has a newer leader epoch than the best member may have an uncommitted tail
+ * in place of committed records. It is asked where the member's last epoch ends in its log, and can win only if it has
+ * the member's whole log, or committed records of a newer epoch.
  * With unclean.leader.election.enable the reports of the live replicas are enough. The reasons are in
  * docs/decisions/leader-recovery.md.
  *
@@ -23,7 +25,7 @@
  *
  * Invariants: a report counts only for the leader epoch and the broker epoch in which it was requested. The state is
  * the active controller's, in memory; a new controller queries again.
- * Pure. Memory: the mem given, about 250 bytes per offline partition. Errors: ERR_NO_MEMORY; call again later.
+ * Pure. Memory: the mem given, about 300 bytes per offline partition. Errors: ERR_NO_MEMORY; call again later.
  */
 #ifndef RINGMAIN_CORE_CONTROLLER_RECOVERY_H
 #define RINGMAIN_CORE_CONTROLLER_RECOVERY_H
@@ -43,6 +45,11 @@ struct recovery_replica {
     bool _is_in_flight;
     int32_t _query_epoch, _highest_epoch; /* of the search: what to ask next, and its upper bound */
     int64_t _retry_ms;
+    struct recovery_overlap {  /* with the log of the best member */
+        int32_t epoch;         /* that log's last epoch; -1: not asked */
+        int64_t end_offset;    /* of that epoch in this log; -1: this log does not have it */
+        bool has_newer_commit; /* this log's high watermark is beyond the first record of a newer epoch */
+    } _overlap;
 };
 
 struct recovery_partition {

@@ -108,7 +108,8 @@ static void recovery_update_replicas(struct recovery_partition *partition, const
         *replica = (struct recovery_replica){.broker_id = replica->broker_id,
                                              .broker_epoch = broker_epoch,
                                              .last_epoch = -1,
-                                             ._query_epoch = partition->leader_epoch};
+                                             ._query_epoch = partition->leader_epoch,
+                                             ._overlap.epoch = -1};
         partition->_changed_ms = now_ms;
     }
 }
@@ -147,6 +148,14 @@ static struct recovery_replica *query_replica(struct recovery_partition *partiti
         if (partition->replicas[i].broker_id == broker_id)
             return &partition->replicas[i];
     return NULL;
+}
+
+void recovery_query_overlap(struct recovery_replica *replica, int32_t epoch)
+{
+    ASSERT(replica->has_reported && epoch >= 0 && epoch < replica->last_epoch);
+    replica->has_reported = false;
+    replica->_query_epoch = epoch;
+    replica->_overlap = (struct recovery_overlap){.epoch = epoch, .end_offset = -1};
 }
 
 static bool query_is_due(const struct recovery_replica *replica, int64_t now_ms)
@@ -255,7 +264,14 @@ static void query_take_result(struct recovery_partition *partition, int32_t brok
     if (!is_found && result->error_code != KAFKA_ERROR_OFFSET_OUT_OF_RANGE)
         return;
     replica->_is_in_flight = false;
-    query_advance(replica, partition->leader_epoch, is_found ? &result->diverging_epoch : NULL);
+    if (replica->_overlap.epoch < 0) {
+        query_advance(replica, partition->leader_epoch, is_found ? &result->diverging_epoch : NULL);
+        return;
+    }
+    replica->has_reported = true;
+    replica->_overlap.has_newer_commit = is_found && result->high_watermark > result->diverging_epoch.end_offset;
+    if (is_found && result->diverging_epoch.epoch == replica->_overlap.epoch)
+        replica->_overlap.end_offset = result->diverging_epoch.end_offset;
 }
 
 void recovery_take_response(struct recovery *recovery, int32_t broker_id, const struct fetch_response *response,

@@ -14,6 +14,8 @@ struct paper_log {
     int32_t last_epoch;
     int64_t end_offset;
     bool is_apache, is_silent;
+    struct fetch_response_epoch_end_offset previous; /* the epoch before the last one */
+    int64_t high_watermark;
 };
 
 static struct recovery recovery;
@@ -109,13 +111,16 @@ static void serve_query(struct cluster *cluster, int32_t id)
 {
     const struct fetch_request *request = recovery_build_request(&recovery, id, cluster->now_ms, &cluster->arena);
     const struct fetch_request_fetch_partition *query = &request->topics.items[0].partitions.items[0];
-    struct fetch_response_partition_data data = {.diverging_epoch.epoch = -1};
+    struct fetch_response_partition_data data = {.diverging_epoch.epoch = -1,
+                                                 .high_watermark = logs[id].high_watermark};
     struct fetch_response_fetchable_topic_response topic = {.topic_id = topic_of(cluster)->id,
                                                             .partitions = {&data, 1}};
     int32_t epoch = query->last_fetched_epoch;
     if (epoch == logs[id].last_epoch || (epoch == query->current_leader_epoch && !logs[id].is_apache))
         data.diverging_epoch =
             (struct fetch_response_epoch_end_offset){.epoch = epoch, .end_offset = logs[id].end_offset};
+    else if (epoch < logs[id].last_epoch && epoch >= logs[id].previous.epoch)
+        data.diverging_epoch = logs[id].previous;
     else if (epoch < logs[id].last_epoch)
         data.diverging_epoch = (struct fetch_response_epoch_end_offset){.epoch = epoch, .end_offset = 0};
     else
@@ -193,6 +198,50 @@ static void two_members_beat_a_newer_epoch_outside_the_last_known_isr(void **sta
     restart(cluster, 1, NO_MARKER, LOG(998, 59));
     restart(cluster, 2, NO_MARKER, LOG(998, 59));
     assert_string_equal(recover(cluster, 0), "1 12 - -");
+}
+
+/* Broker 1 is the only member, and has epoch 997 up to offset 100. Broker 3 has a newer epoch. */
+static const char *recover_beside(struct cluster *cluster, int32_t previous_epoch, int64_t previous_end,
+                                  int64_t high_watermark)
+{
+    struct paper_log newer = LOG(999, 150);
+    newer.previous = (struct fetch_response_epoch_end_offset){.epoch = previous_epoch, .end_offset = previous_end};
+    newer.high_watermark = high_watermark;
+    cluster_heartbeat(cluster, 2, true, false);
+    cluster_heartbeat(cluster, 3, true, false);
+    cut_power(cluster);
+    restart(cluster, 1, NO_MARKER, LOG(997, 100));
+    restart(cluster, 2, NO_MARKER, LOG(997, 80));
+    restart(cluster, 3, NO_MARKER, newer);
+    assert_string_equal(recover(cluster, 0), "-1 - - 1");
+    return recover(cluster, 0);
+}
+
+static void the_only_member_beats_an_uncommitted_tail(void **state)
+{
+    assert_string_equal(recover_beside(*state, 997, 90, 90), "1 1 - -");
+}
+
+static void the_only_member_beats_a_longer_log_without_its_last_epoch(void **state)
+{
+    assert_string_equal(recover_beside(*state, 996, 120, 70), "1 1 - -");
+}
+
+static void the_only_member_loses_to_a_log_that_contains_its_own(void **state)
+{
+    assert_string_equal(recover_beside(*state, 997, 100, 0), "3 3 - -");
+}
+
+/* The member was restored from a snapshot that has an uncommitted tail. */
+static void the_only_member_loses_to_committed_records_of_a_newer_epoch(void **state)
+{
+    assert_string_equal(recover_beside(*state, 997, 90, 91), "3 3 - -");
+}
+
+static void without_fsync_the_members_beat_an_uncommitted_tail_too(void **state)
+{
+    set_config(*state, "ringmain.durability", "os");
+    assert_string_equal(recover_beside(*state, 997, 90, 90), "1 1 - -");
 }
 
 static void the_only_member_leads_after_the_wait(void **state)
@@ -398,6 +447,11 @@ int main(void)
         RECOVERY_TEST(a_restored_last_leader_loses_to_a_longer_log),
         RECOVERY_TEST(a_newer_epoch_beats_a_longer_log),
         RECOVERY_TEST(two_members_beat_a_newer_epoch_outside_the_last_known_isr),
+        RECOVERY_TEST(the_only_member_beats_an_uncommitted_tail),
+        RECOVERY_TEST(the_only_member_beats_a_longer_log_without_its_last_epoch),
+        RECOVERY_TEST(the_only_member_loses_to_a_log_that_contains_its_own),
+        RECOVERY_TEST(the_only_member_loses_to_committed_records_of_a_newer_epoch),
+        RECOVERY_TEST(without_fsync_the_members_beat_an_uncommitted_tail_too),
         RECOVERY_TEST(the_only_member_leads_after_the_wait),
         RECOVERY_TEST(one_of_two_members_leads_only_with_a_second_log_to_compare),
         RECOVERY_TEST(a_member_that_is_behind_another_replica_waits_for_all),
