@@ -89,7 +89,8 @@ static bool append_may_share(const struct machine_append *append)
     return append->kind == MACHINE_APPEND_RECORDS && !append->is_conditional;
 }
 
-/* Takes from the queue what is sure to fit into one batch, or one append. A fence leaves with what is before it. */
+/* Takes from the queue what is sure to fit into one batch, or one append. All that are taken get the same error, so
+ * not even a fence joins an append that can be refused for its producer or its condition. */
 static size_t append_take_batch(struct coordinator_partition *partition, struct list *taken)
 {
     size_t most = (size_t)partition->coordinator->config.max_message_bytes;
@@ -98,12 +99,9 @@ static size_t append_take_batch(struct coordinator_partition *partition, struct 
     while (!list_empty(&partition->queue)) {
         struct machine_append *append = CONTAINER_OF(partition->queue.next, struct machine_append, link);
         size_t more = (size_t)append->_records_bytes;
-        bool empty = bytes == BATCH_HEADER_BYTES;
-        if ((!list_empty(taken) && bytes + more > most) ||
-            (!empty && more > 0 && !(shared && append_may_share(append))))
+        if (!list_empty(taken) && (bytes + more > most || !shared || !append_may_share(append)))
             break;
-        if (more > 0)
-            shared = append_may_share(append);
+        shared = append_may_share(append);
         bytes += more;
         list_remove(&append->link);
         list_push_back(taken, &append->link);

@@ -95,7 +95,8 @@ static void count_load(struct coordinator_machine *machine)
 
 static void count_append(struct coordinator_machine *machine, struct machine_append *append)
 {
-    assert_int_equal(append->error, counting.expects);
+    if (append->kind == MACHINE_APPEND_RECORDS)
+        assert_int_equal(append->error, counting.expects);
     counting.appends++;
 }
 
@@ -489,6 +490,27 @@ static void what_comes_after_the_partition_has_gone_is_not_written(void **state)
     assert_int_equal(partition_log_end(here()), 0);
 }
 
+/* A fence stands for another client's request, to which a producer's error would be fatal. */
+static void a_fence_does_not_get_the_error_of_a_refused_marker(void **state)
+{
+    struct machine_append newer = {.kind = MACHINE_APPEND_COMMIT, .producer_id = 77, .coordinator_epoch = 2};
+    struct machine_append stale = {.kind = MACHINE_APPEND_COMMIT, .producer_id = 77, .coordinator_epoch = 1};
+    struct machine_append before = {.asks_replicas = true}, after = {.asks_replicas = true};
+    struct machine_append *const appends[] = {&newer, &before, &stale, &after};
+    struct coordinator_machine *machine;
+    assert_int_equal(load(SECOND), KAFKA_ERROR_NONE);
+    for (size_t i = 0; i < COUNT_OF(appends); i++) {
+        assert_int_equal(coordinator_enter_at(coordinator, 0, &machine), KAFKA_ERROR_NONE);
+        coordinator_append(machine, appends[i]);
+        coordinator_leave(machine);
+    }
+    sim_node_wake(node);
+    sim_run_for(sim, SECOND);
+    assert_int_equal(counting.appends, COUNT_OF(appends));
+    assert_int_equal(newer.error, KAFKA_ERROR_NONE);
+    assert_int_equal(stale.error, KAFKA_ERROR_TRANSACTION_COORDINATOR_FENCED);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -507,6 +529,7 @@ int main(void)
         CASE(a_load_waits_for_what_the_follower_has_begun),
         CASE(after_an_append_in_doubt_the_log_is_asked),
         CASE(what_comes_after_the_partition_has_gone_is_not_written),
+        CASE(a_fence_does_not_get_the_error_of_a_refused_marker),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
