@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+import struct
 import subprocess
 
 from tests.harness import programs
@@ -64,6 +65,47 @@ def the_log_of_the_previous_release_is_compared(cluster: Cluster) -> list[str]:
     cluster.format_options = ["--release-version", "4.2"]
     cluster.start()
     return restore_the_last_leader(cluster)
+
+
+def add_uncommitted_tail(node: Node, offset: int, leader_epoch: int) -> None:
+    """Repeats the first batch of a stopped broker's log at its end. The CRC covers neither the offset nor the epoch."""
+    segment = node.data / "t-0" / f"{0:020}.log"
+    log = segment.read_bytes()
+    (length,) = struct.unpack_from(">i", log, 8)
+    segment.write_bytes(log + struct.pack(">qii", offset, length, leader_epoch) + log[16 : 12 + length])
+    (node.data / ".kafka_cleanshutdown").unlink()
+
+
+def outage_with_an_uncommitted_tail(cluster: Cluster) -> list[str]:
+    """Broker 2 is the only in-sync replica. Broker 3 has records of a newer epoch in place of committed ones."""
+    member, other = cluster.brokers
+    create(cluster, member.id, other.id)
+    write(cluster, 1, 100)
+    other.stop()
+    await_isr(cluster, member.id)
+    write(cluster, 101, 200)
+    member.stop()
+    member.start()
+    cluster.wait_for_leader("t")
+    add_uncommitted_tail(other, 100, cluster.partition("t")["leader_epoch"])
+    member.kill()
+    if not wait_for(lambda: "a partition has no leader" in cluster.node(1).log().rpartition("was unfenced")[2], 30):
+        return ["the killed broker was not fenced"]
+    other.start()
+    member.start()
+    problems = expect_records(cluster, 200)
+    await_isr(cluster, member.id, other.id)
+    return problems
+
+
+@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings=MANY_SHARDS)
+def an_uncommitted_tail_is_not_elected(cluster: Cluster) -> list[str]:
+    return outage_with_an_uncommitted_tail(cluster)
+
+
+@scenario(Tier.ALL, nodes="Rc,Rb,Ab", needs=[Need.KAFKA])
+def the_uncommitted_tail_of_an_apache_broker_is_not_elected(cluster: Cluster) -> list[str]:
+    return outage_with_an_uncommitted_tail(cluster)
 
 
 @scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=MANY_SHARDS)
