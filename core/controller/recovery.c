@@ -8,6 +8,7 @@
 enum {
     RECOVERY_ELECTIONS_MAX = 5000,   /* per batch of records */
     RECOVERY_UNCLEAN_WAIT_MS = 2000, /* for the report of a live replica, where unclean elections are allowed */
+    RECOVERY_OVERLAP_WAIT_MS = 2000, /* for the second report of a replica with a newer epoch */
     RECOVERY_UNREACHABLE_MS = 30000,
 };
 
@@ -80,16 +81,20 @@ static bool recovery_may_lack_commits(const struct recovery_replica *replica, co
             (overlap->end_offset < member->end_offset && !overlap->has_newer_commit));
 }
 
-static void recovery_query_overlaps(struct recovery_partition *partition, const struct image *image,
+/* True: a response is outstanding. */
+static bool recovery_query_overlaps(struct recovery_partition *partition, const struct image *image,
                                     const struct image_partition *state)
 {
     const struct recovery_replica *member = recovery_best_member(partition, image, state);
+    bool is_waiting = false;
     for (int32_t i = 0; i < partition->replica_count; i++) {
         struct recovery_replica *replica = &partition->replicas[i];
         if (replica->has_reported && recovery_has_newer_epoch(replica, member) &&
             replica->_overlap.epoch != member->last_epoch)
             recovery_query_overlap(replica, member->last_epoch);
+        is_waiting |= !replica->has_reported && replica->_overlap.epoch >= 0;
     }
+    return is_waiting;
 }
 
 static struct recovery_tally recovery_count(const struct recovery_partition *partition, const struct image *image,
@@ -186,7 +191,9 @@ static const struct recovery_replica *recovery_choose(const struct controller *c
                                                       struct recovery_partition *partition, int64_t now_ms,
                                                       enum recovery_outcome *outcome)
 {
-    recovery_query_overlaps(partition, controller->image, &topic->partitions[partition->index]);
+    if (recovery_query_overlaps(partition, controller->image, &topic->partitions[partition->index]) &&
+        now_ms - partition->_changed_ms < RECOVERY_OVERLAP_WAIT_MS)
+        return NULL;
     struct recovery_tally tally = recovery_count(partition, controller->image, topic);
     int64_t wait_ms = controller->image->config->ringmain_recovery_wait_ms;
     *outcome = recovery_judge(partition, &tally, wait_ms, now_ms);

@@ -58,7 +58,8 @@ static struct recovery_partition *recovery_add(struct recovery *recovery, const 
     partition->_waiting_ms = -1;
     partition->replica_count = state->replica_count;
     for (int32_t i = 0; i < state->replica_count; i++)
-        partition->replicas[i] = (struct recovery_replica){.broker_id = state->replicas[i], .broker_epoch = -1};
+        partition->replicas[i] =
+            (struct recovery_replica){.broker_id = state->replicas[i], .broker_epoch = -1, ._overlap.epoch = -1};
     list_push_back(&recovery->partitions, &partition->link);
     return partition;
 }

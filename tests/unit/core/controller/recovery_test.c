@@ -197,7 +197,35 @@ static void two_members_beat_a_newer_epoch_outside_the_last_known_isr(void **sta
     restart(cluster, 3, NO_MARKER, LOG(999, 55));
     restart(cluster, 1, NO_MARKER, LOG(998, 59));
     restart(cluster, 2, NO_MARKER, LOG(998, 59));
+    recover(cluster, 0);
     assert_string_equal(recover(cluster, 0), "1 12 - -");
+}
+
+/* Both members have lost the newest epoch, for example because their own files turn fsync off. */
+static void restart_two_members_behind_a_third_replica(struct cluster *cluster)
+{
+    struct paper_log newer = LOG(999, 150);
+    newer.previous = (struct fetch_response_epoch_end_offset){.epoch = 998, .end_offset = 100};
+    cluster_heartbeat(cluster, 3, true, false);
+    cut_power(cluster);
+    restart(cluster, 1, NO_MARKER, LOG(998, 100));
+    restart(cluster, 2, NO_MARKER, LOG(998, 100));
+    restart(cluster, 3, NO_MARKER, newer);
+    recover(cluster, 0);
+}
+
+static void two_members_wait_for_the_check_of_a_newer_epoch(void **state)
+{
+    restart_two_members_behind_a_third_replica(*state);
+    assert_string_equal(recover(*state, 0), "3 3 - -");
+}
+
+static void two_members_lead_if_the_check_of_a_newer_epoch_gets_no_response(void **state)
+{
+    restart_two_members_behind_a_third_replica(*state);
+    logs[3].is_silent = true;
+    assert_string_equal(recover(*state, 1999), "-1 - - 12");
+    assert_string_equal(recover(*state, 1), "1 12 - -");
 }
 
 /* Broker 1 is the only member, and has epoch 997 up to offset 100. Broker 3 has a newer epoch. */
@@ -447,6 +475,8 @@ int main(void)
         RECOVERY_TEST(a_restored_last_leader_loses_to_a_longer_log),
         RECOVERY_TEST(a_newer_epoch_beats_a_longer_log),
         RECOVERY_TEST(two_members_beat_a_newer_epoch_outside_the_last_known_isr),
+        RECOVERY_TEST(two_members_wait_for_the_check_of_a_newer_epoch),
+        RECOVERY_TEST(two_members_lead_if_the_check_of_a_newer_epoch_gets_no_response),
         RECOVERY_TEST(the_only_member_beats_an_uncommitted_tail),
         RECOVERY_TEST(the_only_member_beats_a_longer_log_without_its_last_epoch),
         RECOVERY_TEST(the_only_member_loses_to_a_log_that_contains_its_own),
