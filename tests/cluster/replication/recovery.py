@@ -76,6 +76,12 @@ def add_uncommitted_tail(node: Node, offset: int, leader_epoch: int) -> None:
     (node.data / ".kafka_cleanshutdown").unlink()
 
 
+def kill_the_only_member(cluster: Cluster, member: Node) -> None:
+    member.kill()
+    if not wait_for(lambda: "a partition has no leader" in cluster.node(1).log().rpartition("was unfenced")[2], 30):
+        raise RuntimeError("the killed broker was not fenced")
+
+
 def outage_with_an_uncommitted_tail(cluster: Cluster) -> list[str]:
     """Broker 2 is the only in-sync replica. Broker 3 has records of a newer epoch in place of committed ones."""
     member, other = cluster.brokers
@@ -88,9 +94,7 @@ def outage_with_an_uncommitted_tail(cluster: Cluster) -> list[str]:
     member.start()
     cluster.wait_for_leader("t")
     add_uncommitted_tail(other, 100, cluster.partition("t")["leader_epoch"])
-    member.kill()
-    if not wait_for(lambda: "a partition has no leader" in cluster.node(1).log().rpartition("was unfenced")[2], 30):
-        return ["the killed broker was not fenced"]
+    kill_the_only_member(cluster, member)
     other.start()
     member.start()
     problems = expect_records(cluster, 200)
@@ -106,6 +110,39 @@ def an_uncommitted_tail_is_not_elected(cluster: Cluster) -> list[str]:
 @scenario(Tier.ALL, nodes="Rc,Rb,Ab", needs=[Need.KAFKA])
 def the_uncommitted_tail_of_an_apache_broker_is_not_elected(cluster: Cluster) -> list[str]:
     return outage_with_an_uncommitted_tail(cluster)
+
+
+def outage_with_a_restored_tail(cluster: Cluster) -> list[str]:
+    """Broker 2 is the only in-sync replica, and returns with records that it had truncated. Only the high watermark of
+    broker 3 shows that its records of a newer epoch were committed."""
+    member, other = cluster.brokers
+    create(cluster, member.id, other.id)
+    write(cluster, 1, 100)
+    first_epoch = cluster.partition("t")["leader_epoch"]
+    member.stop()
+    add_uncommitted_tail(member, 100, first_epoch)
+    shutil.copytree(member.data, member.folder / "snapshot")
+    write(cluster, 101, 200)
+    member.start()
+    await_isr(cluster, member.id, other.id)
+    other.stop()
+    await_isr(cluster, member.id)
+    kill_the_only_member(cluster, member)
+    member.lose_disk()
+    (member.folder / "snapshot").rename(member.data)
+    other.start()
+    member.start()
+    return expect_records(cluster, 200)
+
+
+@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings=MANY_SHARDS)
+def committed_records_beat_a_restored_tail(cluster: Cluster) -> list[str]:
+    return outage_with_a_restored_tail(cluster)
+
+
+@scenario(Tier.ALL, nodes="Rc,Rb,Ab", needs=[Need.KAFKA])
+def committed_records_of_an_apache_broker_beat_a_restored_tail(cluster: Cluster) -> list[str]:
+    return outage_with_a_restored_tail(cluster)
 
 
 @scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=MANY_SHARDS)
