@@ -121,7 +121,7 @@ static int64_t sweep_ns(const struct conn_server *server)
 {
     int64_t idle_ms = server->config->connections_max_idle_ms;
     int64_t every_ms = idle_ms < 0 || idle_ms > 20 * CONN_STALL_MS ? CONN_STALL_MS : idle_ms / 20;
-    return (every_ms < SWEEP_MIN_MS ? SWEEP_MIN_MS : every_ms) * 1000000;
+    return (every_ms < SWEEP_MIN_MS || server->_stopping ? SWEEP_MIN_MS : every_ms) * 1000000;
 }
 
 static void refuse(struct conn_server *server, io_socket socket, const struct io_address *peer, const char *reason)
@@ -386,7 +386,10 @@ static void sweep_conn(struct conn_server *server, struct conn *conn, int64_t no
     int64_t idle_ms = server->config->connections_max_idle_ms;
     bool half_a_frame = conn->block != NULL;
     bool is_idle = idle_ms >= 0 && quiet_ms > idle_ms && conn->running_count == 0; /* a fetch may wait longer */
-    if (half_a_frame && atomic_load(&server->_gate->frames.starved_count) > 0 && is_stalled(conn, now)) {
+    if (server->_stopping && conn->sending_count > 0 && !conn->closing) {
+        conn_complain(conn, CONN_GIVEN_UP, "the broker is shutting down, and the client has not read its response");
+        conn_close(conn);
+    } else if (half_a_frame && atomic_load(&server->_gate->frames.starved_count) > 0 && is_stalled(conn, now)) {
         conn_complain(conn, CONN_GIVEN_UP, "the request is arriving too slowly, and other connections need its memory");
         conn_close(conn);
     } else if (conn->reading == CONN_HANDSHAKE && quiet_ms > CONN_STALL_MS && !conn->closing) {
@@ -426,6 +429,8 @@ void conn_server_stop(struct conn_server *server, void (*stopped)(struct conn_se
 {
     server->_stopping = true;
     server->_stopped = stopped;
+    if (io_timer_running(&server->_sweep)) /* moving it cannot fail */
+        (void)!io_timer_start(server->io, &server->_sweep, io_now_ns(server->io) + sweep_ns(server));
     conn_balance_offer(&server->_gate->balance, server->io, NULL);
     for (int i = 0; i < server->_listener_count; i++)
         if (server->_listeners[i].open)

@@ -396,6 +396,21 @@ static void a_stop_finishes_what_is_in_flight(void **state)
     close_server();
 }
 
+static void a_client_that_does_not_read_delays_a_stop_by_a_second(void **state)
+{
+    open_server(1, NULL, 0);
+    send_bytes(connect_client(0), bytes, make_frame(bytes, API_FETCH, 1, 0));
+    run_ms(20);
+    sim_network(sim)->window_bytes = 0;
+    answer(0);
+    conn_server_stop(&server, on_stopped);
+    run_ms(900);
+    assert_false(stopped);
+    run_ms(200);
+    assert_true(stopped);
+    close_server();
+}
+
 /* Frames of any kind from several clients over a network that breaks, while allocations fail: no leak, no confusion. */
 static void nothing_is_lost_or_confused_when_memory_and_connections_fail(void **state)
 {
@@ -461,6 +476,7 @@ int main(void)
         cmocka_unit_test(a_connection_that_breaks_tells_its_handlers_and_gives_everything_back),
         cmocka_unit_test(an_answer_that_there_is_no_memory_to_send_ends_its_connection),
         cmocka_unit_test(a_stop_finishes_what_is_in_flight),
+        cmocka_unit_test(a_client_that_does_not_read_delays_a_stop_by_a_second),
         cmocka_unit_test(nothing_is_lost_or_confused_when_memory_and_connections_fail),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
