@@ -256,6 +256,7 @@ static void lifecycle_note_fence(struct lifecycle *lifecycle, bool is_fenced)
     else if (lifecycle->state == LIFECYCLE_SERVING && !is_fenced && lifecycle->_is_fenced)
         DIAG_EVENT(lifecycle_io(lifecycle), DIAG_INFO, "this broker was unfenced");
     lifecycle->_is_fenced = is_fenced;
+    liveness_note_fence(lifecycle->liveness, is_fenced && lifecycle->state == LIFECYCLE_SERVING);
 }
 
 static void lifecycle_note_stale(struct lifecycle *lifecycle)

@@ -19,7 +19,7 @@ static int64_t liveness_round_ns(const struct liveness *liveness)
 
 static void liveness_conclude(struct liveness *liveness, bool is_isolated)
 {
-    if (is_isolated && !liveness_is_isolated(liveness))
+    if (is_isolated && !atomic_load_explicit(&liveness->_is_isolated, memory_order_relaxed))
         DIAG_EVENT(liveness_io(liveness), DIAG_WARN,
                    "this broker is isolated: no controller responds, and most brokers do not list it as alive");
     atomic_store_explicit(&liveness->_is_isolated, is_isolated, memory_order_relaxed);
@@ -99,9 +99,15 @@ static void liveness_responded(struct broker_queue *queue, enum err err)
         liveness->_listing_count += response.brokers.items[i].node_id == liveness->node->id;
 }
 
+void liveness_note_fence(struct liveness *liveness, bool is_fenced)
+{
+    atomic_store_explicit(&liveness->_is_fenced, is_fenced, memory_order_relaxed);
+}
+
 bool liveness_is_isolated(const struct liveness *liveness)
 {
-    return atomic_load_explicit(&liveness->_is_isolated, memory_order_relaxed);
+    return atomic_load_explicit(&liveness->_is_isolated, memory_order_relaxed) ||
+           atomic_load_explicit(&liveness->_is_fenced, memory_order_relaxed);
 }
 
 void liveness_init(struct liveness *liveness, const struct cluster_node *node)

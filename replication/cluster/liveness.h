@@ -29,14 +29,16 @@ struct liveness {
     int32_t _queried_count, _listing_count; /* of this round; none is queried while heartbeats succeed */
     int64_t _round_trip_ms;                 /* of the network, to the more distant brokers */
     bool _is_stopped;
-    _Atomic(bool) _is_isolated;
+    _Atomic(bool) _is_isolated, _is_fenced;
     _Atomic(int64_t) _current_from_ns, _current_until_ns; /* between them no gap is in doubt; 0: no heartbeat yet */
 };
 
 void liveness_init(struct liveness *liveness, const struct cluster_node *node);
 void liveness_apply(struct liveness *liveness, const struct image *image);
-void liveness_note_heartbeat(struct liveness *liveness);    /* a controller has responded to a heartbeat */
-bool liveness_is_isolated(const struct liveness *liveness); /* on any shard */
+void liveness_note_heartbeat(struct liveness *liveness);             /* a controller has responded to a heartbeat */
+void liveness_note_fence(struct liveness *liveness, bool is_fenced); /* by that response */
+/* On any shard. A fenced broker counts too: if its metadata log is stalled, it does not learn who has replaced it. */
+bool liveness_is_isolated(const struct liveness *liveness);
 /* On any shard: heartbeats are overdue, or were so recently that the image may not show the new leaders yet. */
 bool liveness_may_be_replaced(const struct liveness *liveness, int64_t now_ns);
 void liveness_stop(struct liveness *liveness);
