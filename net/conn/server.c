@@ -380,14 +380,22 @@ static bool is_stalled(const struct conn *conn, int64_t now)
     return (now - since_ns) / 1000000 > CONN_STALL_MS || is_dripping(conn, now);
 }
 
+/* The client decides how long these take: it may have stopped reading, or have chosen a long fetch.max.wait.ms. */
+static bool conn_waits_on_client(const struct conn *conn)
+{
+    if (conn->request_count == 0 || conn->closing)
+        return false;
+    int16_t api_key = CONTAINER_OF(conn->requests.next, struct request, _link)->header.api_key;
+    return conn->sending_count > 0 || api_key == API_FETCH || api_key == API_SHARE_FETCH;
+}
+
 static void sweep_conn(struct conn_server *server, struct conn *conn, int64_t now)
 {
     int64_t quiet_ms = (now - conn->active_ns) / 1000000;
     int64_t idle_ms = server->config->connections_max_idle_ms;
     bool half_a_frame = conn->block != NULL;
     bool is_idle = idle_ms >= 0 && quiet_ms > idle_ms && conn->running_count == 0; /* a fetch may wait longer */
-    if (server->_stopping && conn->sending_count > 0 && !conn->closing) {
-        conn_complain(conn, CONN_GIVEN_UP, "the broker is shutting down, and the client has not read its response");
+    if (server->_stopping && conn_waits_on_client(conn)) {
         conn_close(conn);
     } else if (half_a_frame && atomic_load(&server->_gate->frames.starved_count) > 0 && is_stalled(conn, now)) {
         conn_complain(conn, CONN_GIVEN_UP, "the request is arriving too slowly, and other connections need its memory");

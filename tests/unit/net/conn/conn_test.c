@@ -411,6 +411,21 @@ static void a_client_that_does_not_read_delays_a_stop_by_a_second(void **state)
     close_server();
 }
 
+static void a_stop_ends_a_waiting_fetch_after_a_second_but_waits_for_a_produce(void **state)
+{
+    open_server(1, NULL, 0);
+    struct client *consumer = connect_client(0), *producer = connect_client(1);
+    send_bytes(consumer, bytes, make_frame(bytes, API_FETCH, 1, 0));
+    send_bytes(producer, bytes, make_frame(bytes, API_PRODUCE, 1, 0));
+    run_ms(20);
+    conn_server_stop(&server, on_stopped);
+    run_ms(1100);
+    bool is_consumer_closed = consumer->closed, is_producer_closed = producer->closed;
+    close_server();
+    assert_true(is_consumer_closed);
+    assert_false(is_producer_closed);
+}
+
 /* Frames of any kind from several clients over a network that breaks, while allocations fail: no leak, no confusion. */
 static void nothing_is_lost_or_confused_when_memory_and_connections_fail(void **state)
 {
@@ -477,6 +492,7 @@ int main(void)
         cmocka_unit_test(an_answer_that_there_is_no_memory_to_send_ends_its_connection),
         cmocka_unit_test(a_stop_finishes_what_is_in_flight),
         cmocka_unit_test(a_client_that_does_not_read_delays_a_stop_by_a_second),
+        cmocka_unit_test(a_stop_ends_a_waiting_fetch_after_a_second_but_waits_for_a_produce),
         cmocka_unit_test(nothing_is_lost_or_confused_when_memory_and_connections_fail),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
