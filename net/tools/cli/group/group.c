@@ -46,6 +46,7 @@ static const char *type_name_of(struct slice listed)
 static bool list_broker(struct cli *cli, int32_t node, const struct list_groups_request *request,
                         const char *wanted_type, json_t *groups)
 {
+    static const struct cli_table table = {.gap = 1, .widths = {-40, -20, -10}};
     struct list_groups_response response;
     if (!group_list_at(cli, node, request, &response))
         return false;
@@ -56,8 +57,9 @@ static bool list_broker(struct cli *cli, int32_t node, const struct list_groups_
         if (wanted_type != NULL && strcasecmp(wanted_type, type) != 0)
             continue;
         if (!cli->json)
-            printf("%-40.*s %-20.*s %-10.*s %s\n", SLICE_ARG(group->group_id), SLICE_ARG(group->group_state),
-                   SLICE_ARG(group->protocol_type), type);
+            CLI_ROW(&table, cli_table_text(&cli->arena, group->group_id),
+                    cli_table_text(&cli->arena, group->group_state), cli_table_text(&cli->arena, group->protocol_type),
+                    type);
         json_array_append_new(groups,
                               json_pack("{s:o,s:s,s:o,s:o,s:i}", "group", cli_json_text(group->group_id), "type", type,
                                         "state", cli_json_text(group->group_state), "protocol_type",
