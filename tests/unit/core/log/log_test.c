@@ -147,6 +147,8 @@ static void moving_the_start_removes_whole_segments_after_their_delay_and_spares
     for (int i = 0; i < 200; i++)
         append(log, 3, 300, 1000 + i);
     flush(log);
+    while (log_is_busy(log)) /* a job that saves an index holds its segment too */
+        machine_turn(machine, true);
     int before = log_segment_count(log);
     struct log_read held = {.done = read_done, .offset = 0, .below = 600, .max_bytes = 1};
     read_is_done = false;
@@ -154,6 +156,7 @@ static void moving_the_start_removes_whole_segments_after_their_delay_and_spares
     while (!is_inline && !read_is_done)
         machine_turn(machine, true);
     assert_int_equal(is_inline, nowait_is_supported(held.file));
+    int64_t moved_ms = io_wall_ms(io);
     assert_int_equal(log_advance_start(log, 301), ERR_OK);
     assert_int_equal(log_start_offset(log), 301);
     assert_true(log_segment_count(log) < before);
@@ -163,11 +166,12 @@ static void moving_the_start_removes_whole_segments_after_their_delay_and_spares
     assert_int_not_equal(access(path, F_OK), 0); /* a crash would not bring it back */
     snprintf(path, sizeof(path), "%s/00000000000000000000.log.deleted", directory);
     log_tick(log, io_wall_ms(io) + 2000);
-    while (log_is_busy(log) && access(path, F_OK) != 0)
+    while (log->deletion.jobs > 0)
         machine_turn(machine, true);
     assert_int_equal(access(path, F_OK), 0);
     log_ref_release(held.ref);
-    log_tick(log, io_wall_ms(io));
+    log_tick(log, moved_ms);
+    assert_int_equal(log->deletion.jobs, 0);
     assert_int_equal(access(path, F_OK), 0);
     log_tick(log, io_wall_ms(io) + 2000);
     while (log_is_busy(log))
