@@ -50,23 +50,42 @@ struct slice text_repair(struct slice text, struct arena *arena)
     return slice_of(out, out == NULL ? 0 : length);
 }
 
-const char *text_quotable(struct slice text, char *out, size_t capacity)
+const char *text_printable(struct slice text, char *out, size_t capacity)
 {
     size_t length = 0;
     for (size_t at = 0; at < text.length;) {
-        bool is_good;
-        uint8_t first = text.data[at];
-        size_t taken = text_next_character(text, at, &is_good), put = is_good ? taken : 1;
-        if (length + put >= capacity)
+        uint32_t code;
+        const uint8_t *from = text.data + at, *end = text.data + text.length;
+        size_t taken = utf8_decode(from, end, &code);
+        struct slice shown = taken > 0 && !utf8_is_control(code) ? slice_of(from, taken) : SLICE_LITERAL("?");
+        if (length + shown.length >= capacity)
             break;
-        memcpy(out + length, text.data + at, put);
-        if (!is_good || first < ' ' || first == 127)
-            out[length] = '?';
-        else if (first == '"')
-            out[length] = '\'';
-        length += put;
-        at += taken;
+        memcpy(out + length, shown.data, shown.length);
+        length += shown.length;
+        at += taken > 0 ? taken : utf8_invalid_length(from, end);
     }
     out[length] = '\0';
     return out;
+}
+
+const char *text_quotable(struct slice text, char *out, size_t capacity)
+{
+    text_printable(text, out, capacity);
+    for (char *quote = strchr(out, '"'); quote != NULL; quote = strchr(quote, '"'))
+        *quote = '\'';
+    return out;
+}
+
+size_t text_width(struct slice text)
+{
+    size_t width = 0;
+    for (const uint8_t *at = text.data, *end = at + text.length; at < end;) {
+        uint32_t code;
+        at += size_max(utf8_decode(at, end, &code), 1);
+        bool is_mark = (code >= 0x300 && code <= 0x36f) || (code >= 0x200b && code <= 0x200f) || code == 0xfe0f;
+        bool is_wide = (code >= 0x2e80 && code <= 0xd7a3) || (code >= 0xff01 && code <= 0xff60) ||
+                       (code >= 0x1f300 && code <= 0x3fffd);
+        width += is_mark ? 0 : is_wide ? 2 : 1;
+    }
+    return width;
 }

@@ -10,8 +10,11 @@ bool text_is_ascii(struct slice text);
 bool text_is_utf8(struct slice text);
 /* The same slice where it is text; else a copy in the arena, null when that is full. */
 struct slice text_repair(struct slice text, struct arena *arena);
-/* Prepares untrusted text for double quotes in a log line: as many whole characters as fit into `capacity`
- * bytes with the NUL. Quotes become single ones, what cannot be printed '?'. */
+/* Copies the whole characters that fit into `capacity` bytes with the NUL. Control and invalid ones become '?'. */
+const char *text_printable(struct slice text, char *out, size_t capacity);
+/* The same for use between double quotes in a log line: double quotes become single ones. */
 const char *text_quotable(struct slice text, char *out, size_t capacity);
+/* In columns of a terminal. Combining marks take none; East Asian scripts and emoji take two. */
+size_t text_width(struct slice text);
 
 #endif

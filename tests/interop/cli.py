@@ -85,6 +85,14 @@ def control_characters():
     run("produce", "j", "--transactional-id", "red\x1b[31m\n" + "x" * 400, input="1\n")
     listed = run("txn", "list").stdout
     check("a table shows a client's name in full, without control characters", "red?[31m?" + "x" * 400 + " " in listed, repr(listed))
+    name, shown = "\u6ce8\u6587-e\u0301\u009b\x1b", "\u6ce8\u6587-e\u0301??"  # eight columns
+    run("produce", "j", "--transactional-id", name, input="1\n")
+    run("consume", "j", "--group", name, "--beginning", "--exit")
+    listed = run("group", "list").stdout
+    check("a table is padded by columns, not by bytes", shown + " " * 33 + "Empty" in listed, repr(listed))
+    for command in ("txn", "group"):
+        described = run(command, "describe", name).stdout
+        check("%s describe prints no control characters" % command, described.startswith(shown + "  "), repr(described))
 
 def mistakes():
     for words, code, names in (

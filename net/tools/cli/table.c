@@ -1,13 +1,19 @@
 #include "net/tools/cli/table.h"
 
+#include "core/wire/text.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
 void cli_table_row(const struct cli_table *table, const char *const cells[CLI_TABLE_COLUMNS_MAX])
 {
-    for (int i = 0; i < CLI_TABLE_COLUMNS_MAX; i++)
-        if (cells[i] != NULL)
-            printf("%*s%*s", i == 0 ? table->indent : table->gap, "", table->widths[i], cells[i]);
+    for (int i = 0; i < CLI_TABLE_COLUMNS_MAX; i++) {
+        if (cells[i] == NULL)
+            continue;
+        struct slice cell = slice_from_string(cells[i]);
+        int width = table->widths[i], extra = (int)(cell.length - text_width(cell)); /* printf counts bytes */
+        printf("%*s%*s", i == 0 ? table->indent : table->gap, "", width < 0 ? width - extra : width + extra, cells[i]);
+    }
     putchar('\n');
 }
 
@@ -22,11 +28,6 @@ const char *cli_table_cell(char text[CLI_CELL_SIZE], const char *format, ...)
 
 const char *cli_table_text(struct arena *arena, struct slice text)
 {
-    char *copy = arena_string(arena, text.data, text.length);
-    if (copy == NULL)
-        return "?";
-    for (size_t i = 0; i < text.length; i++)
-        if (text.data[i] < ' ' || text.data[i] == 127)
-            copy[i] = '?';
-    return copy;
+    char *copy = arena_alloc(arena, text.length + 1);
+    return copy == NULL ? "?" : text_printable(text, copy, text.length + 1);
 }

@@ -129,8 +129,9 @@ static bool describe_one(struct cli *cli, const char *id, json_t *documents)
     if (is_open)
         running_ms = now_ms - txn->transaction_start_time_ms;
     if (!cli->json) {
-        printf("%s  %.*s, coordinator %d, producer %lld epoch %d, timeout %d ms", id, SLICE_ARG(txn->transaction_state),
-               node, (long long)txn->producer_id, txn->producer_epoch, txn->transaction_timeout_ms);
+        printf("%s  %.*s, coordinator %d, producer %lld epoch %d, timeout %d ms", cli_table_text(&cli->arena, name),
+               SLICE_ARG(txn->transaction_state), node, (long long)txn->producer_id, txn->producer_epoch,
+               txn->transaction_timeout_ms);
         printf(is_open ? ", open for %lld ms\n" : "\n", (long long)running_ms);
     }
     json_t *topics = describe_topics(cli, txn);

@@ -1,6 +1,7 @@
 #include "net/tools/sql/format.h"
 
 #include "core/json/json_plain.h"
+#include "core/wire/text.h"
 #include "io/base/utf8.h"
 #include "net/tools/sql/headers.h"
 
@@ -142,21 +143,6 @@ static void sql_csv_row(struct sql_printer *printer, const struct sql_value *val
 
 /* ---- tables ------------------------------------------------------------------------------------------------------ */
 
-/* Combining marks take no column of a terminal; East Asian scripts and emoji take two. */
-static size_t sql_width_of(struct slice text)
-{
-    size_t width = 0;
-    for (const uint8_t *at = text.data, *end = at + text.length; at < end;) {
-        uint32_t code;
-        at += size_max(utf8_decode(at, end, &code), 1);
-        bool is_mark = (code >= 0x300 && code <= 0x36f) || (code >= 0x200b && code <= 0x200f) || code == 0xfe0f;
-        bool is_wide = (code >= 0x2e80 && code <= 0xd7a3) || (code >= 0xff01 && code <= 0xff60) ||
-                       (code >= 0x1f300 && code <= 0x3fffd);
-        width += is_mark ? 0 : is_wide ? 2 : 1;
-    }
-    return width;
-}
-
 static void sql_table_hold(struct sql_printer *printer, int column, const struct sql_value *value)
 {
     struct json_writer *cells = &printer->_cells;
@@ -169,7 +155,7 @@ static void sql_table_hold(struct sql_printer *printer, int column, const struct
         sql_write_printable(cells, value->bytes);
     else
         sql_write_plain(cells, value);
-    size_t width = cells->failed ? 0 : sql_width_of(slice_of(cells->data + start, cells->length - start));
+    size_t width = cells->failed ? 0 : text_width(slice_of(cells->data + start, cells->length - start));
     printer->_widths[column] = size_max(printer->_widths[column], size_min(width, SQL_WIDTH_MAX));
     json_write_bytes(cells, slice_of("", 1));
 }
@@ -187,7 +173,7 @@ static const char *sql_table_row(struct sql_printer *printer, const char *cell)
 {
     for (int i = 0; i < printer->_column_count; i++) {
         struct slice text = slice_from_string(cell + 1);
-        size_t padding = printer->_widths[i] - size_min(sql_width_of(text), printer->_widths[i]);
+        size_t padding = printer->_widths[i] - size_min(text_width(text), printer->_widths[i]);
         bool is_last = i + 1 == printer->_column_count;
         sql_repeat(&printer->out, ' ', cell[0] == SQL_ALIGN_RIGHT ? padding : 0);
         json_write_bytes(&printer->out, text);

@@ -240,11 +240,12 @@ static bool describe_one(struct cli *cli, const char *id, json_t *documents)
         return false;
     bool is_classic = view.type == GROUP_TYPE_CLASSIC;
     if (!cli->json) {
-        printf("%s  %.*s, coordinator %d", id, SLICE_ARG(described->group_state), view.coordinator);
+        printf("%s  %.*s, coordinator %d", cli_table_text(&cli->arena, slice_from_string(id)),
+               SLICE_ARG(described->group_state), view.coordinator);
         if (!is_classic)
             printf(", %s group, epoch %d", group_type_name(view.type), overview.epoch);
         if (described->protocol_data.length > 0)
-            printf(", %.*s", SLICE_ARG(described->protocol_data));
+            printf(", %s", cli_table_text(&cli->arena, described->protocol_data));
         printf(", %d members\n", described->members.count);
     }
     json_t *members = describe_members(&view, &overview);
