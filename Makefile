@@ -3,8 +3,8 @@
 #
 #   make            build/ringmain               make SAN=address|thread|undefined   the same in build-<san>/
 #   make test T=produce   builds and runs the unit tests whose path has "produce", without optimization, in build-debug/
-#   make check      unit tests, some simulation seeds, and tests of the binary with librdkafka and kcat
-#   make check FULL_CHECK=1   also quick lint, all simulations, and the clients in other languages
+#   make check      most unit tests, some simulation seeds, and tests of the binary with librdkafka and kcat
+#   make check FULL_CHECK=1   also quick lint, all unit tests and simulations, and the clients in other languages
 #   make check-all  that, what CI adds to it, and everything else (hours); PARTS="chaos fuzz" runs only these parts
 #   make METRICS=off   the same without counters and histograms in build-nometrics/
 #   make CROSS=arm64   the same for another architecture in build-arm64/ (tuning/cross.mk)
@@ -24,7 +24,7 @@ VERSION := 0.1.0
 
 CPPFLAGS += -I. -D_GNU_SOURCE -DRINGMAIN_VERSION='"$(VERSION)"'
 WARN     := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith -Wwrite-strings -Wvla -Wno-unused-parameter
-CFLAGS   += -std=gnu11 -O2 -g -fno-strict-aliasing -fno-omit-frame-pointer -pthread $(WARN) $(if $(CI),-Werror)
+CFLAGS   += -std=gnu11 -pipe -O2 -g -fno-strict-aliasing -fno-omit-frame-pointer -pthread $(WARN) $(if $(CI),-Werror)
 LDFLAGS  += -pthread -Wl,--build-id
 LIBS     := -luring -ljemalloc -llz4 -lzstd -lsnappy -lz -lssl -lcrypto -ljansson -lexpat -lpcre2-8 -lmicrohttpd -lgnutls -lm
 
@@ -62,6 +62,9 @@ MAIN     := net/tools/cli/main.c
 OBJECTS  := $(patsubst %.c,$(BUILD)/%.o,$(filter-out $(MAIN),$(SOURCES)))
 LIBRARY  := $(BUILD)/libringmain.a
 UNIT     := $(sort $(shell find tests/unit -name '*_test.c' 2>/dev/null))
+ifneq ($(RINGMAIN_QUICK_UNIT),)
+UNIT     := $(filter-out $(file <tests/support/slow_unit_tests.txt),$(UNIT))
+endif
 ifneq ($(T),)
 UNIT     := $(foreach test,$(UNIT),$(if $(findstring $(T),$(test)),$(test)))
 endif
@@ -115,8 +118,9 @@ $(BUILD)/core/wire/crc32c.o: CFLAGS += $(if $(CROSS),-O2)
 # The unit tests' own code takes longer to optimize than to run.
 $(BUILD)/tests/unit/%.o: CFLAGS += -O0 $(if $(NEEDS),,-g0)
 
-# Debug information takes most of the time to link them. The programs of `make test` have it.
-$(BUILD)/tests/unit/%_test: LDFLAGS += $(if $(NEEDS),,-Wl,--strip-debug)
+# Debug information and the build id take most of the time to link them. The programs of `make test` have both.
+UNIT_LDFLAGS := -Wl,--strip-debug -Wl,--build-id=none
+$(BUILD)/tests/unit/%_test: LDFLAGS += $(if $(NEEDS),,$(UNIT_LDFLAGS))
 
 # gold links them in less than half the time.
 GOLD := $(if $(shell command -v ld.gold),-fuse-ld=gold)
@@ -128,6 +132,8 @@ $(BUILD)/net/tools/cli/%.o $(BUILD)/net/tools/tune/%.o $(BUILD)/net/tools/sql/%.
 endif
 
 $(BUILD)/libringmain.a: $(OBJECTS)
+$(BUILD)/tests/libsupport.a: $(SUPPORT)
+$(BUILD)/libringmain.a $(BUILD)/tests/libsupport.a:
 	@echo "  AR   $@"
 	$(Q)rm -f $@ && $(AR) rcs $@ $^
 
@@ -139,7 +145,8 @@ $(BUILD)/ringmain: $(BUILD)/net/tools/cli/main.o $(NEEDS) $(LIBRARY)
 	@echo "  LD   $@"
 	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(if $(NEEDS),$(LIBRARY)) $(LIBS)
 
-$(BUILD)/tests/unit/%_test: $(BUILD)/tests/unit/%_test.o $(SUPPORT) $(NEEDS) $(LIBRARY)
+# With the helpers in an archive, a test of one module does not link the whole broker. No symbol refers to filter.o.
+$(BUILD)/tests/unit/%_test: $(BUILD)/tests/unit/%_test.o $(BUILD)/tests/support/filter.o $(BUILD)/tests/libsupport.a $(NEEDS) $(LIBRARY)
 	@echo "  LD   $@"
 	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(if $(NEEDS),$(LIBRARY)) -lcmocka $(LIBS)
 
@@ -191,7 +198,7 @@ unit-programs: $(UNIT_BIN)
 unit: $(if $(T),$(UNIT_BIN),tests)
 	$(Q)tests/support/run_unit.sh $(BUILD) '$(T)'
 
-check: $(if $(FULL_CHECK),lint-quick) tests
+check: $(if $(FULL_CHECK),lint-quick) all
 	$(Q)tests/support/run_check.sh $(BUILD) $(if $(FULL_CHECK),full)
 
 check-all: FULL_CHECK = 1

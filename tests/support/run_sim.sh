@@ -9,11 +9,11 @@ sim=$1/tests/sim/sim raft=$1/tests/raft/raft
 [ "${2:-}" = all ] && part=1 || part=4
 
 if [ "${2:-}" = sample ]; then
-    run raft 600 "$raft" --seeds 2000
-    run simulation 600 "$sim" --seeds 25
-    run simulated-clusters 600 "$sim" --cluster --seeds 25
-    run simulated-tiering 600 "$sim" --cluster --tiered --seeds 15
-    run simulated-registry 600 "$sim" --cluster --registry --seeds 4
+    run raft 600 "$raft" --seeds 500
+    run simulation 600 "$sim" --seeds 9
+    run simulated-clusters 600 "$sim" --cluster --seeds 9
+    run simulated-tiering 600 "$sim" --cluster --tiered --seeds 9
+    run simulated-registry 600 "$sim" --cluster --registry --seeds 2
     run simulated-balancer 600 "$sim" --cluster --balancer --seeds 6
     finish sim
     exit

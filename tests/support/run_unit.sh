@@ -3,12 +3,15 @@
 # usage: run_unit.sh BUILD-FOLDER [NAME-FILTER]; RINGMAIN_TEST_PATIENCE: so many times slower may the machine be
 # A NAME-FILTER of several lines selects the tests that match any of them.
 # RINGMAIN_EMULATOR: the command that runs programs of another architecture
+# RINGMAIN_QUICK_UNIT: leaves out the programs in slow_unit_tests.txt
 set -u
 build=$1 filter=${2:-}
 . "$(dirname "$0")/totals.sh"
 trap 'rm -rf "$logs"' EXIT
+[ -n "${RINGMAIN_QUICK_UNIT:-}" ] && left_out=tests/support/slow_unit_tests.txt || left_out=/dev/null
 # The sources say which programs there are: one that was not built is a failure, one that is left over is not run.
-mapfile -t programs < <(cd "$(dirname "$0")/../.." && find tests/unit -name '*_test.c' | sort | grep -F -- "$filter" | sed "s|^|$build/|; s|\.c$||")
+mapfile -t programs < <(cd "$(dirname "$0")/../.." && find tests/unit -name '*_test.c' | sort | grep -vxF -f $left_out |
+    grep -F -- "$filter" | sed "s|^|$build/|; s|\.c$||")
 [ ${#programs[@]} -gt 0 ] || { echo "FAILED unit: no test's path contains '$filter'"; finish unit; exit; }
 seconds=$((300 * ${RINGMAIN_TEST_PATIENCE:-1}))
 at_once() { # HOW MANY
