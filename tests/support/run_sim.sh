@@ -28,6 +28,9 @@ run simulated-clusters 600 "$sim" --cluster --seeds "${CLUSTER_SEEDS:-$((500 / p
 run simulated-tiering 600 "$sim" --cluster --tiered --seeds "${TIERED_SEEDS:-$((300 / part))}"
 run simulated-registry 600 "$sim" --cluster --registry --seeds "${REGISTRY_SEEDS:-$((60 / part))}"
 run simulated-balancer 600 "$sim" --cluster --balancer --seeds "${BALANCER_SEEDS:-$((80 / part))}"
+# In these seeds a leader is fenced while its metadata log is stalled. Its waiting producers must get an error.
+run fenced-leader 600 "$sim" --cluster --registry --first 60906 --seeds 1
+run fenced-leader-large 600 "$sim" --cluster --large --first 90124 --seeds 1
 run balancer-scenarios 600 "$sim" --scenario all
 run walk-tiering 600 "$sim" --walk tiering --every $((20 * part))
 for walk in cuts io allocations; do
