@@ -17,6 +17,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A step makes one request for one broker; both get the same, but for what a broker itself handed out (topic ids).
@@ -109,7 +111,9 @@ func askBoth(kafka, ringmain *broker, steps []step, listed []*difference, seed i
 			name := fmt.Sprintf("%s v%d", s.name, version)
 			begin := time.Now()
 			ours := ask(ringmain, s, version, func(message) bool { return false })
-			theirs := ask(kafka, s, version, func(answer message) bool { return isEarly(answer) && !isEarly(ours) })
+			theirs := ask(kafka, s, version, func(answer message) bool {
+				return (isEarly(answer) && !isEarly(ours)) || mayBeStaleConfig(name, answer, ours, listed)
+			})
 			if took := time.Since(begin); took > 3*time.Second {
 				fmt.Println("note: slow:", name, took.Round(time.Second))
 			}
@@ -145,6 +149,14 @@ func askBoth(kafka, ringmain *broker, steps []step, listed []*difference, seed i
 	}
 	fmt.Printf("conformance: %d passed, %d failed (seed %d)\n", passed, failed, seed)
 	return failed == 0 && passed > 0
+}
+
+// Kafka's controller acknowledges a configuration change before its broker has applied it. Only Kafka is asked again.
+func mayBeStaleConfig(name string, theirs, ours message, listed []*difference) bool {
+	_, isConfig := theirs.(*kmsg.DescribeConfigsResponse)
+	return isConfig && slices.ContainsFunc(compare(name, theirs, ours), func(line string) bool {
+		return !slices.ContainsFunc(listed, func(d *difference) bool { return d.pattern.MatchString(line) })
+	})
 }
 
 func isListed(listed []*difference, line string) bool {
