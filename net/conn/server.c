@@ -121,6 +121,9 @@ static int64_t sweep_ns(const struct conn_server *server)
 {
     int64_t idle_ms = server->config->connections_max_idle_ms;
     int64_t every_ms = idle_ms < 0 || idle_ms > 20 * CONN_STALL_MS ? CONN_STALL_MS : idle_ms / 20;
+    int64_t grace_ms = server->config->ringmain_stop_timeout_ms / 4 + 1;
+    if (server->_stopping && grace_ms < SWEEP_MIN_MS)
+        return grace_ms * 1000000;
     return (every_ms < SWEEP_MIN_MS || server->_stopping ? SWEEP_MIN_MS : every_ms) * 1000000;
 }
 

@@ -74,7 +74,7 @@ void conn_server_configure(struct conn_server *server, const struct broker_confi
 /* Connections so far of one of the configuration's listeners. */
 void conn_server_count(const struct conn_server *server, int listener, uint64_t *accepted, uint64_t *closed);
 /* Accepts no more and reads no more; when every request in flight is answered and sent, stopped() runs.
- * Once a second, the connections that are still sending, or waiting in a fetch, are closed. */
+ * At least once a second, the connections that are still sending, or waiting in a fetch, are closed. */
 void conn_server_stop(struct conn_server *server, void (*stopped)(struct conn_server *server));
 
 #endif

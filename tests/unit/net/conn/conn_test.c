@@ -426,6 +426,19 @@ static void a_stop_ends_a_waiting_fetch_after_a_second_but_waits_for_a_produce(v
     assert_false(is_producer_closed);
 }
 
+static void a_waiting_fetch_leaves_time_for_a_stop_with_a_short_limit(void **state)
+{
+    open_server(1, (const char *[]){"ringmain.stop.timeout.ms=1000"}, 1);
+    struct client *consumer = connect_client(0);
+    send_bytes(consumer, bytes, make_frame(bytes, API_FETCH, 1, 0));
+    run_ms(20);
+    conn_server_stop(&server, on_stopped);
+    run_ms(300);
+    bool is_closed = consumer->closed;
+    close_server();
+    assert_true(is_closed);
+}
+
 /* Frames of any kind from several clients over a network that breaks, while allocations fail: no leak, no confusion. */
 static void nothing_is_lost_or_confused_when_memory_and_connections_fail(void **state)
 {
@@ -493,6 +506,7 @@ int main(void)
         cmocka_unit_test(a_stop_finishes_what_is_in_flight),
         cmocka_unit_test(a_client_that_does_not_read_delays_a_stop_by_a_second),
         cmocka_unit_test(a_stop_ends_a_waiting_fetch_after_a_second_but_waits_for_a_produce),
+        cmocka_unit_test(a_waiting_fetch_leaves_time_for_a_stop_with_a_short_limit),
         cmocka_unit_test(nothing_is_lost_or_confused_when_memory_and_connections_fail),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
