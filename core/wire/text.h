@@ -14,7 +14,7 @@ struct slice text_repair(struct slice text, struct arena *arena);
 const char *text_printable(struct slice text, char *out, size_t capacity);
 /* The same for use between double quotes in a log line: double quotes become single ones. */
 const char *text_quotable(struct slice text, char *out, size_t capacity);
-/* In columns of a terminal. Combining marks take none; East Asian scripts and emoji take two. */
+/* Estimates the columns of a terminal: none for combining accents, two for East Asian scripts and most emoji. */
 size_t text_width(struct slice text);
 
 #endif

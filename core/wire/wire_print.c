@@ -1,6 +1,8 @@
 /* Messages as one line of text, from the same tables. */
 #include "core/wire/wire.h"
 
+#include "io/base/utf8.h"
+
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -29,12 +31,15 @@ static void PRINTF_LIKE(2, 3) put_format(struct printer *p, const char *format, 
 static void put_string(struct printer *p, struct slice value)
 {
     put_text(p, "\"");
-    for (size_t i = 0; i < value.length; i++) {
-        uint8_t c = value.data[i];
-        if (c < ' ' || c == '"' || c == '\\' || c == 0x7f)
-            put_format(p, "\\x%02x", c);
-        else
-            wire_put(&p->out, &c, 1);
+    for (size_t i = 0; i < value.length;) {
+        uint32_t code;
+        size_t length = utf8_decode(value.data + i, value.data + value.length, &code);
+        if (length == 0 || utf8_is_control(code) || code == '"' || code == '\\') {
+            put_format(p, "\\x%02x", value.data[i++]);
+        } else {
+            wire_put(&p->out, value.data + i, length);
+            i += length;
+        }
     }
     put_text(p, "\"");
 }

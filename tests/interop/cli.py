@@ -93,6 +93,9 @@ def control_characters():
     for command in ("txn", "group"):
         described = run(command, "describe", name).stdout
         check("%s describe prints no control characters" % command, described.startswith(shown + "  "), repr(described))
+    run("config", "alter", "broker", "", "--set", "ringmain.audit.exclude.principals=User:a\x1b[31mb")
+    described = run("config", "describe", "broker", "").stdout
+    check("config describe prints no control characters", "User:a?[31mb" in described, repr(described))
 
 def mistakes():
     for words, code, names in (

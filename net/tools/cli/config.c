@@ -70,8 +70,7 @@ static int describe(struct cli *cli, int8_t type, const char *name, bool all)
         if (!is_shown(c, all))
             continue;
         if (!cli->json)
-            CLI_ROW(&table, cli_table_text(&cli->arena, c->name),
-                    arena_printf(&cli->arena, "%.*s", SLICE_ARG(c->value)),
+            CLI_ROW(&table, cli_table_text(&cli->arena, c->name), cli_table_text(&cli->arena, c->value),
                     CLI_CELL("%s%s", source_name(c->config_source), c->read_only ? ", read-only" : ""));
         json_array_append_new(list, json_pack("{s:o,s:o,s:s}", "name", cli_json_text(c->name), "value",
                                               cli_json_text(c->value), "source", source_name(c->config_source)));

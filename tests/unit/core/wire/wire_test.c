@@ -290,6 +290,9 @@ static void a_message_prints_as_one_line(void **state)
     request.timeout_ms = -5;
     struct slice line = wire_print(&delete_topics_request_schema, 1, &request, &arena);
     assert_true(slice_equal_string(line, "DeleteTopicsRequest v1 {topic_names=[\"a\",\"b\\x0a\\x22\"] timeout_ms=-5}"));
+    names[1] = SLICE_LITERAL("\xc2\x9b\xc3\x9b\x9b");
+    line = wire_print(&delete_topics_request_schema, 1, &request, &arena);
+    assert_non_null(strstr(arena_string(&arena, line.data, line.length), "\"\\xc2\\x9b\xc3\x9b\\x9b\""));
     arena_fini(&arena);
 }
 
