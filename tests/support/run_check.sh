@@ -25,7 +25,8 @@ fi
     wait
 } &
 brokers=$!
-if MAKEFLAGS='' step "build of the test programs" 2400 nice -n 19 make -s -j"$(nproc)" BUILD="$build" tests; then
+variables=$(grep -o -e '-- .*' <<<"${MAKEFLAGS:-}") # of make's command line, without its job server
+if MAKEFLAGS=$variables step "build of the test programs" 2400 nice -n 19 make -s -j"$(nproc)" BUILD="$build" T= tests; then
     run simulations 2400 nice -n 19 tests/support/run_sim.sh "$build" $simulations &
     # Without brokers beside it: the kernel counts the locked memory of all of a user's rings together, and a test has little.
     wait "$brokers"
