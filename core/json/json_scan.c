@@ -35,10 +35,14 @@ JSON_INLINE const uint8_t *json_skip_space(const uint8_t *at, const uint8_t *end
     return at;
 }
 
+/* The byte that each escape of one character stands for, or 0. */
+static const uint8_t json_escapes[256] = {
+    ['"'] = '"', ['\\'] = '\\', ['/'] = '/', ['b'] = '\b', ['f'] = '\f', ['n'] = '\n', ['r'] = '\r', ['t'] = '\t'};
+
 /* at: behind the backslash. */
 static const uint8_t *json_scan_escape(struct json_scanner *scanner, const uint8_t *at)
 {
-    if (at < scanner->end && *at != '\0' && strchr("\"\\/bfnrt", *at) != NULL)
+    if (at < scanner->end && json_escapes[*at] != 0)
         return at + 1;
     if (at == scanner->end || *at != 'u')
         return json_scan_fail(scanner, at, "a string has an unknown escape");
@@ -326,13 +330,12 @@ static uint32_t json_hex_unit(const uint8_t *at)
 }
 
 /* Decodes the byte or the escape at *at, and returns the number of bytes written. */
-static size_t json_unescape_next(const uint8_t **at, uint8_t to[UTF8_CHARACTER_MAX_BYTES])
+JSON_INLINE size_t json_unescape_next(const uint8_t **at, uint8_t to[UTF8_CHARACTER_MAX_BYTES])
 {
-    static const char letters[] = "\"\\/bfnrt", meanings[] = "\"\\/\b\f\n\r\t";
     const uint8_t *start = *at;
     if (start[0] != '\\' || start[1] != 'u') {
         bool is_escape = start[0] == '\\';
-        to[0] = is_escape ? (uint8_t)meanings[strchr(letters, start[1]) - letters] : start[0];
+        to[0] = is_escape ? json_escapes[start[1]] : start[0];
         *at += 1 + is_escape;
         return 1;
     }
