@@ -206,6 +206,20 @@ static void normalized_values_have_the_bytes_that_jackson_writes(void **state)
     arena_fini(&arena);
 }
 
+static void only_the_eight_short_escapes_are_decoded(void **state)
+{
+    static const char letters[] = "\"\\/bfnrt", meanings[] = "\"\\/\b\f\n\r\t";
+    for (int byte = 0; byte <= UINT8_MAX; byte++) {
+        uint8_t text[] = {'"', '\\', (uint8_t)byte, '"'}, scratch[sizeof text];
+        const char *letter = memchr(letters, byte, sizeof letters - 1);
+        struct json_span span;
+        struct json_fault fault;
+        assert_int_equal(json_scan(slice_of(text, sizeof text), &span, &fault), letter != NULL);
+        if (letter != NULL)
+            assert_true(slice_equal(json_span_string(span, scratch), slice_of(&meanings[letter - letters], 1)));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -218,6 +232,7 @@ int main(void)
         cmocka_unit_test(the_writer_emits_no_control_character_and_no_invalid_utf8),
         cmocka_unit_test(the_writer_stops_at_its_limit),
         cmocka_unit_test(normalized_values_have_the_bytes_that_jackson_writes),
+        cmocka_unit_test(only_the_eight_short_escapes_are_decoded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
