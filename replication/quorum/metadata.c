@@ -322,7 +322,8 @@ static void proposal_done(struct quorum_proposal *proposal)
     struct image *image = change->_image;
     change->_image = NULL;
     if (proposal->err == ERR_OK) {
-        ASSERT(image->offset == proposal->offset && image->offset > metadata->committed->offset);
+        ASSERT(image == metadata->committed || /* a no-op record */
+               (image->offset == proposal->offset && image->offset > metadata->committed->offset));
         if (metadata->is_in_transaction)
             drop_building(metadata); /* this change has begun with its abortion */
         replace(metadata, &metadata->committed, image);
@@ -333,8 +334,18 @@ static void proposal_done(struct quorum_proposal *proposal)
     io_at_turn_end(metadata->io, &metadata->at_turn_end);
 }
 
+/* As on the other nodes, it keeps the image, so that no data shard is woken. */
+static bool metadata_change_is_no_op(const struct metadata_change *change)
+{
+    return change->count == 1 && change->records[0].type == META_NO_OP;
+}
+
 static enum err fold(struct metadata *metadata, struct metadata_change *change)
 {
+    if (metadata_change_is_no_op(change)) {
+        change->_image = image_retain(latest_image(metadata));
+        return ERR_OK;
+    }
     struct image_builder builder;
     enum err err = ERR_OK;
     int64_t offset = quorum_end_offset(metadata->quorum) + change->count - 1;
@@ -378,8 +389,8 @@ enum err metadata_change(struct metadata *metadata, struct metadata_change *chan
         change->_image = NULL;
         return err;
     }
-    ASSERT(change->_proposal.offset == change->_image->offset);
-    change->_offset = change->_proposal.offset;
+    ASSERT(change->_proposal.offset == change->_image->offset || metadata_change_is_no_op(change));
+    change->_offset = change->_image->offset;
     list_push_back(&metadata->changes, &change->_link);
     return ERR_OK;
 }
