@@ -12,6 +12,7 @@
 
 #include "core/log/follower/log_follow.h"
 #include "core/partition/leader/lead.h"
+#include "core/partition/leader/stalled_disk.h"
 #include "core/partition/internal.h"
 #include "core/partition/repair.h"
 #include "core/partition/remote_log.h"
@@ -33,6 +34,8 @@ void partition_run_later(struct partition *partition)
 
 void partition_append(struct partition *partition, struct partition_append *append)
 {
+    if (UNLIKELY(partition->_context->handover.idle_poll != NULL))
+        stalled_disk_resume_polls(partition->_context);
     list_push_back(&partition->_appends.queued, &append->link);
     partition_run_later(partition);
 }

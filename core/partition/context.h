@@ -111,9 +111,10 @@ struct partition_context {
         _Atomic(uint32_t) writes; /* incremented before and after each write on the event loop */
         _Atomic(uint32_t) polls;  /* of stalled_disk_poll() */
     } progress;
-    struct {                     /* stalled_disk.c */
-        int64_t rejoin_ns;       /* replicas outside the ISR do not fetch before this time */
-        int64_t stepped_down_ns; /* when a partition last stepped down */
+    struct {                        /* stalled_disk.c */
+        int64_t rejoin_ns;          /* replicas outside the ISR do not fetch before this time */
+        struct io_timer *idle_poll; /* the poll's timer while it runs at its longest interval; otherwise NULL */
+        int64_t stepped_down_ns;    /* when a partition last stepped down */
     } handover;
     struct throttle leader_throttle, follower_throttle;
 };

@@ -8,7 +8,7 @@
 
 enum {
     HANDOVER_POLL_MS = 125,
-    HANDOVER_IDLE_POLL_MS = 500,
+    HANDOVER_IDLE_POLLS = 4, /* in broker.session.timeout.ms; only the watchdog needs them */
     HANDOVER_BACKOFF_MIN_MS = 250,
     HANDOVER_BACKOFF_MAX_MS = 300000,
     HANDOVER_BACKOFF_FACTOR = 4,
@@ -29,6 +29,7 @@ static void handover_poll_in(struct alter_partition_manager *manager, int ms)
 
 void handover_watch(struct alter_partition_manager *manager)
 {
+    stalled_disk_resume_polls(shard_data_context(manager->options.data));
     if (!io_timer_running(&manager->handover.timer))
         handover_poll_in(manager, HANDOVER_POLL_MS);
 }
@@ -106,8 +107,14 @@ static void handover_poll(struct io_timer *timer)
     struct partition_context *context = shard_data_context(manager->options.data);
     int count = log_dirs_count(context->dirs);
     bool is_busy = stalled_disk_poll(context, manager->handover.disks, count);
-    for (int dir = 0; dir < count; dir++)
-        if (manager->handover.disks[dir].waited_ns > 0 || log_dirs_is_full(context->dirs, dir))
-            handover_attempt(manager, dir);
-    handover_poll_in(manager, is_busy ? HANDOVER_POLL_MS : HANDOVER_IDLE_POLL_MS);
+    int idle_ms = context->config->broker_session_timeout_ms / HANDOVER_IDLE_POLLS;
+    bool is_idle = !is_busy && idle_ms > STALLED_DISK_QUIET_POLL_MS;
+    for (int dir = 0; dir < count; dir++) {
+        if (manager->handover.disks[dir].waited_ns == 0 && !log_dirs_is_full(context->dirs, dir))
+            continue;
+        handover_attempt(manager, dir);
+        is_idle = false;
+    }
+    context->handover.idle_poll = is_idle ? timer : NULL;
+    handover_poll_in(manager, is_idle ? idle_ms : is_busy ? HANDOVER_POLL_MS : STALLED_DISK_QUIET_POLL_MS);
 }

@@ -89,6 +89,16 @@ bool stalled_disk_poll(struct partition_context *context, struct stalled_disk *d
     return has_dirty;
 }
 
+void stalled_disk_resume_polls(struct partition_context *context)
+{
+    struct io_timer *timer = context->handover.idle_poll;
+    int64_t at_ns = io_now_ns(context->io) + STALLED_DISK_QUIET_POLL_MS * NS_PER_MS;
+    context->handover.idle_poll = NULL;
+    if (timer != NULL && io_timer_running(timer) && timer->deadline_ns > at_ns &&
+        io_timer_start(context->io, timer, at_ns) != ERR_OK)
+        UNREACHABLE(); /* moving a timer needs no memory */
+}
+
 void partition_step_down(struct partition *partition)
 {
     partition->leads = false;

@@ -9,7 +9,7 @@
  *      recently needed. The rest of T is left to the producer, which has to find the new leader; or
  *   2. an fsync has run for 5 T, and those followers have the records. This covers acks=1 and durability `os`.
  *
- * Core: the partitions' shard. Memory: none. Nothing is added to the append path; the caller polls.
+ * Core: the partitions' shard. Memory: none. The caller polls, and an append only ends its idle interval.
  */
 #ifndef RINGMAIN_CORE_PARTITION_LEADER_STALLED_DISK_H
 #define RINGMAIN_CORE_PARTITION_LEADER_STALLED_DISK_H
@@ -24,6 +24,9 @@ struct stalled_disk {                                         /* one for each lo
 
 /* To be called about every T/16 while it returns true, which means that some log has bytes that are not durable. */
 bool stalled_disk_poll(struct partition_context *context, struct stalled_disk *disks, int count);
+/* Otherwise at this interval. An idle caller may wait longer, if it leaves its timer in context->handover.idle_poll. */
+enum { STALLED_DISK_QUIET_POLL_MS = 500 };
+void stalled_disk_resume_polls(struct partition_context *context); /* that timer then fires within this interval */
 
 /* Does this broker lead the partition, with at least min.insync.replicas other replicas in the ISR? */
 bool partition_has_successors(const struct partition *partition);
