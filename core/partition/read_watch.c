@@ -188,8 +188,11 @@ static void read_watch_count_idle_fetches(struct watch *base)
     if (watch_is_stale(base) || !watch->has_position || watch->position.replica_id < 0)
         return;
     struct replica *replica = replicas_find(watch->_partition->replicas, watch->position.replica_id);
-    if (replica != NULL && replica->end_offset == watch->position.fetch_offset)
-        replicas_note_idle(replica, atomic_load_explicit(&base->set->used_ns, memory_order_relaxed));
+    if (replica == NULL || replica->end_offset != watch->position.fetch_offset)
+        return;
+    int64_t used_ns = atomic_load_explicit(&base->set->used_ns, memory_order_relaxed);
+    int64_t now_ns = io_now_ns(partition_io(watch->_partition));
+    replicas_note_idle(replica, used_ns < now_ns ? used_ns : now_ns);
 }
 
 static void read_watches_count_idle_fetches(struct partition *partition)

@@ -73,7 +73,7 @@ struct watch_sets {
 };
 
 struct watch_set {
-    _Atomic int64_t used_ns; /* the user's: when its last request began */
+    _Atomic int64_t used_ns; /* the user's: when its last request began; in the future during an idle fetch */
     /* The user's, or NULL: asserts on the queue's shard what a watch that is not stale promises. */
     void (*check)(const struct watch *watch);
     /* The user's, or NULL: called on the queue's shard for each watch that is not stale when the set closes. */

@@ -46,7 +46,10 @@ static void node_link_send(struct node_link *link, struct node_call *call)
     int version = peer_version(&link->_peer, call->api_key);
     if (call->version_max > 0 && version > call->version_max)
         version = call->version_max;
-    call->got = (struct peer_call){.done = node_link_call_done, .arena = call->arena, .timeout_ms = call->timeout_ms};
+    call->got = (struct peer_call){.done = node_link_call_done,
+                                   .arena = call->arena,
+                                   .timeout_ms = call->timeout_ms,
+                                   .extra_wait_ms = call->extra_wait_ms};
     call->_owner = link;
     if (!peer_awaits_response(&link->_peer))
         link->_log.attempt_ns = io_now_ns(link->_io);
@@ -179,6 +182,11 @@ int64_t node_link_round_trip_ms(const struct node_link *link)
 bool node_link_is_verified(const struct node_link *link)
 {
     return node_link_is_up(link) && link->_peer.is_verified;
+}
+
+bool node_link_serves_idle_fetches(const struct node_link *link)
+{
+    return node_link_is_up(link) && link->_peer.serves_idle_fetches;
 }
 
 bool node_link_is_off(const struct node_link *link)

@@ -26,13 +26,14 @@ enum { NODE_LINK_HOST_SIZE = IO_HOST_SIZE };
 struct node_call {
     void (*done)(struct node_call *call); /* never inside node_link_request */
     int16_t api_key;
-    int16_t version_min;  /* below it the request would mean something else: ERR_UNSUPPORTED */
-    int16_t version_max;  /* 0: the highest that both nodes know */
-    int32_t timeout_ms;   /* without a byte of a response the connection ends; 0: waits for ever */
-    const void *request;  /* the API's struct; stays as it is until done() */
-    struct arena *arena;  /* takes the response */
-    enum err err;         /* in done() */
-    struct peer_call got; /* in done(), without an error: for peer_decode */
+    int16_t version_min;   /* below it the request would mean something else: ERR_UNSUPPORTED */
+    int16_t version_max;   /* 0: the highest that both nodes know */
+    int32_t timeout_ms;    /* without a byte of a response the connection ends; 0: waits for ever */
+    int32_t extra_wait_ms; /* as a peer_call's */
+    const void *request;   /* the API's struct; stays as it is until done() */
+    struct arena *arena;   /* takes the response */
+    enum err err;          /* in done() */
+    struct peer_call got;  /* in done(), without an error: for peer_decode */
     struct list _link;
     struct node_link *_owner;
 };
@@ -84,8 +85,9 @@ void node_link_rotate(struct node_link *link);
 void node_link_set_epoch(struct node_link *link, int64_t epoch);
 void node_link_request(struct node_link *link, struct node_call *call);
 bool node_link_is_up(const struct node_link *link);
-int64_t node_link_round_trip_ms(const struct node_link *link); /* of the network; 0 while it is not up */
-bool node_link_is_verified(const struct node_link *link);      /* it is up, and the node has confirmed its id */
+int64_t node_link_round_trip_ms(const struct node_link *link);    /* of the network; 0 while it is not up */
+bool node_link_is_verified(const struct node_link *link);         /* it is up, and the node has confirmed its id */
+bool node_link_serves_idle_fetches(const struct node_link *link); /* it is up, and the node has said so */
 bool node_link_is_off(const struct node_link *link); /* it has no connection, and is not opening or closing one */
 /* What that node has said of an API when it was connected to; highest -1: it does not serve it. */
 void node_link_range(const struct node_link *link, int16_t api_key, int16_t *lowest, int16_t *highest);

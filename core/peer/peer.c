@@ -179,7 +179,9 @@ static int64_t peer_stall_check_ns(const struct peer *peer)
     if (!peer->detects_stalls || list_empty(&peer->_calls))
         return INT64_MAX;
     int64_t sent_ns = CONTAINER_OF(peer->_calls.next, struct peer_call, _link)->_sent_ns;
-    int64_t first_ns = (sent_ns > peer->_heard_ns ? sent_ns : peer->_heard_ns) + STALL_FIRST_CHECK_NS;
+    /* Of the newest request, because one that follows an idle fetch ends its wait. */
+    int64_t extra_ns = CONTAINER_OF(peer->_calls.prev, struct peer_call, _link)->extra_wait_ms * NS_PER_MS;
+    int64_t first_ns = (sent_ns > peer->_heard_ns ? sent_ns : peer->_heard_ns) + STALL_FIRST_CHECK_NS + extra_ns;
     int64_t next_ns = peer->_stall_checked_ns + STALL_CHECK_NS;
     return first_ns > next_ns ? first_ns : next_ns;
 }
@@ -222,14 +224,16 @@ static void peer_check_address(struct peer *peer)
     peer_await_end_of_opening(peer);
 }
 
-/* The timer is only moved to an earlier time here. If it fires too early, it is started again. */
+/* A timer that is too early is moved only when it is about to fire. So a busy connection rarely moves it, and an idle
+ * one is not woken by it. */
 static void peer_watch(struct peer *peer)
 {
     int64_t deadline_ns = peer_deadline_ns(peer), check_ns = peer_stall_check_ns(peer);
     int64_t address_ns = peer_address_check_ns(peer);
     check_ns = address_ns < check_ns ? address_ns : check_ns;
     deadline_ns = check_ns < deadline_ns ? check_ns : deadline_ns;
-    if (io_timer_running(&peer->_timer) && peer->_timer.deadline_ns <= deadline_ns)
+    bool fires_soon = peer->state == PEER_UP && peer->_timer.deadline_ns - io_now_ns(peer->_io) < STALL_CHECK_NS;
+    if (io_timer_running(&peer->_timer) && peer->_timer.deadline_ns <= deadline_ns && !fires_soon)
         return;
     if (io_timer_start(peer->_io, &peer->_timer, deadline_ns) != ERR_OK)
         UNREACHABLE(); /* it runs, or has just fired: its place in the heap is there */
@@ -554,6 +558,7 @@ static void peer_agreed(struct peer_call *hello)
     peer_keep_versions(peer, &response);
     /* Apache Kafka 4.4's controllers accept any node id (ControllerApis), so only Ringmain's response is a proof. */
     peer->is_verified = has_named_node && peer_is_ringmain(peer, &response);
+    peer->serves_idle_fetches = response.ringmain_idle_fetches;
     arena_fini(&peer->_arena);
     if (!peer_protocol_uses_sasl(peer->endpoint.security) || peer->skips_login)
         peer_logged_in(peer, 0);

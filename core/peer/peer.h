@@ -37,6 +37,7 @@ struct peer_call {
     void (*done)(struct peer_call *call); /* the last use by the peer */
     struct arena *arena;                  /* takes the response's frame and what peer_decode makes of it */
     int32_t timeout_ms;                   /* without a byte of a response, the connection ends; 0: waits for ever */
+    int32_t extra_wait_ms;                /* an idle fetch's response is due so much later than others */
     enum err err;                         /* in done() */
     struct slice body; /* in done(): the response behind its header; none for a produce with acks=0 */
     int16_t api_key, version;
@@ -61,8 +62,9 @@ struct peer {
     const struct peer_security *security; /* NULL: only a PLAINTEXT endpoint can be reached */
     bool skips_login;                     /* it is up after ApiVersions, and will send no request */
 
-    enum peer_state state; /* to be read, as are the next two */
-    bool is_verified;      /* while it is up: the node is Ringmain and has confirmed its id and cluster */
+    enum peer_state state;    /* to be read, as are the next two */
+    bool is_verified;         /* while it is up: the node is Ringmain and has confirmed its id and cluster */
+    bool serves_idle_fetches; /* from up() on: its ApiVersions response has ringmain_idle_fetches */
     struct dialer dialer;
     struct io *_io;
     enum err _why; /* it is closing */

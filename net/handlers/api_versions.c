@@ -131,7 +131,7 @@ static bool make_usual(struct request *request, struct api_versions_answer *answ
         wire_writer_fini(&answer->body);
     wire_writer_init(&answer->body, io_mem(request->io));
     WIRE_DEFAULTS(api_versions_response_schema, &response);
-    response.ringmain_node = true;
+    response.ringmain_node = response.ringmain_idle_fetches = true;
     answer->kraft_version = quorum_kraft_version(quorum_of(request));
     bool made = fill_keys(request, &response) && fill_features(request, &response) &&
                 wire_encode(request->api->response, request->header.version, &response, &answer->body) == ERR_OK &&

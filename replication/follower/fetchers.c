@@ -133,6 +133,7 @@ static void following_schedule(struct following *following)
 {
     list_remove(&following->link);
     list_push_back(&following->leader->due, &following->link);
+    following->leader->has_new_partition |= following->leader->extra_wait_ms > 0; /* ends an idle fetch */
     leader_schedule(following->leader);
 }
 
@@ -524,6 +525,7 @@ static void leader_send_fetch(struct io_hook *hook)
                                       .version_min = 13,
                                       .version_max = fetch_version(fetchers_image(fetchers)),
                                       .timeout_ms = fetchers_image(fetchers)->config->replica_socket_timeout_ms,
+                                      .extra_wait_ms = leader->extra_wait_ms,
                                       .request = &leader->request,
                                       .arena = &leader->memory->arena};
     node_link_request(&leader->node, &leader->call);

@@ -10,7 +10,8 @@
  * gets more bytes in each fetch (fetch_size.c).
  *
  * A partition that is backing off after an error is left out. With a fetch session (KIP-227), a request lists only the
- * partitions that have changed, so an idle partition costs nothing.
+ * partitions that have changed, so an idle partition costs nothing. If all are idle, the fetch waits longer
+ * (idle_fetch.c).
  *
  * What follows from the leader's response for a partition (Kafka's AbstractFetcherThread):
  *   records, or none       they are appended, and the high watermark is updated

@@ -66,6 +66,7 @@ struct leader {
     int64_t round_trip_ns;                   /* the quickest response on this connection; 0: not measured yet */
     int64_t interrupt_ns;                    /* when `interrupt` was sent */
     int size_doublings;                      /* fetch_size.c */
+    int32_t extra_wait_ms;                   /* idle_fetch.c: of the last fetch; 0: it was no idle fetch */
     struct arena request_arena;
     struct fetch_memory *memory;
     struct node_call call, interrupt;
@@ -116,6 +117,9 @@ int plan_fetch(struct leader *leader, int64_t *pause_until_ns);
 /* fetch_size.c. The second takes the bytes of records in a response, and those of its largest partition. */
 int32_t fetch_size_of(const struct following *following);
 void fetch_size_adjust(struct leader *leader, int64_t total_bytes, int64_t largest_bytes);
+
+/* idle_fetch.c: how much longer than replica.fetch.wait.max.ms the next fetch may wait. Before it is planned. */
+int32_t idle_fetch_extra_wait_ms(const struct leader *leader);
 
 /* slow_partitions.c. If the first returns true, the leader will be scheduled again. */
 bool slow_partitions_delay_fetch(struct leader *leader);

@@ -124,6 +124,7 @@ int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
     size_t count = 0;
     if (leader->session_epoch == 0)
         list_splice(&leader->due, &leader->settled);
+    leader->extra_wait_ms = idle_fetch_extra_wait_ms(leader);
     LIST_EACH(link, &leader->due)
     count++;
     arena_reset(&leader->request_arena);
@@ -146,6 +147,7 @@ int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
     request->replica_id = request->replica_state.replica_id = leader->fetchers->options.node_id;
     request->replica_state.replica_epoch = *leader->fetchers->options.broker_epoch;
     request->max_wait_ms = plan_wait_ms(&plan, slow_partitions_max_wait_ms(leader, config->replica_fetch_wait_max_ms));
+    request->max_wait_ms += leader->extra_wait_ms;
     request->min_bytes = config->replica_fetch_min_bytes;
     request->max_bytes = config->replica_fetch_response_max_bytes;
     request->session_id = leader->session_id;

@@ -252,15 +252,17 @@ static void costs_count_slow_drives(struct costs *costs)
                  (double)(costs_turn_count(costs) - before) / BATCHES, 100);
 }
 
-/* What remains is heartbeats, and the image that the active controller publishes for each no-op record. */
+/* What remains is idle fetches, polls for the watchdog, heartbeats and the replication of no-op records. */
 static void costs_count_idle(struct costs *costs)
 {
-    enum { SECONDS = 5 };
-    sim_run_for(costs->sim, 3 * NS_PER_SECOND);
-    uint64_t before = costs_message_count(costs);
+    enum { SECONDS = 12 };
+    sim_run_for(costs->sim, 10 * NS_PER_SECOND);
+    uint64_t messages = costs_message_count(costs), turns = costs_turn_count(costs);
     sim_run_for(costs->sim, SECONDS * NS_PER_SECOND);
-    costs_report(costs, "messages for each shard and second without load",
-                 (double)(costs_message_count(costs) - before) / SECONDS / COSTS_NODES / costs->shards, 8);
+    costs_report(costs, "messages for each node and second without load",
+                 (double)(costs_message_count(costs) - messages) / SECONDS / COSTS_NODES, 45);
+    costs_report(costs, "event loop iterations for each node and second without load",
+                 (double)(costs_turn_count(costs) - turns) / SECONDS / COSTS_NODES, 160 + 8 * costs->shards);
 }
 
 int costs_run(void)

@@ -59,7 +59,7 @@ static void say_versions(struct sim_far *far, struct api_versions_response *resp
                 .api_key = key, .min_version = api->lowest, .max_version = highest_of(far, api)};
     }
     response->api_keys.count = count;
-    response->ringmain_node = !far->is_apache;
+    response->ringmain_node = response->ringmain_idle_fetches = !far->is_apache;
 }
 
 static void connection_take(struct sim_far_connection *connection, struct slice frame)

@@ -97,6 +97,7 @@ bool fetch_watches_open(struct fetch *fetch, size_t partition_count) MUST_CHECK;
 bool fetch_watches_attach(struct fetch *fetch, struct fetch_part *part) MUST_CHECK;
 bool fetch_watches_collect(struct fetch *fetch) MUST_CHECK; /* idle partitions that have changed become parts */
 bool fetch_part_is_idle(const struct fetch *fetch, const struct fetch_part *part); /* its session may skip it */
+void fetch_watches_note_wait(struct fetch *fetch); /* before each wait; it may move the deadline forward */
 void fetch_watches_close(struct fetch *fetch);
 
 /* fetch_read.c */

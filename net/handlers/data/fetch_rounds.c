@@ -209,6 +209,7 @@ static void fetch_relist_stale_watches(struct fetch *fetch)
 static void fetch_wait(struct fetch *fetch, int64_t missing_bytes)
 {
     struct request *request = fetch->request;
+    fetch_watches_note_wait(fetch);
     fetch->timer.fire = fetch_timed_out;
     if (io_timer_start(request->io, &fetch->timer, fetch->deadline_ns) != ERR_OK) {
         fetch_answer(fetch);

@@ -2,6 +2,7 @@
  * partitions that are idle, for as long as its fetches are the only ones that collect the connection's changes.
  * Consumers' connections keep their watches only within a budget, and otherwise start again with each fetch. */
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "net/conn/conn_watch.h"
 #include "net/handlers/authorize.h"
 #include "net/handlers/data/fetch.h"
@@ -153,8 +154,26 @@ bool fetch_part_is_idle(const struct fetch *fetch, const struct fetch_part *part
     return read_watch_is_current(part->watch, &part->read);
 }
 
+/* A follower's fetch that lists no partition may wait longer than replica.fetch.wait.max.ms, and then stands for a
+ * series of ordinary fetches: the follower counts as fetching meanwhile, and a change is reported within that time. */
+void fetch_watches_note_wait(struct fetch *fetch)
+{
+    if (fetch->replica_id < 0 || fetch->message.topics.count > 0)
+        return;
+    int64_t now_ns = io_now_ns(fetch->request->io);
+    int64_t usual_ns = fetch->request->shard->image->config->replica_fetch_wait_max_ms * NS_PER_MS;
+    if (fetch->deadline_ns <= now_ns + usual_ns)
+        return;
+    if (fetch->count > 0)
+        fetch->deadline_ns = now_ns + usual_ns;
+    atomic_store_explicit(&fetch->watches->used_ns, fetch->deadline_ns - usual_ns, memory_order_relaxed);
+}
+
 void fetch_watches_close(struct fetch *fetch)
 {
+    int64_t now_ns = io_now_ns(fetch->request->io);
+    if (fetch->watches != NULL && atomic_load_explicit(&fetch->watches->used_ns, memory_order_relaxed) > now_ns)
+        atomic_store_explicit(&fetch->watches->used_ns, now_ns, memory_order_relaxed);
     if (fetch->connection == NULL)
         watch_set_close(fetch->watches);
     else if (fetch->watches != NULL && fetch->replica_id < 0)

@@ -39,7 +39,8 @@ WIRE_STRUCT(api_versions_response_finalized_feature_key, API_VERSIONS_RESPONSE_F
     ONE(M, i64, finalized_features_epoch, 3, LAST, NEVER, 1, -1)                                \
     MANY(M, api_versions_response_finalized_feature_key, finalized_features, 3, LAST, NEVER, 2) \
     ONE(M, bool, zk_migration_ready, 3, LAST, NEVER, 3, 0)                                      \
-    ONE(M, bool, ringmain_node, 5, LAST, NEVER, 1000, 0) /* not Kafka's, which ignores unknown tags */
+    ONE(M, bool, ringmain_node, 5, LAST, NEVER, 1000, 0) /* not Kafka's, which ignores unknown tags */ \
+    ONE(M, bool, ringmain_idle_fetches, 5, LAST, NEVER, 1001, 0) /* replication/follower/idle_fetch.c */
 WIRE_STRUCT(api_versions_response, API_VERSIONS_RESPONSE)
 
 WIRE_SCHEMA(api_versions_response, ApiVersionsResponse, 18, 0, 5, 3)

@@ -26,6 +26,7 @@ static struct fetch_seen {
     int64_t offsets[PARTITIONS]; /* -1: not named */
 } fetches[FETCHES_MAX];
 static int fetch_count, list_count;
+static int empty_count; /* so many fetches are answered although there is nothing to say */
 static int64_t far_end; /* -1: it does not say */
 
 static void note_fetch(const struct fetch_request *request)
@@ -77,7 +78,7 @@ static bool far_gives(const struct sim_far_question *asked, struct fetch_respons
     response->session_id = SESSION;
     response->responses.items = of;
     response->responses.count = of->partitions.count > 0;
-    return of->partitions.count > 0 || request->session_epoch == 0;
+    return of->partitions.count > 0 || request->session_epoch == 0 || empty_count-- > 0;
 }
 
 static bool far_tells_offset(const struct sim_far_question *asked, struct list_offsets_response *response)
@@ -161,7 +162,7 @@ static int open_all(void **state)
     arena_init(&handler.arena, test_mem(), 64 << 20);
     topic = handler_topic("followed", PARTITIONS, NULL); /* before there is another broker that could get it */
     memset(sayings, 0, sizeof sayings);
-    fetch_count = list_count = 0;
+    fetch_count = list_count = empty_count = 0;
     far_end = 0;
     far = (struct sim_far){.answer = far_answer};
     sim_far_open(&far, sim_broker_other_io(&handler.host), 9092);
@@ -494,6 +495,66 @@ static void no_fetch_is_sent_beside_an_unwritten_response_while_memory_is_short(
     assert_int_equal(last_fetch()->max_wait_ms, 500);
 }
 
+static int32_t wait_after_empty_responses(void)
+{
+    static int32_t replicas[] = {1, FAR};
+    static struct uuid directories[2];
+    static struct meta_record record;
+    meta_record_init(&record, META_PARTITION_CHANGE);
+    record.partition_change.topic_id = topic.id;
+    record.partition_change.partition_id = 0;
+    record.partition_change.replicas.items = record.partition_change.isr.items = replicas;
+    record.partition_change.replicas.count = record.partition_change.isr.count = 2;
+    record.partition_change.directories.items = directories;
+    record.partition_change.directories.count = 2;
+    handler_commit(&record);
+    empty_count = 8;
+    due(0, KAFKA_ERROR_NONE, 0);
+    lead(0, FAR);
+    pass(200);
+    assert_true(empty_count <= 0);
+    return last_fetch()->max_wait_ms;
+}
+
+static void fetches_wait_longer_while_nothing_changes(void **state)
+{
+    far_end = 1;
+    assert_int_equal(wait_after_empty_responses(), 2000);
+    for (int i = 1; i < fetch_count; i++)
+        assert_true(fetches[i].max_wait_ms <= (fetches[i].named > 0 ? 500 : 2 * fetches[i - 1].max_wait_ms));
+}
+
+static void a_change_of_a_followed_partition_interrupts_an_idle_fetch(void **state)
+{
+    far_end = 1;
+    assert_int_equal(wait_after_empty_responses(), 2000);
+    const struct shard *shard = &handler.host.broker->shards[io_shard(partition_io(follower(0)))];
+    const struct leader *leader = following_find(shard->fetchers, topic.id, 0)->leader;
+    assert_false(leader->is_interrupting);
+    static int32_t isr[] = {FAR};
+    static struct meta_record record;
+    meta_record_init(&record, META_PARTITION_CHANGE);
+    record.partition_change.topic_id = topic.id;
+    record.partition_change.partition_id = 0;
+    record.partition_change.isr.items = isr;
+    record.partition_change.isr.count = 1;
+    int64_t before_ns = leader->interrupt_ns;
+    handler_commit(&record);
+    assert_true(leader->interrupt_ns > before_ns);
+}
+
+static void fetches_do_not_wait_longer_while_a_high_watermark_is_outstanding(void **state)
+{
+    assert_int_equal(wait_after_empty_responses(), 500);
+}
+
+static void fetches_do_not_wait_longer_at_apache_kafka(void **state)
+{
+    far_end = 1;
+    far.is_apache = true;
+    assert_int_equal(wait_after_empty_responses(), 500);
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
@@ -512,6 +573,10 @@ int main(void)
         TEST(records_stay_in_memory_while_they_are_written_and_the_leader_changes),
         TEST(a_slow_partition_is_left_out_of_short_fetches),
         TEST(no_fetch_is_sent_beside_an_unwritten_response_while_memory_is_short),
+        TEST(fetches_wait_longer_while_nothing_changes),
+        TEST(a_change_of_a_followed_partition_interrupts_an_idle_fetch),
+        TEST(fetches_do_not_wait_longer_while_a_high_watermark_is_outstanding),
+        TEST(fetches_do_not_wait_longer_at_apache_kafka),
         TEST(the_fetcher_of_an_unregistered_broker_is_freed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -252,6 +252,49 @@ static void an_idle_replica_is_as_recent_as_its_sessions_last_fetch(void **state
     assert_int_equal(in_sync(6), 2);
 }
 
+static void send_idle_fetch(void)
+{
+    struct fetch_request request;
+    make_fetch(&follower, 5000, &request);
+    request.topics.count = 0;
+    assert_int_equal(client_send(&handler.client, CLIENT_ANY_BROKER, API_FETCH, &request), ERR_OK);
+}
+
+static void a_follower_counts_as_fetching_until_its_idle_fetch_returns(void **state)
+{
+    struct produce_response response;
+    send_idle_fetch();
+    pass(3 * LAG_MS);
+    send_beside(5);
+    assert_int_equal(client_receive(&handler.client, 1, &response, &handler.arena), ERR_OK);
+    pass(LAG_MS * 2 / 3);
+    assert_int_equal(in_sync(5), 2);
+    pass(LAG_MS);
+    send_beside(6);
+    pass(LAG_MS * 2 / 3);
+    assert_int_equal(in_sync(5), 1);
+    assert_int_equal(in_sync(6), 1);
+}
+
+static void an_idle_fetch_reports_a_new_start_within_the_usual_wait(void **state)
+{
+    struct delete_records_request_delete_records_partition partition = {.partition_index = 3, .offset = 1};
+    struct delete_records_request_delete_records_topic of = {.name = topic.name, .partitions = {&partition, 1}};
+    struct delete_records_request request = {.topics = {&of, 1}};
+    struct fetch_response response;
+    produce(3);
+    assert_all_idle();
+    send_idle_fetch();
+    pass(1000);
+    int64_t begin_ms = now_ms();
+    assert_int_equal(client_know(&handler.client, 1, SLICE_LITERAL("10.0.0.1"), 9092), ERR_OK);
+    assert_int_equal(client_send(&handler.client, 1, API_DELETE_RECORDS, &request), ERR_OK);
+    assert_int_equal(client_receive(&handler.client, CLIENT_ANY_BROKER, &response, &handler.arena), ERR_OK);
+    assert_int_equal(take_answer(&follower, &response), KAFKA_ERROR_NONE);
+    assert_int_equal(follower.starts[3], 1);
+    assert_in_range(now_ms() - begin_ms, 0, 600);
+}
+
 static void the_idle_fetches_of_a_closed_connection_still_count(void **state)
 {
     for (int64_t until_ms = now_ms() + 3 * (int64_t)LAG_MS; now_ms() < until_ms;)
@@ -321,6 +364,8 @@ int main(void)
         TEST(records_of_all_partitions_between_two_fetches_come),
         TEST(a_new_start_is_told),
         TEST(an_idle_replica_is_as_recent_as_its_sessions_last_fetch),
+        TEST(a_follower_counts_as_fetching_until_its_idle_fetch_returns),
+        TEST(an_idle_fetch_reports_a_new_start_within_the_usual_wait),
         TEST(the_idle_fetches_of_a_closed_connection_still_count),
         TEST(two_sessions_of_one_follower_both_get_a_record),
         TEST(a_fetch_with_an_earlier_broker_epoch_is_refused_for_idle_partitions_too),
