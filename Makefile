@@ -73,9 +73,10 @@ SIM_SRC  := $(sort $(shell find tests/sim -name '*.c' 2>/dev/null))
 SIM_BIN  := $(if $(SIM_SRC),$(BUILD)/tests/sim/sim)
 SUPPORT  := $(patsubst %.c,$(BUILD)/%.o,$(sort $(shell find tests/support -name '*.c' 2>/dev/null)))
 
-# The tests of io need little else, and ThreadSanitizer runs only those.
-ifeq ($(SAN) $(T),thread unit/io/)
-OBJECTS  := $(filter $(BUILD)/io/% $(BUILD)/core/config/%,$(OBJECTS))
+# The tests that CI runs under ThreadSanitizer need only a small part of the library.
+ifneq ($(filter thread:unit/io/ thread:journal/threads_test thread:partition/watch_test,$(SAN):$(T)),)
+THREADED := io/% core/config/% core/journal/% core/partition/watch.o core/wire/crc32c.o
+OBJECTS  := $(filter $(addprefix $(BUILD)/,$(THREADED)),$(OBJECTS))
 SUPPORT  := $(filter %/filter.o %/test_mem.o %/test_certificates.o,$(SUPPORT))
 endif
 

@@ -8,6 +8,7 @@ shift
 . tests/support/totals.sh
 ci="tidy restarts sanitizers faults epoll conformance clusters packaging tuning peers instrumented cross benchmark"
 rest="more_conformance more_clusters more_packaging more_peers more_cross aged balancer chaos fuzz suites mutations old_kernel arm64_kernel kernel_tls"
+threaded="unit/io/ journal/threads_test partition/watch_test" # for ThreadSanitizer; the Makefile names them too
 
 part_tidy() { step clang-tidy 600 tests/lint/tidy.sh; }
 
@@ -22,9 +23,11 @@ part_restarts() { # these measure times, so nothing runs beside them
 
 # Runs in the background with the processor time that the next parts leave, so it has only tests that use virtual time.
 part_sanitizers() {
-    local folder walk
+    local folder walk tests
     nice -n 19 tests/fuzz/run.sh build >/dev/null 2>&1 # the part "instrumented" reports errors of these two builds
-    nice -n 19 make -s -j"$(nproc)" SAN=thread T=unit/io/ unit-programs >/dev/null 2>&1
+    for tests in $threaded; do
+        nice -n 19 make -s -j"$(nproc)" SAN=thread T="$tests" unit-programs >/dev/null 2>&1
+    done
     touch "$logs/built"
     step "build, SAN=address" 2400 nice -n 19 make -s -j"$(nproc)" SAN=address tests || return # with UBSan
     for folder in tests/unit/*/; do
@@ -81,7 +84,10 @@ part_instrumented() { # the differential test mostly waits, so it runs at the sa
     run "fuzz smoke" 900 tests/fuzz/run.sh 5
     wait # also for the part "sanitizers"; the tests of io need the locked memory that brokers use
     run "tests/unit/io/, SAN=address" 1500 make -s -j"$(nproc)" SAN=address T=unit/io/ unit
-    run "tests/unit/io/, SAN=thread" 600 make -s -j"$(nproc)" SAN=thread T=unit/io/ unit
+    local tests
+    for tests in $threaded; do
+        run "$tests, SAN=thread" 600 make -s -j"$(nproc)" SAN=thread T="$tests" unit
+    done
 }
 
 part_conformance() ( # meanwhile the previous release is built and clients are installed; the scenarios that use them report a failure
