@@ -51,8 +51,12 @@ struct journal_member {
     struct journal_place needed; /* not after the oldest block that one of its logs needs */
     uint64_t wake_bytes;         /* it is notified when written_bytes reaches this, to flush logs while it is idle */
     int shard, source_count;
-    uint8_t awaited_writes; /* a bit for each of writes[] that has entries of it */
-    bool is_notified;       /* its message is on the way */
+    uint8_t awaited_writes;  /* a bit for each of writes[] whose completion it is notified of */
+    uint8_t deferred_writes; /* likewise for those with entries of it that need no message */
+    bool is_notified;        /* its message is on the way */
+    /* The last block with such entries that became durable without a message, and when it did. */
+    uint64_t deferred_number;
+    int64_t deferred_ns;
 };
 
 struct journal_ring {
@@ -124,8 +128,9 @@ struct journal {
     struct journal_write *sealed;             /* journal_unlock submits these */
     int submitted_count;                      /* its writes whose done() has not run */
     struct io_check check;
-    struct io_hook begin_hook, send_hook;
+    struct io_hook begin_hook, send_hook, report_hook;
     struct io_timer begin, lazy, pause, reclaim;
+    int64_t report_delay_ns;
 
     struct list sources; /* by their oldest block */
     int source_count;
@@ -141,6 +146,12 @@ struct journal {
 static inline void journal_lock(const struct journal *journal)
 {
     lock_acquire(&journal->ring->lock);
+}
+
+static inline uint8_t journal_write_bit(uint64_t number)
+{
+    _Static_assert(JOURNAL_WRITES <= 8, "awaited_writes has a bit for each");
+    return (uint8_t)(1u << number % JOURNAL_WRITES);
 }
 
 static inline bool journal_has_marks(const struct journal *journal)
@@ -167,6 +178,8 @@ void journal_send_after_pause(struct io_timer *timer);
 /* notify.c. The caller of a ring_notify function is not notified itself, and calls journal_catch_up. */
 void ring_notify_all(struct journal *journal);
 void ring_notify_waiting(struct journal *journal, uint8_t durable_writes); /* and those that should flush logs */
+void ring_subscribe(struct journal *journal, struct journal_source *source, uint64_t number, size_t length);
+void journal_report_deferred(struct io_hook *hook);
 void journal_notified(struct io_msg *msg, struct io *io);
 void journal_catch_up(struct journal *journal); /* takes over the ring's state, and calls written() */
 bool journal_reserve_mark(struct journal *journal) MUST_CHECK;

@@ -207,6 +207,18 @@ static void ring_check(const struct journal_ring *ring)
     ASSERT(!ring->is_cleared || (in_flight == 0 && source_count == 0));
 }
 
+/* The shard will be told when a block is durable, unless a log has deferred that. Then its timer tells it. */
+static void ring_check_marks(const struct journal *journal)
+{
+    for (uint32_t i = journal->first_mark; i != journal->next_mark; i++) {
+        const struct journal_mark *mark = journal_mark_at(journal, i);
+        bool is_awaited = mark->number >= journal->ring->first_pending &&
+                          (journal->member->awaited_writes & journal_write_bit(mark->number)) != 0;
+        bool may_be_deferred = mark->source == NULL || mark->source->_deferred_number != 0;
+        ASSERT(is_awaited || (may_be_deferred && io_timer_running(&journal->lazy)));
+    }
+}
+
 static void journal_check(const struct io_check *check)
 {
     const struct journal *journal = CONTAINER_OF(check, const struct journal, check);
@@ -225,10 +237,8 @@ static void journal_check(const struct io_check *check)
         since = source->_since;
         source_count++;
     }
-    if (journal_has_marks(journal) && !member->is_notified) { /* it will be told when its oldest block is durable */
-        uint64_t number = journal_mark_at(journal, journal->first_mark)->number;
-        ASSERT(number >= ring->first_pending && (member->awaited_writes >> number % JOURNAL_WRITES & 1) != 0);
-    }
+    if (!member->is_notified && !io_hook_armed(&journal->report_hook))
+        ring_check_marks(journal);
     lock_release(&journal->ring->lock);
     ASSERT(source_count == journal->source_count && journal->flush_requests >= 0 && journal->sealed == NULL);
 }
@@ -338,6 +348,7 @@ static enum err journal_add_member(struct io *io, struct journal_ring *ring, str
                                 .check.run = journal_check,
                                 .begin_hook.run = open_after_delay,
                                 .send_hook.run = journal_send_due,
+                                .report_hook.run = journal_report_deferred,
                                 .begin.fire = open_begin,
                                 .lazy.fire = journal_send_lazy,
                                 .pause.fire = journal_send_after_pause,
@@ -378,6 +389,7 @@ void journal_close(struct journal *journal)
     ASSERT(!journal_is_busy(journal) && list_empty(&journal->sources));
     io_check_stop(&journal->check);
     io_hook_stop(&journal->begin_hook);
+    io_hook_stop(&journal->report_hook);
     io_timer_stop(io, &journal->begin);
     io_timer_stop(io, &journal->lazy);
     io_timer_stop(io, &journal->reclaim);

@@ -79,7 +79,8 @@ struct journal_source {
     uint32_t _adds, _flushed_adds;
     uint64_t _mark_number; /* the block for which the shard's mark _mark is this source's */
     uint32_t _mark;
-    bool _is_flush_requested, _is_flushing;
+    uint64_t _deferred_number; /* its oldest block for which the shard may get no message; 0: none */
+    bool _is_deferred, _is_flush_requested, _is_flushing;
 };
 void journal_source_init(struct journal_source *source, struct uuid topic_id, int32_t partition);
 
@@ -99,6 +100,13 @@ void journal_commit(struct journal *journal);
 /* No request waits yet, but one may soon: the block is submitted within JOURNAL_SOON_NS. */
 enum { JOURNAL_SOON_NS = 5000000 };
 void journal_commit_soon(struct journal *journal);
+/* Nobody needs written() yet, so no message wakes the shard for the next entries of this log. They are submitted as
+ * usual, and reported with the shard's other entries or within JOURNAL_LAZY_NS. */
+void journal_defer_reports(struct journal_source *source);
+/* Ends that. What is durable already is reported in this iteration, but not inside this call. */
+void journal_resume_reports(struct journal *journal, struct journal_source *source);
+/* Inside written(): for how long, at least, the report was deferred after the write had completed. Otherwise 0. */
+int64_t journal_report_delay_ns(const struct journal *journal);
 /* Called before and after an fsync of the log. whole: it succeeded and covered all segments. */
 void journal_flush_begins(struct journal *journal, struct journal_source *source);
 void journal_flush_ended(struct journal *journal, struct journal_source *source, bool whole);

@@ -3,7 +3,12 @@
  *   the shard that sees a write complete: ring_notify_waiting -> one message to each other shard with entries in it
  *   each of them, and that shard itself:  journal_catch_up -> written() for the marks of durable blocks
  *
- * A message carries nothing. Its receiver reads the ring, so one message stands for all blocks until then. */
+ * A message carries nothing. Its receiver reads the ring, so one message stands for all blocks until then.
+ *
+ * Entries whose reports are deferred cause no message. Their shard reads the ring when it needs to know:
+ *
+ *   journal_resume_reports -> journal_report_deferred, for blocks that are durable
+ *                          -> a message as above, for those that are not */
 #include "core/journal/internal.h"
 
 static void ring_notify(struct journal *sender, struct journal_member *member)
@@ -24,6 +29,11 @@ void ring_notify_waiting(struct journal *journal, uint8_t durable_writes)
 {
     struct journal_ring *ring = journal->ring;
     for (struct journal_member *member = ring->members; member < ring->members + ring->member_count; member++) {
+        if ((member->deferred_writes & ~member->awaited_writes & durable_writes) != 0) {
+            member->deferred_number = ring->first_pending - 1;
+            member->deferred_ns = io_now_ns(journal->io);
+        }
+        member->deferred_writes &= (uint8_t)~durable_writes;
         if ((member->awaited_writes & durable_writes) == 0 && !ring_wants_flushes(ring, member))
             continue;
         member->awaited_writes &= (uint8_t)~durable_writes;
@@ -61,14 +71,68 @@ void journal_catch_up(struct journal *journal)
     journal->state = ring->state;
     journal->err = ring->err;
     journal->is_cleared = ring->is_cleared;
+    uint64_t deferred_number = journal->member->deferred_number;
+    int64_t delay_ns = io_now_ns(journal->io) - journal->member->deferred_ns;
     journal_unlock(journal);
-    while (journal_has_marks(journal) && journal_mark_at(journal, journal->first_mark)->number < first_pending)
+    while (journal_has_marks(journal) && journal_mark_at(journal, journal->first_mark)->number < first_pending) {
+        bool is_late = delay_ns > 0 && journal_mark_at(journal, journal->first_mark)->number <= deferred_number;
+        journal->report_delay_ns = is_late ? delay_ns : 0;
         journal_report_mark(journal, ERR_OK);
+    }
+    journal->report_delay_ns = 0;
     while (journal_has_marks(journal) && journal->state == JOURNAL_DISABLED)
         journal_report_mark(journal, journal->err);
     if (!journal_has_marks(journal))
         io_timer_stop(journal->io, &journal->lazy);
     journal_reclaim_soon(journal);
+}
+
+/* ---- deferred reports -------------------------------------------------------------------------------------------- */
+
+void journal_defer_reports(struct journal_source *source)
+{
+    source->_is_deferred = true;
+}
+
+/* A mark without records is always awaited. So is a log with many pending bytes: they count until they are reported,
+ * and would make it bypass the journal although the drive keeps up. */
+void ring_subscribe(struct journal *journal, struct journal_source *source, uint64_t number, size_t length)
+{
+    if (!source->_is_deferred || length == 0 ||
+        source->pending_bytes + (int64_t)length > journal_bypass_bytes(journal) / 4) {
+        journal->member->awaited_writes |= journal_write_bit(number);
+        return;
+    }
+    journal->member->deferred_writes |= journal_write_bit(number);
+    if (source->_deferred_number == 0 || source->pending_bytes == 0)
+        source->_deferred_number = number;
+}
+
+/* Under the lock, a block is either durable or still going to notify the shard. */
+void journal_resume_reports(struct journal *journal, struct journal_source *source)
+{
+    uint64_t oldest = source->_deferred_number;
+    source->_is_deferred = false;
+    source->_deferred_number = 0;
+    if (oldest == 0 || source->pending_bytes == 0)
+        return;
+    journal_lock(journal);
+    uint64_t first_pending = journal->ring->first_pending;
+    for (uint64_t number = oldest > first_pending ? oldest : first_pending; number <= source->_mark_number; number++)
+        journal->member->awaited_writes |= journal->member->deferred_writes & journal_write_bit(number);
+    journal_unlock(journal);
+    if (oldest < first_pending)
+        io_at_turn_end(journal->io, &journal->report_hook);
+}
+
+void journal_report_deferred(struct io_hook *hook)
+{
+    journal_catch_up(CONTAINER_OF(hook, struct journal, report_hook));
+}
+
+int64_t journal_report_delay_ns(const struct journal *journal)
+{
+    return journal->report_delay_ns;
 }
 
 /* ---- the queue of marks ------------------------------------------------------------------------------------------ */

@@ -3,7 +3,7 @@
  *
  *   a shard with a request that waits, at the end of its iteration    journal_commit -> journal_send_due
  *   the shard whose write has just completed                          journal_write_done -> journal_send_due
- *   that shard again, after the pause                                 journal_send_after_pause
+ *   that shard or one that waits for the block, after the pause       journal_send_after_pause
  *   any shard whose entries have waited for JOURNAL_LAZY_NS           journal_send_lazy
  *
  * A block is durable when it and all earlier blocks are written. */
@@ -19,12 +19,6 @@ enum { OVERFLOW_NS = 1000000000 };
 static struct journal_write *ring_write_of(struct journal_ring *ring, uint64_t number)
 {
     return &ring->writes[number % JOURNAL_WRITES];
-}
-
-static uint8_t write_bit(uint64_t number)
-{
-    _Static_assert(JOURNAL_WRITES <= 8, "awaited_writes has a bit for each");
-    return (uint8_t)(1u << number % JOURNAL_WRITES);
 }
 
 static bool write_is_unused(const struct journal_write *write)
@@ -111,7 +105,7 @@ static uint64_t ring_add(struct journal *journal, struct journal_source *source,
         memcpy(write->data + write->length, pieces[i].data, pieces[i].length);
         write_extend(write, pieces[i].length);
     }
-    journal->member->awaited_writes |= write_bit(write->number);
+    ring_subscribe(journal, source, write->number, item->length);
     if (count > 0)
         ring_add_source(journal, source, write);
     return write->number;
@@ -131,8 +125,10 @@ static bool journal_add_entry(struct journal *journal, struct journal_source *so
         return false;
     journal_note_entry(journal, source, number, &item);
     if (!io_timer_running(&journal->lazy) &&
-        io_timer_start(journal->io, &journal->lazy, io_now_ns(journal->io) + JOURNAL_LAZY_NS) != ERR_OK)
+        io_timer_start(journal->io, &journal->lazy, io_now_ns(journal->io) + JOURNAL_LAZY_NS) != ERR_OK) {
+        journal_resume_reports(journal, source);
         journal_commit(journal);
+    }
     return true;
 }
 
@@ -229,6 +225,17 @@ void journal_unlock(struct journal *journal)
     }
 }
 
+static bool ring_is_awaited_by(const struct journal_ring *ring, const struct journal *journal)
+{
+    return (journal->member->awaited_writes & journal_write_bit(ring->filling->number)) != 0;
+}
+
+/* The shard that submits a block needs no message when it is durable, so one that waits for it is preferred. */
+static bool ring_wants_timer_of(const struct journal_ring *ring, const struct journal *journal)
+{
+    return ring->pausing == NULL || (ring_is_awaited_by(ring, journal) && !ring_is_awaited_by(ring, ring->pausing));
+}
+
 /* True: the completion of a write, or a shard's timer, tries again. */
 static bool ring_lingers(struct journal *journal)
 {
@@ -240,7 +247,7 @@ static bool ring_lingers(struct journal *journal)
         return true;
     if (now_ns >= until_ns)
         return false;
-    if (ring->pausing == NULL && io_timer_start(journal->io, &journal->pause, until_ns) == ERR_OK)
+    if (ring_wants_timer_of(ring, journal) && io_timer_start(journal->io, &journal->pause, until_ns) == ERR_OK)
         ring->pausing = journal;
     return ring->pausing != NULL;
 }
@@ -268,7 +275,11 @@ void journal_send_due(struct io_hook *hook)
 void journal_send_after_pause(struct io_timer *timer)
 {
     struct journal *journal = CONTAINER_OF(timer, struct journal, pause);
-    io_at_turn_end(journal->io, &journal->send_hook);
+    journal_lock(journal);
+    bool is_its_pause = journal->ring->pausing == journal;
+    journal_unlock(journal);
+    if (is_its_pause)
+        io_at_turn_end(journal->io, &journal->send_hook);
 }
 
 void journal_commit(struct journal *journal)
@@ -302,7 +313,7 @@ static void ring_acknowledge(struct journal *journal)
         ASSERT(ring->tail.number <= write->needed.number && write->needed.number <= write->number);
         ring->tail = write->needed;
         write->state = WRITE_FREE;
-        durable_writes |= write_bit(write->number);
+        durable_writes |= journal_write_bit(write->number);
     }
     ring_notify_waiting(journal, durable_writes);
 }

@@ -211,6 +211,9 @@ bool log_completed_segment(struct log *log);
 /* The same in the shortest way there is: by the journal where what was appended is in it, else by a flush. */
 void log_commit(struct log *log);
 void log_commit_soon(struct log *log); /* the journal within milliseconds; no flush for its sake */
+/* While this is set, the durable offset may move some milliseconds after the journal has written the records. */
+void log_defer_reports(struct log *log, bool defers);
+int64_t log_report_delay_ns(const struct log *log); /* inside moved(): by how much this call was deferred */
 void log_await(struct log *log); /* somebody waits for what comes now: better in the journal than flushed later */
 void log_flush_unjournaled(struct log *log);  /* unless it is flushed, or the journal will have it flushed */
 bool log_is_journaled(const struct log *log); /* all of it is flushed or in the journal, if only on its way */

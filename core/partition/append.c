@@ -172,6 +172,8 @@ void partition_log_moved(struct log_listener *listener)
 {
     struct partition *partition = CONTAINER_OF(listener, struct partition, _listener);
     partition_flushed(partition);
+    if (partition->replicas != NULL && log_report_delay_ns(partition->log) > 0) /* the followers came later */
+        partition_note_durable_appends(partition);
     partition_update_high_watermark(partition);
     partition_complete_appends(partition);
     if (partition->replicas != NULL)

@@ -153,7 +153,8 @@ void partition_flushed(struct partition *partition)
 {
     struct partition_context *context = partition->_context;
     if (partition->_flush.started_ns > 0) {
-        metrics_time(context->metrics, METRIC_TIME_FLUSH, io_now_ns(context->io) - partition->_flush.started_ns);
+        int64_t took_ns = io_now_ns(context->io) - log_report_delay_ns(partition->log) - partition->_flush.started_ns;
+        metrics_time(context->metrics, METRIC_TIME_FLUSH, took_ns > 0 ? took_ns : 0);
         partition->_flush.started_ns = log_is_flushing(partition->log) ? io_now_ns(context->io) : 0;
     }
     if (log_durable_offset(partition->log) == log_end_offset(partition->log)) {

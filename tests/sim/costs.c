@@ -194,6 +194,15 @@ static uint64_t costs_message_count(const struct costs *costs)
     return count;
 }
 
+static struct histogram costs_acks_waits(const struct costs *costs)
+{
+    struct histogram waits = {0};
+    for (int i = 0; i < COSTS_NODES; i++)
+        for (int shard = 0; shard < costs->shards; shard++)
+            histogram_merge(&waits, &costs->hosts[i].broker->shards[shard].metrics.times[METRIC_TIME_WAIT]);
+    return waits;
+}
+
 /* One batch at a time is the dearest case, because no two share a request. */
 static void costs_count_batches(struct costs *costs)
 {
@@ -219,16 +228,19 @@ static void costs_load(struct costs *costs, int32_t batch_count)
 }
 
 /* A durable write takes a device up to three requests. So 0.75 of them leave 0.25 requests for the segments within the
- * goal of 2.5 for each batch. Of the messages, two to three tell a shard that a shared journal write has completed. */
+ * goal of 2.5 for each batch. */
 static void costs_count_full_load(struct costs *costs)
 {
     enum { BATCHES = 10 * COSTS_PARTITIONS };
     uint64_t writes = costs_journal_write_count(costs), messages = costs_message_count(costs);
+    int64_t waited_ns = costs_acks_waits(costs).sum_ns;
     costs_load(costs, BATCHES);
+    costs_report(costs, "ms that a batch waits for acks=all at full load",
+                 (double)(costs_acks_waits(costs).sum_ns - waited_ns) / NS_PER_MS / BATCHES, 1.5);
     costs_report(costs, "journal writes for each batch at full load",
                  (double)(costs_journal_write_count(costs) - writes) / BATCHES, 0.75);
     costs_report(costs, "messages between shards for each batch at full load",
-                 (double)(costs_message_count(costs) - messages) / BATCHES, 9);
+                 (double)(costs_message_count(costs) - messages) / BATCHES, 8);
 }
 
 static uint64_t costs_turn_count(const struct costs *costs)

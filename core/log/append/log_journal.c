@@ -182,6 +182,19 @@ void log_commit_soon(struct log *log)
         journal_commit_soon(log->journal);
 }
 
+void log_defer_reports(struct log *log, bool defers)
+{
+    if (defers)
+        journal_defer_reports(&log->journaled.source);
+    else if (log->journal != NULL)
+        journal_resume_reports(log->journal, &log->journaled.source);
+}
+
+int64_t log_report_delay_ns(const struct log *log)
+{
+    return log->journal == NULL ? 0 : journal_report_delay_ns(log->journal);
+}
+
 void log_journal_flush_begins(struct log *log)
 {
     if (log->journal == NULL)

@@ -63,12 +63,22 @@ static void lead_complete_waiting(struct partition *partition)
     partition_complete_leadership_checks(partition);
 }
 
+/* Until the followers have passed the durable offset, a newer one would complete nothing. So the journal need not wake
+ * this shard for it: the followers' acknowledgement does. */
+static bool lead_waits_for_followers(const struct partition *partition, const struct replicas_leader *leader)
+{
+    int64_t durable = log_durable_offset(partition->log);
+    return partition->config->durability == CONFIG_DURABILITY_FLUSHED && partition->high_watermark <= durable &&
+           replicas_followers_end(partition->replicas, leader) <= durable;
+}
+
 void lead_advance(struct partition *partition)
 {
     if (partition->replicas == NULL || partition->state != PARTITION_ONLINE || partition->_appends.write != NULL)
         return;
     lead_update_eligibility(partition);
     const struct replicas_leader leader = lead_position(partition);
+    log_defer_reports(partition->log, lead_waits_for_followers(partition, &leader));
     int64_t offset = replicas_high_watermark(partition->replicas, &leader);
     if (offset > partition->high_watermark) {
         partition_advance_high_watermark(partition, offset);
@@ -88,6 +98,8 @@ void partition_forget_role(struct partition *partition)
 {
     if (partition->replicas == NULL)
         return;
+    if (partition->log != NULL)
+        log_defer_reports(partition->log, false);
     list_remove(&partition->replicas->stall.link);
     mem_free(partition->_context->mem, partition->replicas, replicas_bytes(partition->replicas->capacity));
     partition->replicas = NULL;

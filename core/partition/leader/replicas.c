@@ -121,17 +121,24 @@ static int32_t least_in_sync(const struct replicas *replicas, int32_t min_in_syn
     return min_in_sync < replicas->count ? min_in_sync : replicas->count;
 }
 
-int64_t replicas_high_watermark(struct replicas *replicas, const struct replicas_leader *leader)
+int64_t replicas_followers_end(const struct replicas *replicas, const struct replicas_leader *leader)
 {
-    int64_t lowest = leader->counted_offset;
-    if (replicas_committed_count(replicas) < least_in_sync(replicas, leader->min_in_sync))
-        return replicas->high_watermark;
+    int64_t lowest = leader->end_offset;
     for (int32_t i = 0; i < replicas->count; i++) {
         const struct replica *replica = &replicas->items[i];
         if (replica->id != replicas->own_id && replica->end_offset < lowest &&
             replicas_holds_watermark(replica, leader))
             lowest = replica->end_offset;
     }
+    return lowest;
+}
+
+int64_t replicas_high_watermark(struct replicas *replicas, const struct replicas_leader *leader)
+{
+    if (replicas_committed_count(replicas) < least_in_sync(replicas, leader->min_in_sync))
+        return replicas->high_watermark;
+    int64_t followers_end = replicas_followers_end(replicas, leader);
+    int64_t lowest = followers_end < leader->counted_offset ? followers_end : leader->counted_offset;
     if (lowest > replicas->high_watermark)
         replicas->high_watermark = lowest;
     return replicas->high_watermark;

@@ -96,6 +96,8 @@ void replicas_fetched(struct replicas *replicas, struct replica *replica, int64_
                       int64_t broker_epoch, const struct replicas_leader *leader);
 /* The replica has fetched at the log end offset until that time, without calls of replicas_fetched. */
 void replicas_note_idle(struct replica *replica, int64_t until_ns);
+/* The offset that all followers that hold the high watermark have reached. Without any it is the log end offset. */
+int64_t replicas_followers_end(const struct replicas *replicas, const struct replicas_leader *leader);
 /* Advances the high watermark as far as the followers that hold it allow, and returns it. */
 int64_t replicas_high_watermark(struct replicas *replicas, const struct replicas_leader *leader);
 bool replicas_holds_watermark(const struct replica *replica, const struct replicas_leader *leader);

@@ -107,6 +107,91 @@ static void one_write_and_one_message_for_each_shard_cover_all_their_appends(voi
     close_world(&world, true);
 }
 
+/* No shard has two entries in a block, so each entry costs a message unless its own shard has submitted the block. */
+static void under_load_a_block_is_submitted_by_a_shard_that_waits_for_it(void **state)
+{
+    enum { APPENDS = 1000 };
+    open_shards(16, 16, 16 << 20);
+    uint64_t before = message_count();
+    for (int i = 0; i < APPENDS; i++) {
+        struct fake *log = &world.logs[i % world.log_count];
+        append_and_commit(log, 100);
+        run_for(NS_PER_MS / 5);
+    }
+    run_for(3 * NS_PER_MS);
+    assert_in_range(total_stats().writes, APPENDS / 20, APPENDS / 3);
+    assert_in_range(message_count() - before, 1, APPENDS - total_stats().writes * 3 / 4);
+    close_world(&world, true);
+}
+
+/* Shard 0 submits a block with an entry of shard 1, which is deferred. Returns the log of that entry. */
+static struct fake *share_a_block_with_a_deferred_entry(void)
+{
+    open_shards(2, 2, 16 << 20);
+    journal_defer_reports(&world.logs[1].source);
+    append(&world, &world.logs[1], 100);
+    append_and_commit(&world.logs[0], 100);
+    return &world.logs[1];
+}
+
+static int64_t report_delay_ns;
+static void (*fake_written)(struct journal_source *, int64_t, int64_t, enum err);
+
+static void note_report_delay(struct journal_source *source, int64_t end_offset, int64_t flushed_offset, enum err err)
+{
+    report_delay_ns = journal_report_delay_ns(CONTAINER_OF(source, struct fake, source)->journal);
+    fake_written(source, end_offset, flushed_offset, err);
+}
+
+static void a_deferred_entry_costs_no_message_and_is_reported_as_soon_as_it_is_needed(void **state)
+{
+    struct fake *log = share_a_block_with_a_deferred_entry();
+    fake_written = log->source.written;
+    log->source.written = note_report_delay;
+    uint64_t before = message_count();
+    run_for(10 * NS_PER_MS);
+    assert_int_equal(world.logs[0].durable, 100);
+    journal_resume_reports(log->journal, &log->source);
+    assert_int_equal(log->durable, 0);
+    run_for(NS_PER_MS / 10);
+    assert_int_equal(log->durable, 100);
+    assert_int_equal(message_count(), before);
+    assert_in_range(report_delay_ns, 9 * NS_PER_MS, 10 * NS_PER_MS);
+    assert_int_equal(journal_report_delay_ns(log->journal), 0);
+    close_world(&world, true);
+}
+
+static void a_deferred_entry_that_is_needed_during_its_write_is_reported_when_that_ends(void **state)
+{
+    struct fake *log = share_a_block_with_a_deferred_entry();
+    sim_disk_faults(sim_node_disk(world.node))->hangs_until_ns = sim_now_ns(world.sim) + 10 * NS_PER_MS;
+    run_for(5 * NS_PER_MS);
+    journal_resume_reports(log->journal, &log->source);
+    run_for(4 * NS_PER_MS);
+    assert_int_equal(log->durable, 0);
+    run_for(2 * NS_PER_MS);
+    assert_int_equal(log->durable, 100);
+    close_world(&world, true);
+}
+
+static void a_deferred_entry_that_nobody_needs_is_still_reported(void **state)
+{
+    struct fake *log = share_a_block_with_a_deferred_entry();
+    run_for(JOURNAL_LAZY_NS + NS_PER_MS);
+    assert_int_equal(log->durable, 100);
+    close_world(&world, true);
+}
+
+static void a_log_with_many_pending_bytes_is_not_deferred(void **state)
+{
+    struct fake *log = share_a_block_with_a_deferred_entry();
+    while (log->source.pending_bytes <= journal_bypass_bytes(log->journal) / 4)
+        append(&world, log, ENTRY_MAX);
+    run_for(2 * NS_PER_MS);
+    assert_int_equal(log->source.pending_bytes, 0);
+    close_world(&world, true);
+}
+
 static void the_logs_of_an_idle_shard_are_flushed_before_the_ring_is_full(void **state)
 {
     enum { IDLE_LOGS = 10 };
@@ -347,6 +432,11 @@ int main(void)
         cmocka_unit_test(what_any_shard_was_told_is_durable_survives_a_power_cut),
         cmocka_unit_test(a_lone_append_is_written_at_once_and_costs_no_message),
         cmocka_unit_test(one_write_and_one_message_for_each_shard_cover_all_their_appends),
+        cmocka_unit_test(under_load_a_block_is_submitted_by_a_shard_that_waits_for_it),
+        cmocka_unit_test(a_deferred_entry_costs_no_message_and_is_reported_as_soon_as_it_is_needed),
+        cmocka_unit_test(a_deferred_entry_that_is_needed_during_its_write_is_reported_when_that_ends),
+        cmocka_unit_test(a_deferred_entry_that_nobody_needs_is_still_reported),
+        cmocka_unit_test(a_log_with_many_pending_bytes_is_not_deferred),
         cmocka_unit_test(the_logs_of_an_idle_shard_are_flushed_before_the_ring_is_full),
         cmocka_unit_test(a_blocked_shard_holds_up_no_other_one),
         cmocka_unit_test(a_write_that_has_not_ended_is_not_completed_by_another_shard),
