@@ -316,12 +316,17 @@ static void isr_send(struct io_hook *hook)
 
 /* ---- time ------------------------------------------------------------------------------------------------------- */
 
-void alter_partition_watch(struct alter_partition_manager *manager)
+static void isr_check_lag_later(struct alter_partition_manager *manager)
 {
     int64_t interval_ms = shard_data_newest_image(manager->options.data)->config->replica_lag_time_max_ms / 2;
-    handover_watch(manager);
     if (!io_timer_running(&manager->timer))
         isr_retry_in(manager, interval_ms < 1 ? 1 : interval_ms > INT32_MAX ? INT32_MAX : (int)interval_ms);
+}
+
+void alter_partition_watch(struct alter_partition_manager *manager)
+{
+    handover_watch(manager);
+    isr_check_lag_later(manager);
 }
 
 static void isr_check_lag(struct io_timer *timer)
@@ -337,7 +342,7 @@ static void isr_check_lag(struct io_timer *timer)
     }
     isr_send_soon(manager);
     if (has_followers)
-        alter_partition_watch(manager);
+        isr_check_lag_later(manager);
 }
 
 /* ---- start and stop --------------------------------------------------------------------------------------------- */

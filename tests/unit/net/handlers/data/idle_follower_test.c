@@ -1,5 +1,7 @@
 /* Goal: a follower's fetch costs what its partitions with news cost, and misses none of them.
  * Method: a whole simulated broker, 1, with two shards that leads all partitions; the test fetches as broker 2. */
+#include "core/partition/context.h"
+#include "core/shard/shard_data.h"
 #include "net/broker/control.h"
 #include "tests/support/handler_test.h"
 #include "tests/support/sim_far.h"
@@ -295,6 +297,24 @@ static void an_idle_fetch_reports_a_new_start_within_the_usual_wait(void **state
     assert_in_range(now_ms() - begin_ms, 0, 600);
 }
 
+static void an_idle_shard_polls_its_disks_rarely_until_a_record_arrives(void **state)
+{
+    const struct broker *broker = handler.host.broker;
+    struct shard_data *data = broker->shards[shard_map_find(broker->shard_map, topic.id, 5)].data;
+    const _Atomic(uint32_t) *polls = &shard_data_context(data)->progress.polls;
+    pass(3000);
+    uint32_t before = *polls;
+    pass(6000);
+    assert_in_range(*polls - before, 2, 4);
+    for (before = *polls; *polls == before;)
+        fetch_times(&follower, 1);
+    before = *polls;
+    produce(5);
+    for (int64_t until_ms = now_ms() + 510; now_ms() < until_ms;)
+        fetch_times(&follower, 1); /* or a change of the ISR would resume the polls */
+    assert_true(*polls > before);
+}
+
 static void the_idle_fetches_of_a_closed_connection_still_count(void **state)
 {
     for (int64_t until_ms = now_ms() + 3 * (int64_t)LAG_MS; now_ms() < until_ms;)
@@ -366,6 +386,7 @@ int main(void)
         TEST(an_idle_replica_is_as_recent_as_its_sessions_last_fetch),
         TEST(a_follower_counts_as_fetching_until_its_idle_fetch_returns),
         TEST(an_idle_fetch_reports_a_new_start_within_the_usual_wait),
+        TEST(an_idle_shard_polls_its_disks_rarely_until_a_record_arrives),
         TEST(the_idle_fetches_of_a_closed_connection_still_count),
         TEST(two_sessions_of_one_follower_both_get_a_record),
         TEST(a_fetch_with_an_earlier_broker_epoch_is_refused_for_idle_partitions_too),
