@@ -270,6 +270,7 @@ struct fetch_session_partition *fetch_session_put(struct fetch_session *session,
         mem_free(mem, partition, size);
         return NULL;
     }
+    partition->turn = ++session->_last_turn;
     list_init(&partition->_order);
     list_push_back(&session->order, &partition->_order);
     session->order_count++;
@@ -303,6 +304,7 @@ bool fetch_session_answer(struct fetch_session *session, struct fetch_session_pa
         must = true;
     }
     if (answer->has_bytes) {
+        partition->turn = ++session->_last_turn;
         list_remove(&partition->_order);
         list_push_back(&session->order, &partition->_order);
     }

@@ -13,7 +13,8 @@
  *   2. A session in use by a request (pinned) that is evicted or replaced stays valid until released.
  *   3. epoch is what the next request must carry; it moves when a request is accepted.
  *   4. Order of partitions: as first named; those that returned bytes go to the end, so that nobody starves.
- *   5. An idle partition (core/partition/read_watch.h) is not in that order, until it is named or woken.
+ *   5. An idle partition (core/partition/read_watch.h) is not in the list of that order until it is named or woken.
+ *      It then returns at the end of the list, but has kept its `turn`.
  *
  * Core:    the shard of the cache.
  * Memory:  from the mem given to init; bounded by those counts, by what a request may carry, and by the mem's budget. A
@@ -49,6 +50,7 @@ struct fetch_session_partition {
     struct fetch_position position; /* position.topic points at name */
     int64_t sent_high_watermark;    /* -1: send again */
     int64_t sent_log_start_offset;
+    uint64_t turn;                  /* its place in the order: the lowest is served first */
     bool _is_idle;
     struct list _order;
     uint64_t _hash;
@@ -66,6 +68,7 @@ struct fetch_session {
     uint64_t last_fetch; /* the handler's number of the last request that used it */
     int64_t created_ms, last_used_ms;
     struct list _idle;
+    uint64_t _last_turn;
     struct fetch_session_cache *_cache;
     struct list _by_use; /* alone: not in the cache any more */
     int32_t _pins;
@@ -119,7 +122,7 @@ struct fetch_session_answer {
 bool fetch_session_answer(struct fetch_session *session, struct fetch_session_partition *partition,
                           const struct fetch_session_answer *answer);
 
-/* It has changed, and becomes the last of the order. NULL: it is not idle, or is not the session's any more. */
+/* It has changed, and becomes the last of `order`. NULL: it is not idle, or is not the session's any more. */
 struct fetch_session_partition *fetch_session_wake(struct fetch_session *session,
                                                    const struct fetch_position *position);
 void fetch_session_wake_all(struct fetch_session *session);

@@ -185,6 +185,7 @@ bool fetch_add_part(struct fetch *fetch, struct fetch_session_partition *cached)
         return false;
     struct fetch_part *part = &fetch->parts[fetch->count];
     part->cached = cached;
+    part->turn = cached->turn;
     part->position = cached->position;
     /* The session may change while this request waits: the name must not go with it. */
     if (part->position.topic.length > 0) {

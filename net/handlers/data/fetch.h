@@ -37,6 +37,7 @@ struct fetch_part {
     struct fetch_slice *slice; /* while it is read; NULL: it is the triggered part */
     struct fetch_part *next;   /* in the slice */
     struct fetch_session_partition *cached;
+    uint64_t turn; /* a copy of cached->turn, because another connection may change the session; otherwise 0 */
     struct wire_file_range range;
     size_t take;       /* bytes that go into the answer */
     int32_t preferred; /* the replica that the consumer shall ask instead; -1: none */

@@ -4,6 +4,8 @@
 #include "net/broker/endpoints.h"
 #include "net/handlers/data/fetch.h"
 
+#include <stdlib.h>
+
 static void fetch_wait(struct fetch *fetch, int64_t missing_bytes);
 
 /* ---- reading ----------------------------------------------------------------------------------------------------- */
@@ -57,6 +59,26 @@ static bool fetch_is_redirected(const struct fetch *fetch, const struct fetch_pa
         return false;
     const struct image_broker *broker = image_broker_by_id(fetch->request->shard->image, part->preferred);
     return broker != NULL && endpoint_of(fetch->request, broker, &host, &port);
+}
+
+static int fetch_compare_turns(const void *one, const void *other)
+{
+    uint64_t first = ((const struct fetch_part *)one)->turn, second = ((const struct fetch_part *)other)->turn;
+    return (first > second) - (first < second);
+}
+
+/* Partitions that were idle are the last parts, where they would wait for all that have a backlog. Their place matters
+ * only if the response cannot take everything. */
+static void fetch_restore_order(struct fetch *fetch)
+{
+    int64_t found_bytes = 0;
+    bool is_ordered = true;
+    for (const struct fetch_part *part = fetch->parts; part != fetch->parts + fetch->count; part++) {
+        found_bytes += part->read.ref != NULL ? (int64_t)part->read.length : 0;
+        is_ordered &= part == fetch->parts || part[-1].turn <= part->turn;
+    }
+    if (!is_ordered && found_bytes > fetch->message.max_bytes)
+        qsort(fetch->parts, (size_t)fetch->count, sizeof *fetch->parts, fetch_compare_turns);
 }
 
 /* KIP-74: the partitions are served in order. The first one with records returns at least one whole batch. The others
@@ -147,6 +169,7 @@ void fetch_round_read_done(struct fetch *fetch)
         fetch_read_parts(fetch);
         return;
     }
+    fetch_restore_order(fetch);
     fetch_divide_bytes(fetch);
     if (!fetch->has_read)
         fetch_extend_for_remote(fetch);

@@ -246,6 +246,29 @@ static void records_that_do_not_fit_into_the_response_count_for_min_bytes(void *
     assert_in_range(now_ms() - begin_ms, 0, 100);
 }
 
+static void an_idle_partition_keeps_its_turn_ahead_of_those_with_a_backlog(void **state)
+{
+    enum { QUIET = 9, BACKLOG = 4 };
+    consumer.max_bytes = (int32_t)handler_text("v").length;
+    for (int32_t i = 0; i < BACKLOG * PARTITIONS; i++)
+        if (i % PARTITIONS != QUIET)
+            produce(i % PARTITIONS);
+    for (int i = 1; i < PARTITIONS; i++)
+        assert_int_equal(fetch(0), 1);
+    produce(QUIET);
+    assert_int_equal(fetch(0), 1);
+    assert_int_equal(consumer.offsets[QUIET], 2);
+
+    /* It does not get a second turn before the others, even if it has been idle again. */
+    assert_int_equal(fetch(0), 1);
+    produce(QUIET);
+    for (int i = 2; i < PARTITIONS; i++)
+        assert_int_equal(fetch(0), 1);
+    assert_int_equal(consumer.offsets[QUIET], 2);
+    assert_int_equal(fetch(0), 1);
+    assert_int_equal(consumer.offsets[QUIET], 3);
+}
+
 static void too_few_bytes_are_returned_when_the_time_is_over(void **state)
 {
     consumer.min_bytes = 1 << 20;
@@ -402,6 +425,7 @@ int main(void)
         BOTH(a_partition_that_changes_between_two_waits_is_still_watched),
         BOTH(a_fetch_does_not_wait_at_the_end_of_an_older_segment),
         BOTH(records_that_do_not_fit_into_the_response_count_for_min_bytes),
+        WITH(an_idle_partition_keeps_its_turn_ahead_of_those_with_a_backlog),
         BOTH(too_few_bytes_are_returned_when_the_time_is_over),
         BOTH(a_new_log_start_offset_of_an_idle_partition_is_reported),
         BOTH(deleting_the_topic_ends_the_wait_with_an_error),
