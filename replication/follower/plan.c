@@ -117,13 +117,30 @@ static int32_t plan_wait_ms(const struct plan *plan, int32_t most_ms)
     return pause_ms < most_ms ? (int32_t)pause_ms : most_ms;
 }
 
+/* A leader that gives no session serves the partitions in the order of each request. As in Kafka, those that got
+ * records go to the end, so that a backlog starves no other partition. */
+static void plan_order_full_request(struct leader *leader)
+{
+    struct list served;
+    list_init(&served);
+    list_splice(&leader->due, &leader->settled);
+    LIST_EACH(link, &leader->due)
+    {
+        if (!CONTAINER_OF(link, struct following, link)->has_records)
+            continue;
+        list_remove(link);
+        list_push_back(&served, link);
+    }
+    list_splice(&leader->due, &served);
+}
+
 int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
 {
     const struct broker_config *config = fetchers_image(leader->fetchers)->config;
     struct fetch_request *request = &leader->request;
     size_t count = 0;
     if (leader->session_epoch == 0)
-        list_splice(&leader->due, &leader->settled);
+        plan_order_full_request(leader);
     leader->extra_wait_ms = idle_fetch_extra_wait_ms(leader);
     LIST_EACH(link, &leader->due)
     count++;

@@ -24,10 +24,12 @@ static struct saying {
 static struct fetch_seen {
     int32_t session_id, session_epoch, named, forgotten, max_wait_ms;
     int64_t offsets[PARTITIONS]; /* -1: not named */
+    int32_t last_named;
 } fetches[FETCHES_MAX];
 static int fetch_count, list_count;
 static int empty_count; /* so many fetches are answered although there is nothing to say */
 static int64_t far_end; /* -1: it does not say */
+static int32_t far_session_id;
 
 static void note_fetch(const struct fetch_request *request)
 {
@@ -40,6 +42,7 @@ static void note_fetch(const struct fetch_request *request)
         for (int32_t i = 0; i < request->topics.items[t].partitions.count; i++) {
             const struct fetch_request_fetch_partition *part = &request->topics.items[t].partitions.items[i];
             seen->offsets[part->partition] = part->fetch_offset;
+            seen->last_named = part->partition;
             seen->named++;
         }
     for (int32_t t = 0; t < request->forgotten_topics_data.count; t++)
@@ -75,10 +78,10 @@ static bool far_gives(const struct sim_far_question *asked, struct fetch_respons
             say(&sayings[i], i, &of->partitions.items[of->partitions.count++]);
             sayings[i].is_due = sayings[i].stays;
         }
-    response->session_id = SESSION;
+    response->session_id = far_session_id;
     response->responses.items = of;
     response->responses.count = of->partitions.count > 0;
-    return of->partitions.count > 0 || request->session_epoch == 0 || empty_count-- > 0;
+    return of->partitions.count > 0 || (request->session_epoch == 0 && far_session_id != 0) || empty_count-- > 0;
 }
 
 static bool far_tells_offset(const struct sim_far_question *asked, struct list_offsets_response *response)
@@ -164,6 +167,7 @@ static int open_all(void **state)
     memset(sayings, 0, sizeof sayings);
     fetch_count = list_count = empty_count = 0;
     far_end = 0;
+    far_session_id = SESSION;
     far = (struct sim_far){.answer = far_answer};
     sim_far_open(&far, sim_broker_other_io(&handler.host), 9092);
     register_far(FAR);
@@ -274,6 +278,26 @@ static void a_session_with_a_partition_of_another_leader_begins_anew(void **stat
     assert_int_equal(fetches[2].offsets[second], -1);
     assert_int_equal(fetch_count, 4); /* and waits there */
     assert_int_equal(last_fetch()->session_epoch, 1);
+}
+
+/* The leader fills its response in the order of the request, so the same partitions would get all of it. */
+static void without_a_session_a_partition_that_got_records_is_named_last(void **state)
+{
+    const struct shard_map *map = handler.host.broker->shard_map; /* two of three are on one of two */
+    int32_t shard = shard_map_find(map, topic.id, 0), second = shard_map_find(map, topic.id, 1) == shard ? 1 : 2;
+    int32_t first = shard_map_find(map, topic.id, second) == shard ? 0 : 1;
+    handler_configure(&topic, "ringmain.durability", "os");
+    far_session_id = 0;
+    lead(first, FAR);
+    lead(second, FAR);
+    pass(100);
+    due(first, KAFKA_ERROR_NONE, 0);
+    due(second, KAFKA_ERROR_NONE, -1);
+    sim_far_cut(&far); /* the script responds only to new requests */
+    pass(300);
+    assert_int_equal(last_fetch()->named, 2);
+    assert_int_equal(last_fetch()->offsets[first], 1);
+    assert_int_equal(last_fetch()->last_named, first);
 }
 
 static void an_offset_that_the_leader_has_passed_is_begun_anew_at_its_start(void **state)
@@ -564,6 +588,7 @@ int main(void)
         TEST(an_answer_of_an_earlier_epoch_is_dropped),
         TEST(after_errors_a_partition_pauses_longer_and_longer),
         TEST(a_session_with_a_partition_of_another_leader_begins_anew),
+        TEST(without_a_session_a_partition_that_got_records_is_named_last),
         TEST(an_offset_that_the_leader_has_passed_is_begun_anew_at_its_start),
         TEST(what_the_leader_does_not_have_is_given_up),
         TEST(a_fetch_at_an_earlier_life_of_the_leader_is_given_up),
