@@ -4,7 +4,12 @@
 
 #include <string.h>
 
-enum { LAYOUT_CPUS_PER_HELPER = 5, LAYOUT_SHARDS_PER_JOB_THREAD = 4, LAYOUT_JOB_THREADS_MIN = 2 };
+enum {
+    LAYOUT_CPUS_PER_HELPER = 5,
+    LAYOUT_DEFAULT_SHARDS_MAX = 32, /* docs/decisions/placement.md has the measurements */
+    LAYOUT_SHARDS_PER_JOB_THREAD = 4,
+    LAYOUT_JOB_THREADS_MIN = 2,
+};
 
 /* Counts by node. */
 struct layout_shares {
@@ -169,7 +174,7 @@ void layout_plan(const struct topology *topology, const struct layout_request *r
     memset(layout, 0, sizeof *layout);
     layout->data_shards = request->data_shards != LAYOUT_DEFAULT_SHARDS
                               ? request->data_shards
-                              : layout_max(1, layout_min(by_default, LAYOUT_SHARDS_MAX));
+                              : layout_max(1, layout_min(by_default, LAYOUT_DEFAULT_SHARDS_MAX));
     layout->why_unpinned = !request->may_pin             ? "ringmain.pin.threads is false"
                            : has_quota                   ? "the cgroup has a CPU quota"
                            : layout->data_shards >= cpus ? "there are more shards than CPUs"

@@ -4,7 +4,8 @@
  *   node 1   [shard 4] [shard 5] [shard 6] [shard 7] [helper CPU, also the control shard's]
  *
  * Each data shard has a CPU of its own. The other CPUs of its node are helper CPUs, on which its io_uring workers,
- * journal writers and job threads run. By default a fifth of each node's CPUs, and at least one, are helper CPUs.
+ * journal writers and job threads run. By default a fifth of each node's CPUs, and at least one, are helper CPUs, and
+ * so are those beyond 32 data shards.
  *
  * Invariants of a pinned layout:
  *   1. No CPU has two data shards, or a data shard and helper threads.

@@ -69,8 +69,7 @@ static void a_small_machine_has_one_helper_cpu(void **state)
 static void each_socket_has_its_own_helper_cores(void **state)
 {
     describe(2, 16, 2);
-    plan(LAYOUT_DEFAULT_SHARDS, 0);
-    assert_int_equal(layout.data_shards, 52);
+    plan(52, 0);
     expect_group(0, 0, "0-12,32-44", "13-15,45-47");
     expect_group(1, 1, "16-28,48-60", "29-31,61-63");
     assert_int_equal(layout.groups[1].first_shard, 26);
@@ -112,12 +111,18 @@ static void a_cpu_quota_limits_the_shards_and_pins_nothing(void **state)
     assert_int_equal(layout.data_shards, 1);
 }
 
-static void the_largest_machines_get_the_most_shards_that_a_broker_can_have(void **state)
+static void a_large_machine_gets_32_shards_by_default(void **state)
 {
+    describe(2, 16, 2);
+    plan(LAYOUT_DEFAULT_SHARDS, 1 << 0 | 1 << 1);
+    assert_int_equal(layout.data_shards, 32);
+    expect_group(0, 0, "0-12,32-34", "13-15,35-47");
     describe(8, 48, 2);
     plan(LAYOUT_DEFAULT_SHARDS, 0xff);
-    assert_int_equal(layout.data_shards, LAYOUT_SHARDS_MAX);
+    assert_int_equal(layout.data_shards, 32);
     assert_int_equal(layout.group_count, 8);
+    plan(LAYOUT_SHARDS_MAX, 0xff);
+    assert_int_equal(layout.data_shards, LAYOUT_SHARDS_MAX);
 }
 
 static void expect_invariants(void)
@@ -176,7 +181,7 @@ int main(void)
         cmocka_unit_test(few_shards_get_whole_cores_on_the_node_of_the_drives),
         cmocka_unit_test(only_the_cpus_of_the_affinity_mask_are_used),
         cmocka_unit_test(a_cpu_quota_limits_the_shards_and_pins_nothing),
-        cmocka_unit_test(the_largest_machines_get_the_most_shards_that_a_broker_can_have),
+        cmocka_unit_test(a_large_machine_gets_32_shards_by_default),
         cmocka_unit_test(no_cpu_is_shared_on_any_topology),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
