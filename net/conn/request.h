@@ -61,6 +61,7 @@ struct request {
     bool is_last;              /* set by a handler: no later request starts, and the response ends the connection */
     void *handler_state;       /* the handler's own, in the arena; typed at its one use */
     const int32_t *speaks_for; /* set by a handler: the connection carries this broker's heartbeats */
+    uint32_t created_count;    /* set by a handler: how many topics, partitions or groups it asks to create */
 
     struct conn *_conn; /* NULL: a local request, or a copy on another shard */
     /* Without a connection: takes the finished request. */
