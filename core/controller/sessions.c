@@ -96,6 +96,12 @@ bool sessions_is_cordoned(const struct sessions *sessions, int32_t id)
     return session != NULL && session->is_cordoned;
 }
 
+int64_t sessions_memory_bytes(const struct sessions *sessions, int32_t id)
+{
+    const struct session *session = session_of(sessions, id);
+    return session == NULL ? 0 : session->memory_bytes;
+}
+
 int64_t sessions_contact_ms(const struct sessions *sessions, int32_t id)
 {
     const struct session *session = session_of(sessions, id);
@@ -252,6 +258,7 @@ enum err controller_heartbeat(struct controller *controller, struct sessions *se
         return ERR_NO_MEMORY;
     session_touch(sessions, session, now_ms);
     session->applied = request->current_metadata_offset;
+    session->memory_bytes = request->ringmain_memory_bytes;
     enum broker_state next = next_state(sessions, session, image, broker, request);
     enum err err = enter_state(controller, broker, next);
     if (err == ERR_OK && request->offline_log_dirs.count > 0)

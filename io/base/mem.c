@@ -29,6 +29,11 @@ size_t mem_limit_share(const struct mem *mem)
     return size_min(mem->limit, (size_t)((double)mem->_account.drawn * total / drawn));
 }
 
+size_t mem_node_bytes(const struct mem *mem)
+{
+    return mem->_account.budget == NULL ? mem->limit : (size_t)budget_total(mem->_account.budget);
+}
+
 static void mem_give(struct mem *mem, size_t size)
 {
     if (mem->_account.budget != NULL)
@@ -108,4 +113,27 @@ void mem_free_string(struct mem *mem, char *text)
 {
     if (text != NULL)
         mem_free(mem, text, strlen(text) + 1);
+}
+
+static void *mem_monitoring_alloc(struct mem *mem, size_t size, size_t align)
+{
+    struct mem *shard = CONTAINER_OF(mem, struct mem_monitoring, mem)->_shard;
+    void *block = shard->monitoring + size > mem->limit ? NULL : mem_alloc_aligned(shard, size, align);
+    if (block != NULL)
+        shard->monitoring += size;
+    return block;
+}
+
+static void mem_monitoring_free(struct mem *mem, void *block, size_t size)
+{
+    struct mem *shard = CONTAINER_OF(mem, struct mem_monitoring, mem)->_shard;
+    shard->monitoring -= size;
+    mem_free(shard, block, size);
+}
+
+void mem_monitoring_init(struct mem_monitoring *monitoring, struct mem *shard)
+{
+    *monitoring = (struct mem_monitoring){
+        .mem = {.alloc = mem_monitoring_alloc, .free = mem_monitoring_free, .limit = shard->limit / 4},
+        ._shard = shard};
 }

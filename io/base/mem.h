@@ -25,6 +25,7 @@ struct mem {
     void (*free)(struct mem *mem, void *block, size_t size);
     size_t used;     /* bytes handed out, as asked for */
     size_t limit;    /* the most that it may use; other shards may leave it less */
+    size_t monitoring; /* the part of `used` that was taken through a struct mem_monitoring */
     uint64_t allocs; /* calls that took something, ever: a request of the usual kind makes none */
     struct budget_account _account; /* without a budget if it is not a shard's */
 };
@@ -35,6 +36,15 @@ void mem_join_node(struct mem *mem, struct budget *node, int shard, int shard_co
 size_t mem_available(const struct mem *mem); /* what could be allocated at this moment */
 /* The shard's part of the node's limit, in proportion to what it has drawn. For metrics. */
 size_t mem_limit_share(const struct mem *mem);
+size_t mem_node_bytes(const struct mem *mem); /* the limit of all shards together */
+
+/* Memory for metrics and the console, taken from a shard's. All of it together is at most a quarter of the shard's
+ * limit, and it does not count when the shard decides whether clients may add more (core/machine/machine.h). */
+struct mem_monitoring {
+    struct mem mem;
+    struct mem *_shard;
+};
+void mem_monitoring_init(struct mem_monitoring *monitoring, struct mem *shard);
 
 void *mem_alloc(struct mem *mem, size_t size) MUST_CHECK;
 void *mem_alloc_zero(struct mem *mem, size_t size) MUST_CHECK;

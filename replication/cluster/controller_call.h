@@ -13,6 +13,7 @@
 #define RINGMAIN_REPLICATION_CLUSTER_CONTROLLER_CALL_H
 
 #include "core/controller/controller.h"
+#include "core/controller/metadata_budget.h"
 #include "core/wire/error.h"
 #include "replication/cluster/node.h"
 
@@ -50,6 +51,7 @@ struct controller_call {
     void *response;      /* all zeros; may point into an image that is released after done() */
     struct arena *arena; /* takes everything else */
     enum err err;        /* in done(); ERR_NO_MEMORY: there is no response. ERR_NOT_LEADER: it says NOT_CONTROLLER */
+    struct metadata_excess excess; /* in done(): the budget for which the request was refused, if any */
     bool _is_decided;
     struct image *_image;
     struct metadata_change _change;

@@ -356,6 +356,10 @@ static enum err fold(struct metadata *metadata, struct metadata_change *change)
     if (err == ERR_OK)
         err = image_builder_finish(&builder, offset, quorum_epoch(metadata->quorum), &change->_image);
     image_builder_fini(&builder);
+    if (err == ERR_OK && change->admit != NULL && !change->admit(change, latest_image(metadata), change->_image)) {
+        replace(metadata, &change->_image, NULL);
+        return ERR_LIMIT;
+    }
     return err == ERR_CORRUPT ? ERR_INVALID : err;
 }
 

@@ -72,6 +72,8 @@ void metadata_watch(struct metadata *metadata, struct metadata_watcher *watcher)
 
 struct metadata_change {
     void (*done)(struct metadata_change *change); /* never inside metadata_change */
+    /* Optional. Sees the image that the records would make; if it says false, metadata_change returns ERR_LIMIT. */
+    bool (*admit)(struct metadata_change *change, const struct image *before, const struct image *after);
     struct meta_record *records;                  /* fitted to metadata.version; may go when metadata_change returns */
     int count;                                    /* 0: done() comes when what is proposed now is published */
     bool is_early; /* done() does not wait for the shards of this node: it comes when it is committed */
