@@ -190,6 +190,8 @@ struct io_listen_options {
 struct io_listener {
     void (*accepted)(struct io_listener *listener, io_socket socket, const struct io_address *peer);
     void (*stopped)(struct io_listener *listener); /* after io_listen_stop, or when accepting is over for good */
+    /* May be NULL. A connection waits in the backlog, and the process has no file descriptor for it. */
+    void (*lacks_descriptor)(struct io_listener *listener);
     io_socket socket;
     uint16_t port; /* the one bound (port 0 asks for any) */
     struct io_op _op;
@@ -253,6 +255,7 @@ struct io_send {
     bool _corked;
 };
 void io_send(struct io *io, struct io_send *send, io_socket socket); /* one at a time per socket */
+size_t io_send_left_bytes(const struct io_send *send);               /* what the socket has not taken yet */
 /* Both directions end now; operations in flight complete with ERR_CLOSED or ERR_RESET. */
 void io_shutdown(struct io *io, io_socket socket);
 /* Only when nothing is in flight on it. */

@@ -72,6 +72,7 @@ struct request {
     struct list _link;     /* in the connection, in order of arrival */
     struct conn_block *_block; /* holds the frame */
     size_t _frame_size;
+    size_t _response_bytes; /* the memory that its unsent response holds */
     int64_t _answered_ns;
     int16_t _error;   /* of the whole response, for metrics */
     uint8_t _state;   /* enum request_state */
@@ -103,6 +104,8 @@ void request_respond_or_close(struct request *request, const void *response, boo
 void request_discard(struct request *request);
 /* Beyond is_abandoned it asks the kernel, with a system call, whether the client has closed behind the request. */
 bool request_client_has_gone(const struct request *request);
+/* It is an authorized fetch of a follower, so its connection is exempt from the budget of clients' responses. */
+void request_note_follower(const struct request *request);
 /* The request has no valid response: the connection is closed, and the log says why. error: the closest code. */
 void request_refuse(struct request *request, int16_t error, const char *reason);
 /* For a produce request that is not ready to append: the requests behind it on its connection do not start before
