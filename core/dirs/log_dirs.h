@@ -102,7 +102,8 @@ void log_dirs_fail(struct log_dirs *dirs, int dir);
  * done. It gets no new replicas, and nothing that other directories need waits for it (log_dirs_stall.c). */
 bool log_dirs_is_stalled(const struct log_dirs *dirs, int dir);
 uint64_t log_dirs_stalled(const struct log_dirs *dirs); /* all of those */
-/* True while a job is blocked in it. For struct log_drive. */
+/* True once a job has been blocked in it for LOG_DIRS_STALL_MS. For struct log_drive. */
+enum { LOG_DIRS_STALL_MS = 2000 };
 const _Atomic(bool) *log_dirs_blocked_flag(const struct log_dirs *dirs, int dir);
 /* In a job's work(), around calls that modify the directory. */
 void log_dirs_begin_io(struct log_dirs *dirs, int dir);

@@ -4,8 +4,6 @@
 #include "core/dirs/log_dirs_internal.h"
 #include "io/reactor/diag.h"
 
-enum { STALL_MS = 2000 };
-
 void log_dirs_begin_io(struct log_dirs *dirs, int dir)
 {
     dirs->dirs[dir].stall.active_count++;
@@ -49,12 +47,12 @@ static void stall_sample(struct log_dirs *dirs, struct log_dir *dir)
     stall->io_ms = has_progress ? 0 : stall->io_ms + dirs->watch.interval_ms;
     stall->writer_ms = dir->writer.has_begun ? stall->writer_ms + dirs->watch.interval_ms : 0;
     /* The first sample may have come just after the job began. */
-    bool is_blocked =
-        (stall->io_ms > stall->writer_ms ? stall->io_ms : stall->writer_ms) >= STALL_MS + dirs->watch.interval_ms;
+    bool is_blocked = (stall->io_ms > stall->writer_ms ? stall->io_ms : stall->writer_ms) >=
+                      LOG_DIRS_STALL_MS + dirs->watch.interval_ms;
     if (is_blocked && !stall->is_blocked)
         DIAG(dirs->io, DIAG_WARN,
              "a log directory is stalled; it gets no new replicas, and its checkpoints and deletions are deferred",
-             "path=%s blocked_ms=%d", dir->path, STALL_MS);
+             "path=%s blocked_ms=%d", dir->path, LOG_DIRS_STALL_MS);
     else if (!is_blocked && stall->is_blocked)
         DIAG(dirs->io, DIAG_INFO, "a log directory responds again", "path=%s", dir->path);
     stall->is_blocked = is_blocked;

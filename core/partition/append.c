@@ -16,7 +16,6 @@
 #include "core/partition/internal.h"
 #include "core/partition/repair.h"
 #include "core/partition/remote_log.h"
-#include "core/partition/leader/stalled_disk.h"
 #include "core/partition/leader/stalled_followers.h"
 #include "core/partition/write_copy.h"
 #include "core/wire/error.h"
@@ -411,6 +410,8 @@ static void finish_group(struct partition *partition, struct append_group *group
             answer(group->appends[i], KAFKA_ERROR_KAFKA_STORAGE_ERROR);
     }
     group->count = 0;
+    if (UNLIKELY(err != ERR_OK))
+        stalled_disk_note_append(partition);
     if (log_is_sealed(partition->log))
         partition_offline(partition);
 }
@@ -557,6 +558,8 @@ static bool wait_for_index(struct partition *partition)
         partition->_appends.index.ready = index_ready;
         partition->_appends.waits_for_index = log_prepare_append(partition->log, &partition->_appends.index) == ERR_OK;
     }
+    if (partition->_appends.waits_for_index)
+        stalled_disk_note_append(partition);
     return partition->_appends.waits_for_index;
 }
 

@@ -27,6 +27,8 @@ struct write_queue {
     int64_t began_ns;
     int checks;      /* by the timer while it has been running */
     bool is_blocked; /* it has taken so long that appends are rejected */
+    /* stalled_disk.c: since when the directory has not responded, if that has held up an append; otherwise 0 */
+    int64_t unresponsive_ns;
 };
 
 struct write_queues {

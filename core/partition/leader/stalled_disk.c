@@ -58,6 +58,26 @@ static void stalled_disk_visit(const struct partition *partition, struct stalled
     }
 }
 
+/* A directory is known not to respond only after it has been blocked for LOG_DIRS_STALL_MS. */
+void stalled_disk_note_append(const struct partition *partition)
+{
+    struct partition_context *context = partition->_context;
+    struct write_queue *queue = &context->writes.dirs[partition->_dir];
+    if (queue->unresponsive_ns == 0 && *log_dirs_blocked_flag(context->dirs, partition->_dir))
+        queue->unresponsive_ns = io_now_ns(context->io) - LOG_DIRS_STALL_MS * NS_PER_MS;
+}
+
+/* For how long the directory has kept appends from being written. */
+static int64_t stalled_disk_blocked_ns(struct partition_context *context, int dir)
+{
+    struct write_queue *queue = &context->writes.dirs[dir];
+    if (!*log_dirs_blocked_flag(context->dirs, dir))
+        queue->unresponsive_ns = 0;
+    if (queue->is_blocked)
+        return write_queue_blocked_ns(context, dir);
+    return queue->unresponsive_ns == 0 ? 0 : io_now_ns(context->io) - queue->unresponsive_ns;
+}
+
 bool stalled_disk_poll(struct partition_context *context, struct stalled_disk *disks, int count)
 {
     const struct list *const lists[] = {&context->flush.unflushed, &context->flush.short_interval,
@@ -82,9 +102,10 @@ bool stalled_disk_poll(struct partition_context *context, struct stalled_disk *d
         struct stalled_disk *disk = &disks[dir];
         if (disk->_oldest_ns > limit_ns / 4 * 3 && disk->_oldest_ns >= SLOWER_BY * disk->_follower_latency_ns)
             disk->waited_ns = disk->_oldest_ns;
-        if (limit_ns > 0 && context->writes.dirs[dir].is_blocked && write_queue_blocked_ns(context, dir) >= limit_ns)
-            disk->waited_ns = write_queue_blocked_ns(context, dir);
-        has_dirty |= context->writes.dirs[dir].running > 0;
+        int64_t blocked_ns = stalled_disk_blocked_ns(context, dir);
+        if (limit_ns > 0 && blocked_ns >= limit_ns)
+            disk->waited_ns = blocked_ns;
+        has_dirty |= context->writes.dirs[dir].running > 0 || blocked_ns > 0;
     }
     return has_dirty;
 }

@@ -9,6 +9,9 @@
  *      recently needed. The rest of T is left to the producer, which has to find the new leader; or
  *   2. an fsync has run for 5 T, and those followers have the records. This covers acks=1 and durability `os`.
  *
+ * With several log directories it is also stalled if a write has been blocked for T, or if it has not responded for T
+ * and an append could therefore not begin its write.
+ *
  * Core: the partitions' shard. Memory: none. The caller polls, and an append only ends its idle interval.
  */
 #ifndef RINGMAIN_CORE_PARTITION_LEADER_STALLED_DISK_H
@@ -27,6 +30,9 @@ bool stalled_disk_poll(struct partition_context *context, struct stalled_disk *d
 /* Otherwise at this interval. An idle caller may wait longer, if it leaves its timer in context->handover.idle_poll. */
 enum { STALLED_DISK_QUIET_POLL_MS = 500 };
 void stalled_disk_resume_polls(struct partition_context *context); /* that timer then fires within this interval */
+
+/* An append has failed or has to wait. That counts if its log directory does not respond. */
+void stalled_disk_note_append(const struct partition *partition);
 
 /* Does this broker lead the partition, with at least min.insync.replicas other replicas in the ISR? */
 bool partition_has_successors(const struct partition *partition);

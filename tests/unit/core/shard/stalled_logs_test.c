@@ -4,6 +4,7 @@
 #include "core/dirs/log_dirs_internal.h"
 #include "core/log/log_internal.h"
 #include "core/log/log_sealed.h"
+#include "core/partition/leader/stalled_disk.h"
 #include "core/partition/local_start.h"
 #include "core/shard/internal.h"
 #include "io/reactor/backend.h"
@@ -72,6 +73,35 @@ static void a_fetch_from_a_closed_segment_gets_a_retriable_error(void **state)
     assert_int_equal(read.error, KAFKA_ERROR_NONE);
     assert_true(read.length > 0);
     partition_release_read(&read);
+}
+
+static bool is_handed_over(void)
+{
+    struct stalled_disk disks[2] = {0};
+    stalled_disk_poll(&data->context, disks, (int)COUNT_OF(disks));
+    assert_int_equal(disks[1 - first()->_dir].waited_ns, 0);
+    return disks[first()->_dir].waited_ns > 0;
+}
+
+/* No write of this shard is blocked, because the append is refused before it. */
+static void a_leader_hands_over_if_an_append_needs_a_new_segment(void **state)
+{
+    struct sent sent;
+    fill();
+    broker.ringmain_replica_stall_time_max_ms = 2000;
+    set_stalled(true);
+    assert_false(is_handed_over());
+    send_batch(&sent, -1, -1, -1, 1);
+    await(&sent);
+    assert_int_equal(sent.append.error, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    assert_true(is_handed_over());
+    broker.ringmain_replica_stall_time_max_ms = 60000;
+    assert_false(is_handed_over());
+    broker.ringmain_replica_stall_time_max_ms = 2000;
+    set_stalled(false);
+    assert_false(is_handed_over());
+    set_stalled(true);
+    assert_false(is_handed_over()); /* nothing has been refused in this stall */
 }
 
 static void an_index_is_not_read(void **state)
@@ -303,6 +333,7 @@ int main(void)
         MAY_STALL(retention_waits),
         MAY_STALL(the_log_start_offset_advances_and_its_segments_are_deleted_later),
         MAY_STALL(a_fetch_from_a_closed_segment_gets_a_retriable_error),
+        MAY_STALL(a_leader_hands_over_if_an_append_needs_a_new_segment),
         MAY_STALL(an_index_is_not_read),
         MAY_STALL(the_producer_snapshot_for_an_upload_is_not_read),
         MAY_STALL(local_retention_by_the_time_of_the_file_waits),
