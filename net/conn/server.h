@@ -44,6 +44,8 @@ struct conn_server {
     const struct broker_config *config; /* changed by conn_server_configure */
     struct tls_context *const *tls;     /* by listener, if any uses TLS. Set before listening */
     struct authenticator *authenticator; /* if any listener uses SASL. Set before listening */
+    /* Whether another node of the cluster has sent it; NULL: none has. Set before listening */
+    bool (*is_from_node)(const struct request *request, struct slice software);
     struct budget_account frames;       /* with the gate's frame budget */
     int conn_count;
     uint64_t accepted_count, refused_count, closed_count, request_count;
@@ -52,6 +54,7 @@ struct conn_server {
     struct list _starved;    /* wait for frame budget */
     struct conn_gate *_gate; /* the control shard's */
     struct conn_spares _spares;
+    struct client_table *_clients; /* conn_clients.h; NULL: no client has been counted */
     struct stream_tls_queue _handshakes;
     bool _let_in;       /* the gate has granted a pass: the broker is ready */
     int _visitor_count; /* sockets that the gate knows of */
