@@ -22,10 +22,12 @@ WIRE_STRUCT(create_topics_request_creatable_topic_config, CREATE_TOPICS_REQUEST_
     MANY(M, create_topics_request_creatable_topic_config, configs, 0, LAST, NEVER, UNTAGGED)
 WIRE_STRUCT(create_topics_request_creatable_topic, CREATE_TOPICS_REQUEST_CREATABLE_TOPIC)
 
+/* The tag is Ringmain's own: the one topic of the request is to be undeleted (core/controller/undelete.h). */
 #define CREATE_TOPICS_REQUEST(ONE, LIST, MANY, PART, M)                              \
     MANY(M, create_topics_request_creatable_topic, topics, 0, LAST, NEVER, UNTAGGED) \
     ONE(M, i32, timeout_ms, 0, LAST, NEVER, UNTAGGED, 60000)                         \
-    ONE(M, bool, validate_only, 1, LAST, NEVER, UNTAGGED, 0)
+    ONE(M, bool, validate_only, 1, LAST, NEVER, UNTAGGED, 0)                         \
+    ONE(M, uuid, ringmain_undelete_id, 7, LAST, NEVER, 1000, 0)
 WIRE_STRUCT(create_topics_request, CREATE_TOPICS_REQUEST)
 
 WIRE_SCHEMA(create_topics_request, CreateTopicsRequest, 19, 0, 7, 5)

@@ -5,7 +5,7 @@
 #include "core/wire/wire.h"
 
 /* The tags from 1000 on are Ringmain's own. On request, a broker adds the bytes that clients have produced to and
- * fetched from each replica since it was opened, for the balancer. */
+ * fetched from each replica since it was opened, for the balancer; or the topics that can be undeleted. */
 #define DESCRIBE_LOG_DIRS_REQUEST_DESCRIBABLE_LOG_DIR_TOPIC(ONE, LIST, MANY, PART, M) \
     ONE(M, str, topic, 0, LAST, NEVER, UNTAGGED, 0)                                   \
     LIST(M, i32, partitions, 0, LAST, NEVER, UNTAGGED)
@@ -13,7 +13,8 @@ WIRE_STRUCT(describe_log_dirs_request_describable_log_dir_topic, DESCRIBE_LOG_DI
 
 #define DESCRIBE_LOG_DIRS_REQUEST(ONE, LIST, MANY, PART, M)                                    \
     MANY(M, describe_log_dirs_request_describable_log_dir_topic, topics, 0, LAST, 0, UNTAGGED) \
-    ONE(M, bool, ringmain_with_traffic, 2, LAST, NEVER, 1000, 0)
+    ONE(M, bool, ringmain_with_traffic, 2, LAST, NEVER, 1000, 0)                               \
+    ONE(M, bool, ringmain_with_deleted, 2, LAST, NEVER, 1001, 0)
 WIRE_STRUCT(describe_log_dirs_request, DESCRIBE_LOG_DIRS_REQUEST)
 
 WIRE_SCHEMA(describe_log_dirs_request, DescribeLogDirsRequest, 35, 1, 5, 2)
@@ -41,11 +42,23 @@ WIRE_STRUCT(describe_log_dirs_response_describe_log_dirs_topic, DESCRIBE_LOG_DIR
     ONE(M, bool, is_cordoned, 5, LAST, NEVER, UNTAGGED, 0)
 WIRE_STRUCT(describe_log_dirs_response_describe_log_dirs_result, DESCRIBE_LOG_DIRS_RESPONSE_DESCRIBE_LOG_DIRS_RESULT)
 
+/* `partitions` are those of which this broker has the files, and was in sync at the deletion. */
+#define DESCRIBE_LOG_DIRS_RESPONSE_DELETED_TOPIC(ONE, LIST, MANY, PART, M) \
+    ONE(M, str, name, 0, LAST, NEVER, UNTAGGED, 0)                         \
+    ONE(M, uuid, topic_id, 0, LAST, NEVER, UNTAGGED, 0)                    \
+    ONE(M, i64, deleted_ms, 0, LAST, NEVER, UNTAGGED, 0)                   \
+    ONE(M, i64, until_ms, 0, LAST, NEVER, UNTAGGED, 0)                     \
+    ONE(M, i32, partition_count, 0, LAST, NEVER, UNTAGGED, 0)              \
+    LIST(M, i32, partitions, 0, LAST, NEVER, UNTAGGED)
+WIRE_STRUCT(describe_log_dirs_response_deleted_topic, DESCRIBE_LOG_DIRS_RESPONSE_DELETED_TOPIC)
+
 #define DESCRIBE_LOG_DIRS_RESPONSE(ONE, LIST, MANY, PART, M)                                        \
     ONE(M, i32, throttle_time_ms, 0, LAST, NEVER, UNTAGGED, 0)                                      \
     ONE(M, i16, error_code, 3, LAST, NEVER, UNTAGGED, 0)                                            \
     MANY(M, describe_log_dirs_response_describe_log_dirs_result, results, 0, LAST, NEVER, UNTAGGED) \
-    ONE(M, bool, ringmain_has_traffic, 2, LAST, NEVER, 1000, 0)
+    ONE(M, bool, ringmain_has_traffic, 2, LAST, NEVER, 1000, 0)                                     \
+    ONE(M, bool, ringmain_has_deleted, 2, LAST, NEVER, 1001, 0)                                     \
+    MANY(M, describe_log_dirs_response_deleted_topic, ringmain_deleted, 2, LAST, NEVER, 1002)
 WIRE_STRUCT(describe_log_dirs_response, DESCRIBE_LOG_DIRS_RESPONSE)
 
 WIRE_SCHEMA(describe_log_dirs_response, DescribeLogDirsResponse, 35, 1, 5, 2)
