@@ -630,7 +630,7 @@ static enum err alter_resources(struct controller *controller, const struct incr
                 .resource_name = resource->resource_name};
     }
     if (request->validate_only)
-        controller->records.count = 0;
+        controller_withhold_records(controller);
     return arena->failed ? ERR_NO_MEMORY : ERR_OK;
 }
 

@@ -41,6 +41,7 @@ struct controller {
     int16_t kraft_version;       /* only for features: in, and out as it was asked to be */
     int64_t next_offset;         /* where the records will begin; 0: right behind the image */
     struct meta_records records; /* out */
+    int validated_count;         /* out, with validate_only: so many records would have been written; they are kept */
     const struct sessions *sessions; /* only for placement: the cordons that brokers have reported; may be NULL */
     const int32_t *avoided;          /* only for placement: ids of brokers that are used only if there are too few */
     int32_t avoided_count;

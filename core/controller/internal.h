@@ -20,6 +20,12 @@ static inline bool is_bad(struct verdict verdict)
     return verdict.code != KAFKA_ERROR_NONE;
 }
 
+static inline void controller_withhold_records(struct controller *controller)
+{
+    controller->validated_count = controller->records.count;
+    controller->records.count = 0;
+}
+
 /* Counts partitions against controller->quota. */
 struct verdict controller_charge(struct controller *controller, int32_t partitions);
 int32_t controller_throttle_ms(const struct controller *controller);

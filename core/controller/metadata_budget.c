@@ -144,11 +144,15 @@ static int64_t budget_lowest_memory(const struct metadata_budget *budget, const 
 
 /* ---- checking a change ------------------------------------------------------------------------------------------- */
 
-/* Topics end an eighth before the limit, so that the settings of the existing ones can still be changed. */
+/* No kind can keep the others out. Topics end an eighth before the limit, so that the settings of the existing ones can
+ * still be changed, and the kinds that do not belong to topics end at half of it. */
 static bool budget_has_room(const struct budget_usage *usage, enum budget_kind kind, int64_t limit)
 {
-    return usage->total_bytes <= (kind == BUDGET_TOPICS ? limit - limit / 8 : limit) ||
-           usage->bytes[kind] <= limit / BUDGET_RESERVED_PART;
+    if (usage->bytes[kind] <= limit / BUDGET_RESERVED_PART)
+        return true;
+    if (kind == BUDGET_TOPICS)
+        return usage->total_bytes <= limit - limit / 8;
+    return usage->total_bytes <= limit && (kind == BUDGET_TOPIC_SETTINGS || usage->bytes[kind] <= limit / 2);
 }
 
 static struct metadata_excess budget_check_bytes(const struct metadata_budget *budget, const struct image *before,
@@ -207,7 +211,7 @@ const char *metadata_excess_message(const struct metadata_excess *excess, struct
                             "ringmain.memory.bytes). Delete topics, add brokers or raise the limit.",
                             (int)excess->broker_id, (long long)excess->limit, excess->setting);
     return arena_printf(arena,
-                        "The cluster's metadata has no room for more %s within its %lld bytes (%s, which by default "
-                        "follows from ringmain.memory.bytes). Delete what is not needed or raise the limit.",
+                        "The %s would exceed their share of the %lld bytes of metadata (%s, which by default follows "
+                        "from ringmain.memory.bytes). Delete what is not needed or raise the limit.",
                         excess->what, (long long)excess->limit, excess->setting);
 }

@@ -400,7 +400,7 @@ enum err controller_create_topics(struct controller *controller, const struct cr
     }
     response->throttle_time_ms = controller_throttle_ms(controller);
     if (request->validate_only)
-        controller->records.count = 0;
+        controller_withhold_records(controller);
     return ERR_OK;
 }
 
@@ -491,6 +491,6 @@ enum err controller_create_partitions(struct controller *controller, const struc
     }
     response->throttle_time_ms = controller_throttle_ms(controller);
     if (request->validate_only)
-        controller->records.count = 0;
+        controller_withhold_records(controller);
     return ERR_OK;
 }

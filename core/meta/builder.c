@@ -56,6 +56,11 @@ void image_builder_fini(struct image_builder *builder)
     arena_fini(&builder->_arena);
 }
 
+size_t image_builder_bytes(const struct image_builder *builder)
+{
+    return builder->_arena.total;
+}
+
 bool builder_own_array(struct image_builder *builder, void **items, int32_t count, int32_t *capacity,
                        size_t size)
 {

@@ -40,6 +40,7 @@ enum { IMAGE_BUILDER_LIMIT_MIB = 1024 };
 
 void image_builder_init(struct image_builder *builder, struct mem *mem, const struct image *base);
 void image_builder_fini(struct image_builder *builder);
+size_t image_builder_bytes(const struct image_builder *builder); /* of its drafts */
 /* ERR_CORRUPT: the record cannot follow what came before (a partition of no topic, a name twice, ...). */
 enum err image_builder_apply(struct image_builder *builder, const struct meta_record *record) MUST_CHECK;
 /* The same for a record that this node is about to write. It is first changed into the form that the cluster's

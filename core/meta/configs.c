@@ -74,14 +74,26 @@ static int resource_order(const struct image_resource *resource, int8_t type, st
     return resource->type != type ? resource->type - type : slice_compare(slice_from_string(resource->name), name);
 }
 
+/* Where the resource is, or would be inserted. */
+static int32_t resource_position(const struct image_resource *resources, int32_t count, int8_t type, struct slice name)
+{
+    int32_t low = 0, high = count;
+    while (low < high) {
+        int32_t middle = low + (high - low) / 2;
+        if (resource_order(&resources[middle], type, name) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 static enum err resource_fold(struct image_builder *builder, const struct config_record *record)
 {
     if (!resources_own(builder))
         return ERR_NO_MEMORY;
-    int32_t at = 0;
-    while (at < builder->_resource_count &&
-           resource_order(&builder->_resources[at], record->resource_type, record->resource_name) < 0)
-        at++;
+    int32_t at =
+        resource_position(builder->_resources, builder->_resource_count, record->resource_type, record->resource_name);
     struct image_resource *resource = &builder->_resources[at];
     size_t behind = (size_t)(builder->_resource_count - at) * sizeof *resource;
     if (at == builder->_resource_count || resource_order(resource, record->resource_type, record->resource_name) != 0) {

@@ -120,7 +120,7 @@ static enum err draft_reach(struct image_builder *builder, struct draft_topic *d
     if (partition < 0 || partition >= PARTITIONS_MAX)
         return ERR_CORRUPT;
     if (partition >= draft->partition_capacity) {
-        int32_t capacity = draft->partition_capacity < 4 ? 8 : draft->partition_capacity * 2;
+        int32_t capacity = draft->partition_capacity * 2;
         capacity = capacity > partition ? capacity : partition + 1;
         struct image_partition *grown = ARENA_ARRAY(&builder->_arena, struct image_partition, (size_t)capacity);
         bool *filled = ARENA_ARRAY(&builder->_arena, bool, (size_t)capacity);

@@ -6,6 +6,8 @@
 #include "io/base/hash.h"
 #include "io/reactor/diag.h"
 #include "net/broker/control.h"
+#include "net/broker/control_change.h"
+#include "net/conn/request_client.h"
 #include "replication/cluster/topic_ids.h"
 
 /* On the control shard, with its memory: the creation that a message asked for. */
@@ -41,16 +43,32 @@ static void finish(struct creation *creation)
     io_post(io, asked->shard->index, &asked->_msg);
 }
 
+static struct client_name creation_client(const struct creation *creation)
+{
+    return creation->asked->request == NULL ? (struct client_name){0} : request_client_name(creation->asked->request);
+}
+
+static bool creation_admit(struct metadata_change *change, const struct image *before, const struct image *after)
+{
+    struct creation *creation = CONTAINER_OF(change, struct creation, change);
+    struct metadata_excess excess = controller_check_budget(&creation->control->member.active, before, after);
+    if (excess.what != NULL)
+        control_change_log_excess(creation->control->shard->io, &excess, creation_client(creation));
+    return excess.what == NULL;
+}
+
 static void changed(struct metadata_change *change)
 {
     create_next(CONTAINER_OF(change, struct creation, change));
 }
 
 /* Clients are only told that the topic, or their coordinator, is not there. */
-static void tell_refused(struct io *io, struct slice name, const struct create_topics_response *response)
+static void tell_refused(const struct creation *creation, const struct create_topics_response *response)
 {
+    struct io *io = creation->control->shard->io;
+    struct slice name = creation->asked->names[creation->next - 1];
     static const struct diag_site site = {.message = "automatic topic creation failed", .level = DIAG_WARN};
-    char topic[128], reason[256];
+    char topic[128], reason[256], client[CLIENT_NAME_SIZE];
     int16_t error = response->topics.count == 1 ? response->topics.items[0].error_code : KAFKA_ERROR_NONE;
     if (error == KAFKA_ERROR_NONE || error == KAFKA_ERROR_TOPIC_ALREADY_EXISTS)
         return;
@@ -62,11 +80,11 @@ static void tell_refused(struct io *io, struct slice name, const struct create_t
                       : " setting=default.replication.factor";
     struct slice message = response->topics.items[0].error_message;
     struct diag_subject subject = {.kind = (uint32_t)error, .thing = (uint32_t)hash_bytes(name.data, name.length, 0)};
-    diag_say_of(io, &site, subject, "topic=\"%s\" error=%s reason=\"%s\"%s", text_quotable(name, topic, sizeof topic),
-                kafka_error_name(error),
+    diag_say_of(io, &site, subject, "topic=\"%s\" error=%s reason=\"%s\"%s %s",
+                text_quotable(name, topic, sizeof topic), kafka_error_name(error),
                 text_quotable(message.length > 0 ? message : slice_from_string(kafka_error_text(error)), reason,
                               sizeof reason),
-                setting);
+                setting, client_name_format(creation_client(creation), client));
 }
 
 static void answered(struct channel_call *call)
@@ -76,7 +94,7 @@ static void answered(struct channel_call *call)
     creation->is_calling = false;
     if (call->err == ERR_OK) {
         channel_call_decode(call, &response);
-        tell_refused(creation->control->shard->io, creation->asked->names[creation->next - 1], &response);
+        tell_refused(creation, &response);
     }
     create_next(creation); /* whoever asked looks for it, whatever was said */
 }
@@ -145,18 +163,22 @@ static void create_next(struct creation *creation)
         struct controller controller = {.image = metadata_latest(control->metadata),
                                         .arena = &creation->arena,
                                         .ids = topic_ids_init(&ids, control->shard->io)};
-        struct slice name = creation->asked->names[creation->next];
         enum err err = creation_next_request(creation, &controller);
         if (err == ERR_OK)
             err = controller_create_topics(&controller, &creation->request, &response);
         if (err == ERR_OK)
-            tell_refused(control->shard->io, name, &response);
+            tell_refused(creation, &response);
         if (err != ERR_OK || controller.records.count == 0)
             continue;
-        creation->change = (struct metadata_change){
-            .done = changed, .records = controller.records.items, .count = controller.records.count};
-        if (metadata_change(control->metadata, &creation->change) == ERR_OK)
+        creation->change = (struct metadata_change){.done = changed,
+                                                    .admit = creation_admit,
+                                                    .records = controller.records.items,
+                                                    .count = controller.records.count};
+        err = metadata_change(control->metadata, &creation->change);
+        if (err == ERR_OK)
             return;
+        if (err == ERR_LIMIT) /* each further name would cost another image */
+            break;
     }
     finish(creation);
 }

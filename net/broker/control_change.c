@@ -2,6 +2,7 @@
 
 #include "net/broker/control.h"
 #include "net/broker/forward.h"
+#include "net/conn/request_client.h"
 
 struct control_change {
     struct controller_call call;
@@ -29,9 +30,18 @@ static void control_change_not_forwarded(struct forward *forward, int16_t code)
         request_close(change->request);
 }
 
+void control_change_log_excess(struct io *io, const struct metadata_excess *excess, struct client_name client)
+{
+    struct client_limit limit = {
+        .what = excess->what, .setting = excess->setting, .value = excess->limit, .action = "refused the request"};
+    client_limit_log(io, &limit, client);
+}
+
 static void control_change_done(struct controller_call *call)
 {
     struct control_change *change = CONTAINER_OF(call, struct control_change, call);
+    if (call->excess.what != NULL)
+        control_change_log_excess(change->request->shard->io, &call->excess, request_client_name(change->request));
     if (call->err == ERR_NOT_LEADER && !request_is_for_controller(change->request))
         forward_request(&change->forward, change->request, control_change_not_forwarded);
     else if (call->err == ERR_NO_MEMORY)

@@ -17,6 +17,21 @@ static void controller_call_applied(struct metadata_change *change)
     controller_call_end(CONTAINER_OF(change, struct controller_call, _change), change->err);
 }
 
+struct metadata_excess controller_check_budget(const struct active_controller *active, const struct image *before,
+                                               const struct image *after)
+{
+    struct metadata_budget budget = {.memory_bytes = (int64_t)mem_node_bytes(io_mem(active->node->io)),
+                                     .sessions = active->_has_sessions ? &active->_sessions : NULL};
+    return metadata_budget_check(&budget, before, after);
+}
+
+static bool controller_call_admit(struct metadata_change *change, const struct image *before, const struct image *after)
+{
+    struct controller_call *call = CONTAINER_OF(change, struct controller_call, _change);
+    call->excess = controller_check_budget(call->active, before, after);
+    return call->excess.what == NULL;
+}
+
 static enum err controller_call_decide(struct controller_call *call, const struct image *image,
                                        struct meta_records *records)
 {
@@ -32,6 +47,7 @@ static enum err controller_call_decide(struct controller_call *call, const struc
     controller.avoided = balancer_avoided_brokers(call->active->balancer, &controller.avoided_count);
     enum err err = call->api->decide(call, &controller, call->request, call->response);
     call->_is_decided = true;
+    call->_validated_count = controller.validated_count;
     *records = controller.records;
     return err;
 }
@@ -50,6 +66,14 @@ void controller_count_elections(const struct cluster_node *node, const struct me
     }
 }
 
+static bool controller_call_would_fit(struct controller_call *call, struct meta_record *records)
+{
+    call->_change =
+        (struct metadata_change){.admit = controller_call_admit, .records = records, .count = call->_validated_count};
+    metadata_preview(call->active->node->metadata, &call->_change);
+    return call->excess.what == NULL;
+}
+
 void controller_call_start(struct controller_call *call)
 {
     struct metadata *metadata = call->active->node->metadata;
@@ -65,6 +89,10 @@ void controller_call_start(struct controller_call *call)
         controller_call_complete(call, ERR_NO_MEMORY);
         return;
     }
+    if (call->_validated_count > 0 && !controller_call_would_fit(call, records.items)) {
+        controller_call_end(call, ERR_LIMIT);
+        return;
+    }
     bool is_settled = call->api->when == RESPOND_AT_ONCE || metadata_latest(metadata) == metadata_current(metadata);
     if (records.count == 0 && is_settled) {
         controller_call_end(call, ERR_OK);
@@ -74,6 +102,8 @@ void controller_call_start(struct controller_call *call)
                                              .records = records.items,
                                              .count = records.count,
                                              .is_early = call->api->when != RESPOND_WHEN_APPLIED};
+    if (call->api->when == RESPOND_WHEN_APPLIED) /* what brokers ask for themselves is never refused */
+        call->_change.admit = controller_call_admit;
     controller_count_elections(call->active->node, records.items, records.count);
     enum err err = metadata_change(metadata, &call->_change);
     if (err != ERR_OK)
@@ -124,6 +154,9 @@ static void controller_call_fail(struct controller_call *call, enum err err)
                                SLICE_LITERAL("The metadata log cannot be written."));
     else if (err_is_shortage(err)) /* clients retry this error */
         controller_call_refuse(call, KAFKA_ERROR_KAFKA_STORAGE_ERROR, slice_from_string(err_text(err)));
+    else if (call->excess.what != NULL)
+        controller_call_refuse(call, KAFKA_ERROR_POLICY_VIOLATION,
+                               slice_from_string(metadata_excess_message(&call->excess, call->arena)));
     else if (err == ERR_LIMIT)
         controller_call_refuse(call, KAFKA_ERROR_POLICY_VIOLATION,
                                SLICE_LITERAL("The request changes too much at once."));

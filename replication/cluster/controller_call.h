@@ -2,6 +2,7 @@
  *
  *   request -> decide(): core/controller, on the latest image -> records -> metadata_change -> committed -> response
  *                  the records cannot be written         -> refuse() puts an error code into the response
+ *                  they would exceed the metadata's budget -> the same, with POLICY_VIOLATION
  *                  another node is the active controller -> the response says NOT_CONTROLLER
  *
  * The response is built when the controller decides. It is released when the records are committed or applied, as
@@ -53,6 +54,7 @@ struct controller_call {
     enum err err;        /* in done(); ERR_NO_MEMORY: there is no response. ERR_NOT_LEADER: it says NOT_CONTROLLER */
     struct metadata_excess excess; /* in done(): the budget for which the request was refused, if any */
     bool _is_decided;
+    int _validated_count;
     struct image *_image;
     struct metadata_change _change;
 };
@@ -62,6 +64,10 @@ void controller_call_start(struct controller_call *call);
 bool controller_call_refuse_all(struct controller_call *call, int16_t code, struct slice message) MUST_CHECK;
 /* The same, but items that are invalid keep their own error. */
 bool controller_call_refuse_valid(struct controller_call *call, int16_t code, struct slice message) MUST_CHECK;
+
+/* For metadata_change.admit, where a client's request adds to the metadata. */
+struct metadata_excess controller_check_budget(const struct active_controller *active, const struct image *before,
+                                               const struct image *after);
 
 /* Counts and logs the unclean elections among records that are about to be proposed. */
 void controller_count_elections(const struct cluster_node *node, const struct meta_record *records, int count);

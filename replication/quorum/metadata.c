@@ -1,5 +1,6 @@
 #include "replication/quorum/metadata.h"
 
+#include "core/controller/metadata_budget.h"
 #include "core/wire/text.h"
 #include "io/reactor/diag.h"
 
@@ -23,7 +24,8 @@ struct metadata {
     struct quorum_replay replay;
     struct image_builder builder; /* of records that others have proposed */
     struct image_node node;
-    struct image *first; /* of a snapshot that is being told; NULL: none is */
+    struct image *first; /* the builder's base, if that is not `committed`: empty, or a part of what is being told */
+    size_t base_bytes;   /* what the builder's base takes; 0: not measured yet */
     bool is_building, started, has_changed;
     bool is_in_transaction; /* the builder holds what may be aborted */
     bool is_writing_snapshot;
@@ -300,6 +302,7 @@ static void drop_building(struct metadata *metadata)
     if (metadata->is_building)
         image_builder_fini(&metadata->builder);
     metadata->is_building = metadata->is_in_transaction = false;
+    replace(metadata, &metadata->first, NULL);
 }
 
 /* With it those without records that were decided on its image: what they would say may never be true. */
@@ -363,6 +366,12 @@ static enum err fold(struct metadata *metadata, struct metadata_change *change)
     return err == ERR_CORRUPT ? ERR_INVALID : err;
 }
 
+void metadata_preview(struct metadata *metadata, struct metadata_change *change)
+{
+    if (fold(metadata, change) == ERR_OK)
+        replace(metadata, &change->_image, NULL);
+}
+
 enum err metadata_change(struct metadata *metadata, struct metadata_change *change)
 {
     change->_metadata = metadata;
@@ -405,6 +414,30 @@ static void build_on(struct metadata *metadata, const struct image *base)
 {
     image_builder_init(&metadata->builder, metadata->mem, base);
     metadata->is_building = true;
+    metadata->base_bytes = 0;
+}
+
+/* A builder keeps everything that it was told, also topics that were deleted since. So a long log is folded in steps,
+ * whose images nobody sees. A step may be as large as its base, which keeps the time linear. */
+static bool metadata_step_is_full(struct metadata *metadata)
+{
+    size_t bytes = image_builder_bytes(&metadata->builder), least_bytes = metadata->mem->limit / 16;
+    if (bytes > least_bytes && metadata->base_bytes == 0)
+        metadata->base_bytes = (size_t)metadata_used_bytes(metadata->builder.base) + 1;
+    return bytes > least_bytes + metadata->base_bytes;
+}
+
+static enum err metadata_end_step(struct metadata *metadata, int64_t offset, int32_t epoch)
+{
+    struct image *image;
+    enum err err = image_builder_finish(&metadata->builder, offset, epoch, &image);
+    if (err != ERR_OK)
+        return err;
+    image_builder_fini(&metadata->builder);
+    image_release(metadata->mem, metadata->first);
+    metadata->first = image;
+    build_on(metadata, image);
+    return ERR_OK;
 }
 
 static enum err finish_image(struct metadata *metadata, int64_t offset, int32_t epoch);
@@ -445,9 +478,14 @@ static enum err take_record(struct quorum_replay *replay, const struct meta_reco
         return take_bounds(metadata, record->type, offset, epoch);
     if (!metadata->is_building)
         build_on(metadata, metadata->committed);
+    /* A topic's partitions may come in any order, so a step does not end between them. */
+    bool ends_step = record->type != META_PARTITION && metadata_step_is_full(metadata);
+    enum err err = ends_step ? metadata_end_step(metadata, offset - 1, epoch) : ERR_OK;
+    if (err != ERR_OK)
+        return err;
     metadata->builder.offset = offset;
     warn_of_unknown_tags(metadata, record, offset);
-    enum err err = image_builder_apply(&metadata->builder, record);
+    err = image_builder_apply(&metadata->builder, record);
     if (err == ERR_OK && record->type == META_FEATURE_LEVEL)
         image_builder_check_levels(&metadata->builder, replay->unsupported);
     return err;
@@ -487,7 +525,6 @@ static enum err take_restart(struct quorum_replay *replay)
         image_release(metadata->mem, metadata->committed);
         metadata->committed = NULL;
     }
-    image_release(metadata->mem, metadata->first);
     enum err err = image_first(metadata->mem, &metadata->node, &metadata->first);
     if (err == ERR_OK)
         build_on(metadata, metadata->first);
@@ -525,7 +562,6 @@ static enum err load(struct metadata *metadata, struct fs *fs, const struct meta
                        : ERR_OK;
     drop_building(metadata);
     image_release(metadata->mem, metadata->committed);
-    image_release(metadata->mem, metadata->first);
     return err;
 }
 
@@ -548,6 +584,8 @@ enum err metadata_open(struct io *io, struct fs *fs, const struct metadata_optio
     if (err != ERR_OK) {
         if (why[0] == '\0')
             snprintf(why, 512, "the metadata in %.400s cannot be loaded: %s", options->directory, err_text(err));
+        if (err == ERR_NO_MEMORY)
+            snprintf(why + strlen(why), 512 - strlen(why), "; raise ringmain.memory.bytes");
         if (metadata->quorum != NULL)
             quorum_close(metadata->quorum);
         MEM_DELETE(metadata->mem, metadata);

@@ -86,5 +86,7 @@ struct metadata_change {
 };
 /* On error nothing was proposed and done() will not come. ERR_INVALID: the records cannot follow the latest image. */
 enum err metadata_change(struct metadata *metadata, struct metadata_change *change) MUST_CHECK;
+/* Makes the image and asks admit(), but proposes nothing. */
+void metadata_preview(struct metadata *metadata, struct metadata_change *change);
 
 #endif
