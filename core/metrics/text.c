@@ -247,12 +247,17 @@ static uint64_t partition_value(const struct metrics_partition *partition, enum 
     UNREACHABLE();
 }
 
+static bool partition_is_shown(const struct metrics_view *view, const struct metrics_partition *partition)
+{
+    return partition->topic >= 0 && !view->topics[partition->topic].is_omitted;
+}
+
 static void partition_family(struct out *out, const struct metrics_view *view, int which, const char *name)
 {
     const struct metric_row *row = &metric_partition_rows[which];
     for (int32_t i = 0, written = 0; i < view->now->partition_count; i++) {
         const struct metrics_partition *partition = &view->now->partitions[i];
-        if (partition->topic < 0 || (which >= METRIC_PARTITION_LOCAL_START && !partition->is_tiered))
+        if (!partition_is_shown(view, partition) || (which >= METRIC_PARTITION_LOCAL_START && !partition->is_tiered))
             continue;
         if (written++ == 0)
             family(out, name_of(name), type_name(row->type), row->help);
@@ -288,7 +293,7 @@ static void leader_lines(struct out *out, const struct metrics_view *view)
     for (size_t row = 0; row < COUNT_OF(rows); row++)
         for (int32_t i = 0; i < view->now->partition_count; i++) {
             const struct metrics_partition *of = &view->now->partitions[i];
-            if (of->topic < 0 || !of->leads)
+            if (!partition_is_shown(view, of) || !of->leads)
                 continue;
             bool lacks_replicas = of->isr_count < of->replica_count;
             const int64_t numbers[COUNT_OF(rows)] = {
@@ -308,6 +313,8 @@ static void cluster_lines(struct out *out, const struct metrics_view *view)
     family(out, name_of("kafka_brokers"), "gauge", "Brokers that are registered and not fenced.");
     say(out, "kafka_brokers %" PRIu64 "\n", metrics_reading_sum(view->now, METRIC_ACTIVE_BROKERS));
     for (int32_t i = 0; i < view->topic_count; i++) {
+        if (view->topics[i].is_omitted)
+            continue;
         family(out, name_of("kafka_topic_partitions"), "gauge", "Number of partitions.");
         say(out, "kafka_topic_partitions{topic=\"%s\"} %d\n", view->topics[i].name,
             (int)view->topics[i].partition_count);
@@ -317,14 +324,16 @@ static void cluster_lines(struct out *out, const struct metrics_view *view)
 static void sum_topics(struct metrics_view *view)
 {
     for (int32_t i = 0; i < view->topic_count; i++)
-        view->topics[i] =
-            (struct metrics_topic){.name = view->topics[i].name, .partition_count = view->topics[i].partition_count};
+        view->topics[i] = (struct metrics_topic){.name = view->topics[i].name,
+                                                 .partition_count = view->topics[i].partition_count,
+                                                 .is_omitted = view->topics[i].is_omitted};
     for (int32_t i = 0; i < view->now->partition_count; i++) {
         const struct metrics_partition *partition = &view->now->partitions[i];
         if (partition->topic < 0)
             continue;
         ASSERT(partition->topic < view->topic_count);
         struct metrics_topic *topic = &view->topics[partition->topic];
+        topic->replica_count++;
         topic->bytes_in += partition->bytes_in;
         topic->records_in += partition->records_in;
         topic->bytes_out += partition->bytes_out;
@@ -336,6 +345,48 @@ static void sum_topics(struct metrics_view *view)
     }
 }
 
+/* ---- what fits --------------------------------------------------------------------------------------------------- */
+
+enum { LINE_BYTES = 80, TOPIC_LINES = 6, LEADER_LINES = 10, LAG_LINES = 5, LAG_SUM_LINES = 2 };
+
+static size_t topic_bytes(const struct metrics_topic *topic)
+{
+    size_t replica_lines = LEADER_LINES, lines = TOPIC_LINES;
+    for (int i = 0; i < (topic->is_tiered ? METRIC_PARTITION_COUNT : METRIC_PARTITION_LOCAL_START); i++)
+        replica_lines += 1 + (metric_partition_rows[i].kafka != NULL);
+    lines += (topic->is_tiered ? COUNT_OF(topic->remote.values) : 0) + replica_lines * (size_t)topic->replica_count;
+    return lines * (LINE_BYTES + strlen(topic->name));
+}
+
+int32_t metrics_choose_topics(struct metrics_view *view, size_t *room_bytes)
+{
+    int32_t omitted_count = 0;
+    sum_topics(view);
+    for (int wants_idle = 0; wants_idle <= 1; wants_idle++)
+        for (struct metrics_topic *topic = view->topics; topic < view->topics + view->topic_count; topic++) {
+            if ((topic->bytes_in + topic->bytes_out == 0) != wants_idle)
+                continue;
+            size_t bytes = topic_bytes(topic);
+            topic->is_omitted = bytes > *room_bytes;
+            omitted_count += topic->is_omitted;
+            *room_bytes -= topic->is_omitted ? 0 : bytes;
+        }
+    return omitted_count;
+}
+
+size_t metrics_group_bytes(struct slice id)
+{
+    size_t bytes = LINE_BYTES + id.length;
+    for (size_t i = 0; i < id.length; i++)
+        bytes += id.data[i] == '"' || id.data[i] == '\\' || id.data[i] == '\n';
+    return bytes;
+}
+
+size_t metrics_lag_bytes(size_t group_bytes, size_t topic_length, bool is_first_of_topic)
+{
+    return (LAG_LINES + (is_first_of_topic ? LAG_SUM_LINES : 0)) * (group_bytes + topic_length);
+}
+
 /* ---- Kafka's names ----------------------------------------------------------------------------------------------- */
 
 static void kafka_topics(struct out *out, const struct metrics_view *view, enum metric metric)
@@ -345,6 +396,8 @@ static void kafka_topics(struct out *out, const struct metrics_view *view, enum 
         return;
     for (int32_t i = 0; i < view->topic_count; i++) {
         const struct metrics_topic *topic = &view->topics[i];
+        if (topic->is_omitted)
+            continue;
         uint64_t number = metric == METRIC_BYTES_IN        ? topic->bytes_in
                           : metric == METRIC_RECORDS_IN    ? topic->records_in
                           : metric == METRIC_PRODUCE_PARTS ? topic->produce_count
@@ -357,7 +410,7 @@ static void kafka_topics(struct out *out, const struct metrics_view *view, enum 
 static void kafka_tiered_topics(struct out *out, const struct metrics_view *view, enum metric metric)
 {
     for (int32_t i = 0; metrics_is_remote(metric) && i < view->topic_count; i++)
-        if (view->topics[i].is_tiered)
+        if (view->topics[i].is_tiered && !view->topics[i].is_omitted)
             say(out, "%s{topic=\"%s\"} %" PRIu64 "\n", metric_rows[metric].kafka, view->topics[i].name,
                 *metrics_remote_at(&view->topics[i].remote, metric));
 }
@@ -634,6 +687,7 @@ size_t metrics_text(struct metrics_view *view, char *text, size_t capacity)
     kafka_times(&out, view);
     kafka_listeners(&out, view);
     all_alias_lines(&out, view);
+    view->node_bytes = out.length;
     cluster_lines(&out, view);
     group_lines(&out, view);
     partitions(&out, view);

@@ -31,7 +31,9 @@ struct metrics_topic {
     int32_t partition_count;
     uint64_t bytes_in, records_in, bytes_out, produce_count, fetch_count; /* metrics_text's */
     bool is_tiered;                                                       /* likewise */
+    int32_t replica_count;                                                /* likewise: on this node */
     struct metrics_remote remote;
+    bool is_omitted; /* it has no series of its own, and neither have its partitions */
 };
 
 /* A log directory that is online, and whose space has been measured. */
@@ -66,7 +68,14 @@ struct metrics_view {
     const char *version, *cluster_id;
     int32_t node_id;
     struct histogram scratch;
+    size_t node_bytes; /* out, if the text has fit: its length without the series of groups and partitions */
 };
+
+/* Omits the topics whose series do not fit into *room_bytes, idle ones first, and takes the others' from the room.
+ * Returns the number of omitted ones. The sizes here and below are estimates that are rarely too low. */
+int32_t metrics_choose_topics(struct metrics_view *view, size_t *room_bytes);
+size_t metrics_group_bytes(struct slice id);
+size_t metrics_lag_bytes(size_t group_bytes, size_t topic_length, bool is_first_of_topic);
 
 /* Writes at most `capacity` bytes, without a NUL. Returns the length; above `capacity`, one that suffices. */
 size_t metrics_text(struct metrics_view *view, char *text, size_t capacity);

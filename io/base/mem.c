@@ -118,7 +118,7 @@ void mem_free_string(struct mem *mem, char *text)
 static void *mem_monitoring_alloc(struct mem *mem, size_t size, size_t align)
 {
     struct mem *shard = CONTAINER_OF(mem, struct mem_monitoring, mem)->_shard;
-    void *block = shard->monitoring + size > mem->limit ? NULL : mem_alloc_aligned(shard, size, align);
+    void *block = shard->monitoring + size > shard->limit / 4 ? NULL : mem_alloc_aligned(shard, size, align);
     if (block != NULL)
         shard->monitoring += size;
     return block;

@@ -193,15 +193,17 @@ void quota_cache_clear(struct quota_cache *cache)
 /* An idle hour drops one handle for each request, so that no request pays for thousands. */
 static void quota_cache_expire(struct quota_cache *cache, int64_t now_ns)
 {
+    size_t share_bytes = mem_node_bytes(io_mem(cache->io)) / QUOTA_MEMORY_PART / (size_t)(io_control_shard(cache->io) + 1);
+    size_t limit = size_min(QUOTA_CACHE_BYTES, share_bytes);
     do {
         if (list_empty(&cache->_by_use))
             return;
         struct quota_handle *oldest = CONTAINER_OF(cache->_by_use.next, struct quota_handle, _link);
         bool is_idle = now_ns - oldest->_used_ns > QUOTA_IDLE_SECONDS * NS_PER_SECOND;
-        if (oldest->pins > 0 || (!is_idle && cache->_bytes <= QUOTA_CACHE_BYTES))
+        if (oldest->pins > 0 || (!is_idle && cache->_bytes <= limit))
             return;
         quota_cache_drop(cache, oldest);
-    } while (cache->_bytes > QUOTA_CACHE_BYTES);
+    } while (cache->_bytes > limit);
 }
 
 static struct quota_rate quota_cache_shape(enum quota_kind kind, const struct broker_config *config, int64_t now_ns)

@@ -61,8 +61,12 @@ static void quota_metrics_read(struct quota_metrics *metrics, struct control *co
                                struct arena *arena)
 {
     double limit = quotas_limit_of(control, &account->key);
-    if (!(limit > 0) || isinf(limit))
+    enum { LINE_COUNT = 7, LINE_BYTES = 110, ESCAPED_BYTES_MAX = 3 };
+    size_t bytes =
+        LINE_COUNT * (LINE_BYTES + ESCAPED_BYTES_MAX * (account->key.user.length + account->key.client_id.length));
+    if (!(limit > 0) || isinf(limit) || bytes > metrics->room_bytes)
         return;
+    metrics->room_bytes -= bytes;
     int64_t now_ns = io_now_ns(control->shard->io);
     double span = quota_rate_span_seconds(&account->rate, now_ns);
     double usage = (double)quota_rate_sum(&account->rate, now_ns) / span;
@@ -81,11 +85,11 @@ static void quota_metrics_read(struct quota_metrics *metrics, struct control *co
     metrics->count += !slice_is_null(reading->key.user) && !slice_is_null(reading->key.client_id);
 }
 
-void quota_metrics_copy(struct quota_metrics *metrics, struct control *control, struct arena *arena)
+void quota_metrics_copy(struct quota_metrics *metrics, struct control *control, struct arena *arena, size_t room_bytes)
 {
     const struct map *accounts = &control->quotas.registry.accounts;
     size_t capacity = size_min(accounts->count, QUOTA_METRICS_MAX), later_count = 0;
-    *metrics = (struct quota_metrics){.account_count = accounts->count};
+    *metrics = (struct quota_metrics){.account_count = accounts->count, .room_bytes = room_bytes};
     if (capacity == 0)
         return;
     struct quota_account **later = ARENA_ARRAY(arena, struct quota_account *, capacity);

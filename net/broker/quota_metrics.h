@@ -18,10 +18,11 @@ struct quota_metrics {
     struct quota_reading *items;
     int32_t count;
     size_t account_count; /* of the node, listed or not */
+    size_t room_bytes;    /* what the listed ones have left */
 };
 
-/* Without memory the copy has fewer accounts. */
-void quota_metrics_copy(struct quota_metrics *metrics, struct control *control, struct arena *arena);
+/* Copies the accounts whose text fits into room_bytes. Without memory the copy has fewer. */
+void quota_metrics_copy(struct quota_metrics *metrics, struct control *control, struct arena *arena, size_t room_bytes);
 /* Writes at most `capacity` bytes, without a NUL. Returns the length that the whole text has; 0 without accounts. */
 size_t quota_metrics_text(const struct quota_metrics *metrics, char *text, size_t capacity);
 

@@ -313,7 +313,7 @@ bool api_has_route(const char *path)
 
 bool api_start(struct api_query *query)
 {
-    struct mem *mem = io_mem(query->monitor->control->shard->io);
+    struct mem *mem = &query->monitor->memory.mem;
     const struct api_route *route = api_find_route(query->path);
     ASSERT(route != NULL);
     query->_name = query->argument(query, "name");

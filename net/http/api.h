@@ -14,7 +14,7 @@
  *   /api/records?name=&partition=[&before=][&count=]  records                           records.h
  *       [&from=|&time=][&key=][&text=][&decode=1][&whole=1]
  *
- * Threads: control shard. Memory: io_mem of that shard. Errors: an HTTP status, and {"error": SENTENCE} as the body.
+ * Threads: control shard. Memory: the monitor's. Errors: an HTTP status, and {"error": SENTENCE} as the body.
  */
 #ifndef RINGMAIN_NET_HTTP_API_H
 #define RINGMAIN_NET_HTTP_API_H

@@ -1,5 +1,6 @@
 #include "net/http/gauges.h"
 
+#include "core/controller/metadata_budget.h"
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns.h"
 #include "net/broker/share/service.h"
@@ -135,6 +136,13 @@ void gauges_of_partition(const struct partition *partition, struct metrics *metr
 }
 
 /* ---- the node ---------------------------------------------------------------------------------------------------- */
+
+static void of_metadata_budget(const struct image *image, int64_t memory_bytes, uint64_t *values)
+{
+    values[METRIC_METADATA_BYTES] = (uint64_t)metadata_used_bytes(image);
+    values[METRIC_METADATA_LIMIT] = (uint64_t)metadata_limit_bytes(image->config, memory_bytes);
+    values[METRIC_REPLICA_LIMIT] = (uint64_t)metadata_replica_limit(image->config, memory_bytes);
+}
 
 static void of_image(const struct image *image, uint64_t *values)
 {
@@ -305,6 +313,7 @@ void gauges_of_node(struct control *control)
     for (int i = 0; i < log_dirs_count(dirs); i++)
         values[METRIC_LOG_DIRS_OFFLINE] += log_dirs_is_offline(dirs, i);
     of_image(metadata_current(control->metadata), values);
+    of_metadata_budget(metadata_current(control->metadata), (int64_t)mem_node_bytes(io_mem(shard->io)), values);
     of_quorum(metadata_quorum(control->metadata), values);
     values[METRIC_QUORUM_OFFLINE_VOTERS] =
         gauges_offline_voters(metadata_quorum(control->metadata), io_wall_ms(shard->io));

@@ -3,6 +3,7 @@
 #include "core/coordinator/groups.h"
 #include "core/wire/api.h"
 #include "core/wire/error.h"
+#include "io/reactor/diag.h"
 #include "net/http/status/advice.h"
 #include "net/broker/quota_metrics.h"
 #include "net/http/gauges.h"
@@ -26,6 +27,7 @@ struct partition_place {
 struct scrape {
     struct control *control;
     struct io *io;
+    struct mem_monitoring memory;
     int64_t started_ns, started_wall_ms;
     struct list waiting; /* struct scrape_request: for the next round */
     struct list served;  /* for this one */
@@ -47,7 +49,13 @@ struct scrape {
     /* Made from it. */
     struct io_job job;
     struct scrape_text *text;
-    size_t length; /* that the text wants */
+    struct scrape_text *spare; /* large enough for the node's own metrics; free if only this refers to it */
+    size_t length;             /* that the text wants */
+    size_t node_capacity;      /* that the node's own metrics are expected to need */
+    size_t series_bytes;       /* likewise, for the series of topics, groups and quotas */
+    size_t room_bytes;         /* that further groups may take */
+    int32_t group_capacity, lag_capacity;
+    bool has_omitted;
     struct metrics_view view;
     struct quota_metrics quotas;
     struct arena names;
@@ -109,12 +117,10 @@ bool scrape_is_idle(const struct scrape *scrape)
     return !scrape->running;
 }
 
-/* text NULL: there is no memory for it. */
+/* Takes over the reference to the text. NULL: there is no memory for it. */
 static void serve(struct scrape *scrape, struct scrape_text *text)
 {
     arena_fini(&scrape->names);
-    if (text != NULL)
-        text->references = 1; /* ours, until all are told */
     for (struct list *link; (link = list_pop_front(&scrape->served)) != NULL;) {
         struct scrape_request *request = CONTAINER_OF(link, struct scrape_request, _link);
         request->text = text;
@@ -277,8 +283,8 @@ static bool copy_names(struct scrape *scrape, const struct image *image)
     scrape->view.topics = ARENA_ARRAY(arena, struct metrics_topic, (size_t)image->topic_count + 1);
     const struct broker_config *config = image->config;
     const char **listeners = ARENA_ARRAY(arena, const char *, (size_t)scrape->reading.listener_count + 1);
-    scrape->view.listener_names = listeners;
-    if (scrape->view.topics == NULL || listeners == NULL)
+    scrape->view.listener_names = NULL;
+    if (listeners == NULL)
         return false;
     for (int i = 0; i < scrape->reading.listener_count; i++) {
         const char *name = config->listeners_parsed[i].name;
@@ -286,6 +292,9 @@ static bool copy_names(struct scrape *scrape, const struct image *image)
         if (listeners[i] == NULL)
             return false;
     }
+    scrape->view.listener_names = listeners;
+    if (scrape->view.topics == NULL)
+        return false;
     for (int32_t i = 0; i < image->topic_count; i++) {
         scrape->view.topics[i].name = arena_copy(arena, image->topics[i]->name, image->topics[i]->name_length + 1);
         scrape->view.topics[i].partition_count = image->topics[i]->partition_count;
@@ -319,52 +328,129 @@ static void place_partitions(struct scrape *scrape, const struct image *image)
 
 /* ---- groups ------------------------------------------------------------------------------------------------------ */
 
-/* What is committed, as of now; with how much memory: as the gauges have just counted. */
+/* What is committed, as of now. A group is shown whole or not at all. */
 static bool copy_group(struct scrape *scrape, const struct image *image, const struct group *group,
-                       const struct group_listing *listing, int64_t most)
+                       const struct group_listing *listing)
 {
+    struct metrics_view *view = &scrape->view;
+    size_t group_bytes = metrics_group_bytes(listing->id), bytes = group_bytes;
+    int32_t end = view->lag_count;
+    struct lag_cursor cursor = lag_begin(scrape->sources.lags, image, group, listing->id);
+    for (struct lag lag; bytes <= scrape->room_bytes && lag_next(&cursor, &lag);) {
+        if (lag.offset < 0 && listing->type == GROUP_TYPE_SHARE)
+            continue;
+        if (end == scrape->lag_capacity)
+            return false;
+        int32_t topic = topic_place(image, lag.topic);
+        bool is_first = end == view->lag_count || scrape->lags[end - 1].topic != topic;
+        bytes += metrics_lag_bytes(group_bytes, lag.topic->name_length, is_first);
+        scrape->lags[end++] = (struct metrics_lag){.topic = topic,
+                                                   .partition = lag.partition,
+                                                   .offset = lag.offset,
+                                                   .finished_count = lag.finished_count,
+                                                   .lag = lag.records,
+                                                   .lag_ms = lag.ms};
+    }
+    if (bytes > scrape->room_bytes || view->group_count == scrape->group_capacity)
+        return false;
     struct slice id = slice_of(arena_copy(&scrape->names, listing->id.data, listing->id.length), listing->id.length);
     if (id.data == NULL)
         return false;
-    scrape->groups[scrape->view.group_count++] =
-        (struct metrics_group){.id = id, .member_count = group_member_count(group)};
-    struct lag_cursor cursor = lag_begin(scrape->sources.lags, image, group, id);
-    for (struct lag lag; scrape->view.lag_count < most && lag_next(&cursor, &lag);)
-        if (lag.offset >= 0 || listing->type != GROUP_TYPE_SHARE)
-            scrape->lags[scrape->view.lag_count++] = (struct metrics_lag){.group = id,
-                                                                          .topic = topic_place(image, lag.topic),
-                                                                          .partition = lag.partition,
-                                                                          .offset = lag.offset,
-                                                                          .finished_count = lag.finished_count,
-                                                                          .lag = lag.records,
-                                                                          .lag_ms = lag.ms};
+    scrape->room_bytes -= bytes;
+    scrape->groups[view->group_count++] = (struct metrics_group){.id = id, .member_count = group_member_count(group)};
+    while (view->lag_count < end)
+        scrape->lags[view->lag_count++].group = id;
     return true;
 }
 
-/* False: no memory. The text stands without the groups then. */
-static bool copy_groups(struct scrape *scrape, const struct image *image, const uint64_t *values)
+/* As many as the gauges have just counted, or as the room can take. */
+static void reserve_groups(struct scrape *scrape, const uint64_t *values)
+{
+    struct arena *arena = &scrape->names;
+    size_t least_bytes = metrics_group_bytes(SLICE_NULL), lag_count = values[METRIC_GROUP_OFFSETS];
+    lag_count += scrape->sources.lags == NULL ? 0 : (size_t)lag_share_partition_count(scrape->sources.lags);
+    lag_count = size_min(lag_count, scrape->room_bytes / metrics_lag_bytes(least_bytes, 0, false));
+    size_t group_count = size_min(values[METRIC_GROUPS], scrape->room_bytes / least_bytes);
+    scrape->view.groups = scrape->groups = ARENA_ARRAY(arena, struct metrics_group, group_count + 1);
+    scrape->view.lags = scrape->lags = ARENA_ARRAY(arena, struct metrics_lag, lag_count + 1);
+    scrape->places = ARENA_ARRAY(arena, struct partition_place, (size_t)scrape->reading.partition_count + 1);
+    bool has_memory = scrape->groups != NULL && scrape->lags != NULL && scrape->places != NULL;
+    scrape->group_capacity = has_memory ? (int32_t)group_count : 0;
+    scrape->lag_capacity = has_memory ? (int32_t)lag_count : 0;
+}
+
+/* Groups that have members come first, because abandoned ones are what accumulates. Returns how many are omitted. */
+static int32_t copy_groups(struct scrape *scrape, const struct image *image)
 {
     struct groups *groups = scrape->control->groups;
-    int64_t most = (int64_t)values[METRIC_GROUP_OFFSETS], most_groups = (int64_t)values[METRIC_GROUPS];
-    most += scrape->sources.lags == NULL ? 0 : lag_share_partition_count(scrape->sources.lags);
-    struct arena *arena = &scrape->names;
-    scrape->groups = ARENA_ARRAY(arena, struct metrics_group, (size_t)most_groups + 1);
-    scrape->lags = ARENA_ARRAY(arena, struct metrics_lag, (size_t)most + 1);
-    scrape->places = ARENA_ARRAY(arena, struct partition_place, (size_t)scrape->reading.partition_count + 1);
-    bool whole = scrape->groups != NULL && scrape->lags != NULL && scrape->places != NULL;
-    for (int32_t i = 0; whole && i < coordinator_partition_count(groups_coordinator(groups)); i++) {
-        struct group_machine *machine;
-        struct group_listing listing;
-        if (groups_enter_at(groups, i, &machine) != KAFKA_ERROR_NONE)
-            continue;
-        struct group *group = group_list_next(machine, NULL, &listing);
-        for (; whole && group != NULL && scrape->view.group_count < most_groups;
-             group = group_list_next(machine, group, &listing))
-            whole = copy_group(scrape, image, group, &listing, most);
-        groups_leave(machine);
-    }
-    return whole;
+    int32_t omitted_count = 0;
+    for (int wants_empty = 0; wants_empty <= 1; wants_empty++)
+        for (int32_t i = 0; i < coordinator_partition_count(groups_coordinator(groups)); i++) {
+            struct group_machine *machine;
+            struct group_listing listing;
+            if (groups_enter_at(groups, i, &machine) != KAFKA_ERROR_NONE)
+                continue;
+            for (struct group *group = NULL; (group = group_list_next(machine, group, &listing)) != NULL;)
+                if ((group_member_count(group) == 0) == wants_empty)
+                    omitted_count += !copy_group(scrape, image, group, &listing);
+            groups_leave(machine);
+        }
+    return omitted_count;
 }
+
+/* ---- what fits --------------------------------------------------------------------------------------------------- */
+
+static uint64_t *own_values(struct scrape *scrape)
+{
+    return scrape->reading.shards[scrape->reading.shard_count - 1].values;
+}
+
+/* Leaves the node's own metrics. */
+static void omit_series(struct scrape *scrape)
+{
+    struct metrics_view *view = &scrape->view;
+    own_values(scrape)[METRIC_OMITTED_TOPICS] = (uint64_t)view->topic_count;
+    own_values(scrape)[METRIC_OMITTED_GROUPS] += (uint64_t)view->group_count;
+    view->topic_count = view->group_count = view->lag_count = scrape->reading.partition_count = 0;
+    scrape->quotas.count = 0;
+    scrape->series_bytes = 0;
+}
+
+/* The series whose labels clients choose get half of the memory that monitoring has left. Quotas may take an eighth of
+ * that, topics three quarters of the rest, and groups what remains. */
+static void choose_series(struct scrape *scrape, const struct image *image)
+{
+    struct metrics_view *view = &scrape->view;
+    uint64_t *values = own_values(scrape);
+    view->group_count = view->lag_count = 0;
+    bool has_names = copy_names(scrape, image);
+    size_t limit = scrape->memory.mem.limit, room = (limit - size_min(limit, io_mem(scrape->io)->monitoring)) / 2;
+    room = has_names ? room : 0;
+    quota_metrics_copy(&scrape->quotas, scrape->control, &scrape->names, room / 8);
+    size_t left = room - room / 8 + scrape->quotas.room_bytes, topic_room = left - left / 4;
+    values[METRIC_OMITTED_TOPICS] = has_names ? (uint64_t)metrics_choose_topics(view, &topic_room) : 0;
+    scrape->room_bytes = left / 4 + topic_room;
+    if (image->config->ringmain_metrics_partitions) {
+        reserve_groups(scrape, values);
+        values[METRIC_OMITTED_GROUPS] = (uint64_t)copy_groups(scrape, image);
+    }
+    scrape->series_bytes = room - scrape->room_bytes;
+    if (!has_names)
+        omit_series(scrape);
+}
+
+static void warn_of_omissions(struct scrape *scrape)
+{
+    const uint64_t *values = own_values(scrape);
+    bool omits = values[METRIC_OMITTED_TOPICS] + values[METRIC_OMITTED_GROUPS] > 0;
+    if (omits && !scrape->has_omitted)
+        DIAG(scrape->io, DIAG_WARN, "the metrics omit the series of some topics or groups for lack of memory",
+             "topics=%llu groups=%llu setting=ringmain.memory.bytes", (unsigned long long)values[METRIC_OMITTED_TOPICS],
+             (unsigned long long)values[METRIC_OMITTED_GROUPS]);
+    scrape->has_omitted = omits;
+}
+
+/* ---- formatting -------------------------------------------------------------------------------------------------- */
 
 static int by_place(const void *one, const void *other)
 {
@@ -401,20 +487,50 @@ static void write_text(struct io_job *job, struct fs *fs)
 {
     struct scrape *scrape = CONTAINER_OF(job, struct scrape, job);
     find_lags(scrape);
-    process_stats_read(fs, scrape->reading.shards[scrape->reading.shard_count - 1].values);
+    process_stats_read(fs, own_values(scrape));
     scrape->length = metrics_text(&scrape->view, scrape->text->data, scrape->text->capacity);
     size_t pos = size_min(scrape->length, scrape->text->capacity);
     scrape->length += quota_metrics_text(&scrape->quotas, scrape->text->data + pos, scrape->text->capacity - pos);
 }
 
-static bool make_text(struct scrape *scrape, size_t capacity)
+static struct scrape_text *make_text(struct scrape *scrape, size_t capacity)
 {
-    struct mem *mem = io_mem(scrape->io);
-    scrape->text = mem_alloc(mem, sizeof *scrape->text + capacity);
-    if (scrape->text == NULL)
-        return false;
-    *scrape->text = (struct scrape_text){.mem = mem, .capacity = capacity};
-    return true;
+    struct scrape_text *text = mem_alloc(&scrape->memory.mem, sizeof *text + capacity);
+    if (text != NULL)
+        *text = (struct scrape_text){.mem = &scrape->memory.mem, .references = 1, .capacity = capacity};
+    return text;
+}
+
+/* Without the memory for it, the text has only the node's own metrics, in the spare buffer if necessary. */
+static void start_text(struct scrape *scrape, size_t capacity)
+{
+    scrape->text = make_text(scrape, capacity);
+    if (scrape->text == NULL && scrape->series_bytes > 0) {
+        omit_series(scrape);
+        scrape->text = make_text(scrape, scrape->node_capacity);
+    }
+    if (scrape->text == NULL && scrape->spare != NULL && scrape->spare->references == 1) {
+        scrape->text = scrape->spare;
+        scrape->text->references++;
+    }
+    if (scrape->text != NULL)
+        io_job_start(scrape->io, &scrape->job);
+    else
+        serve(scrape, NULL);
+}
+
+/* The node's own metrics grow a little with each API that clients begin to use. */
+static void keep_spare(struct scrape *scrape)
+{
+    size_t bytes = scrape->view.node_bytes;
+    scrape->node_capacity = bytes + bytes / 4;
+    if (scrape->spare != NULL && scrape->spare->capacity >= bytes + bytes / 8)
+        return;
+    struct scrape_text *larger = make_text(scrape, scrape->node_capacity);
+    if (larger == NULL)
+        return;
+    scrape_text_release(scrape->spare);
+    scrape->spare = larger;
 }
 
 /* Kafka's percentiles are of the time since the older of two marks, one window or more ago. */
@@ -438,7 +554,7 @@ static void move_bases(struct scrape *scrape)
         if (scrape->reading.apis[key] == NULL)
             continue;
         if (newer->apis[key] == NULL)
-            newer->apis[key] = mem_alloc(io_mem(scrape->io), sizeof *newer->apis[key]);
+            newer->apis[key] = mem_alloc(&scrape->memory.mem, sizeof *newer->apis[key]);
         if (newer->apis[key] != NULL) /* without memory the percentiles are of all the time */
             *newer->apis[key] = *scrape->reading.apis[key];
     }
@@ -452,14 +568,18 @@ static void written(struct io_job *job)
     if (scrape->length <= text->capacity) {
         text->length = scrape->length;
         move_bases(scrape);
+        warn_of_omissions(scrape);
+        keep_spare(scrape);
         serve(scrape, text);
         return;
     }
-    mem_free(text->mem, text, sizeof *text + text->capacity);
-    if (make_text(scrape, scrape->length + scrape->length / 8))
-        io_job_start(scrape->io, &scrape->job);
-    else
+    bool was_spare = text == scrape->spare;
+    scrape_text_release(text);
+    scrape->node_capacity = size_max(scrape->node_capacity, scrape->view.node_bytes);
+    if (was_spare)
         serve(scrape, NULL);
+    else
+        start_text(scrape, scrape->length + scrape->length / 16);
 }
 
 /* Serves those who want no text. They may cancel other requests meanwhile. */
@@ -516,7 +636,7 @@ static void home(struct io_msg *msg, struct io *io)
         begin_round(scrape);
         return;
     }
-    arena_init(&scrape->names, io_mem(scrape->io), 64 << 20);
+    arena_init(&scrape->names, &scrape->memory.mem, scrape->memory.mem.limit);
     place_partitions(scrape, image);
     if (scrape->sources.lags != NULL)
         lag_note_local(scrape->sources.lags, &scrape->reading);
@@ -528,21 +648,12 @@ static void home(struct io_msg *msg, struct io *io)
     if (!image->config->ringmain_metrics_partitions)
         scrape->reading.partition_count = 0;
     describe_node(scrape, image);
-    uint64_t *shown = scrape->reading.shards[shard->index].values;
+    uint64_t *shown = own_values(scrape);
     shown[METRIC_LOOP_IDLE] = shown[METRIC_NETWORK_IDLE] = idle_ppm(scrape);
     scrape->view.before = scrape->base_ns == 0 ? NULL : &scrape->bases[1];
     scrape->job = (struct io_job){.work = write_text, .done = written};
-    scrape->view.group_count = scrape->view.lag_count = 0;
-    if (image->config->ringmain_metrics_partitions && !copy_groups(scrape, image, values))
-        scrape->view.group_count = scrape->view.lag_count = 0;
-    scrape->view.groups = scrape->groups;
-    scrape->view.lags = scrape->lags;
-    quota_metrics_copy(&scrape->quotas, scrape->control, &scrape->names);
-    size_t capacity = scrape->length + scrape->length / 8;
-    if (copy_names(scrape, image) && make_text(scrape, size_max(capacity, TEXT_FIRST_BYTES)))
-        io_job_start(scrape->io, &scrape->job);
-    else
-        serve(scrape, NULL);
+    choose_series(scrape, image);
+    start_text(scrape, scrape->node_capacity + scrape->series_bytes);
 }
 
 /* ---- life -------------------------------------------------------------------------------------------------------- */
@@ -566,10 +677,12 @@ enum err scrape_open(struct control *control, struct scrape **opened)
     scrape->io = io;
     scrape->started_ns = scrape->idle_ns = io_now_ns(io);
     scrape->started_wall_ms = io_wall_ms(io);
+    scrape->node_capacity = TEXT_FIRST_BYTES;
+    mem_monitoring_init(&scrape->memory, io_mem(io));
     list_init(&scrape->waiting);
     list_init(&scrape->served);
     struct broker *broker = control->shard->broker;
-    if (!metrics_reading_init(&scrape->reading, io_mem(io), broker->data_shards + 1,
+    if (!metrics_reading_init(&scrape->reading, &scrape->memory.mem, broker->data_shards + 1,
                               metadata_current(control->metadata)->config->listener_count)) {
         MEM_DELETE(io_mem(io), scrape);
         return ERR_NO_MEMORY;
@@ -597,7 +710,8 @@ void scrape_close(struct scrape *scrape)
     for (int i = 0; i < 2; i++)
         for (int key = 0; key < METRICS_API_KEYS; key++)
             if (scrape->bases[i].apis[key] != NULL)
-                MEM_DELETE(mem, scrape->bases[i].apis[key]);
+                MEM_DELETE(&scrape->memory.mem, scrape->bases[i].apis[key]);
+    scrape_text_release(scrape->spare);
     metrics_reading_fini(&scrape->reading);
     MEM_DELETE(mem, scrape);
 }

@@ -8,8 +8,9 @@
  * A shard works on it for at most SCRAPE_SLICE partitions a turn. The loops format nothing.
  *
  * Invariants: one round at a time; who asks during a round gets the next one's text. Core: control shard.
- * Memory: io_mem of the control shard; a text is counted and freed there. Errors: a request whose text is NULL had no
- * memory. Runs on the simulated machine too.
+ * Memory: the control shard's for monitoring (io/base/mem.h); texts are released before scrape_close. Series of topics,
+ * groups and quotas that do not fit are omitted and counted. Errors: a request whose text is NULL had no memory even for
+ * the node's own metrics. Runs on the simulated machine too.
  */
 #ifndef RINGMAIN_NET_HTTP_SCRAPE_H
 #define RINGMAIN_NET_HTTP_SCRAPE_H

@@ -37,7 +37,10 @@ export function groupsPage() {
     element: h(".stack", h(".title", title("Groups")), notices, table.element),
     update(snapshot) {
       fill(notices, snapshot.nodes.filter(node => node.isBroker && !node.fenced && node.error).map(node =>
-        notice("warn", `The groups that broker ${node.id} coordinates are missing.`, node.error.message)));
+        notice("warn", `The groups that broker ${node.id} coordinates are missing.`, node.error.message))
+        .concat(snapshot.nodes.filter(node => node.report?.omitted_groups).map(node =>
+          notice("warn", `Broker ${node.id} has too many groups to show, and omits ${node.report.omitted_groups} of them.`,
+            "Groups with members come first. The command ringmain group list shows all of them."))));
       if (snapshot.isComplete || snapshot.groups.length) table.setRows(snapshot.groups);
     },
   };

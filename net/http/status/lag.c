@@ -72,12 +72,12 @@ static struct lag_partition *lag_find(const struct lag_tracker *tracker, struct 
 
 static struct lag_partition *lag_add(struct lag_tracker *tracker, struct topic_partition key)
 {
-    struct lag_partition *partition = MEM_NEW(io_mem(lag_io(tracker)), struct lag_partition);
+    struct lag_partition *partition = MEM_NEW(&tracker->_memory.mem, struct lag_partition);
     if (partition == NULL)
         return NULL;
     partition->key = key;
     if (!map_put(&tracker->_partitions, topic_partition_hash(key, tracker->_seed), partition)) {
-        MEM_DELETE(io_mem(lag_io(tracker)), partition);
+        MEM_DELETE(&tracker->_memory.mem, partition);
         return NULL;
     }
     list_push_back(&tracker->_list, &partition->link);
@@ -94,7 +94,7 @@ static void lag_forget_unwanted(struct lag_tracker *tracker)
         map_remove(&tracker->_partitions, topic_partition_hash(partition->key, tracker->_seed), lag_key_equal,
                    &partition->key);
         list_remove(it);
-        MEM_DELETE(io_mem(lag_io(tracker)), partition);
+        MEM_DELETE(&tracker->_memory.mem, partition);
     }
 }
 
@@ -429,7 +429,9 @@ void lag_init(struct lag_tracker *tracker, struct node_client *client)
     *tracker =
         (struct lag_tracker){._client = client, ._deadline.fire = lag_deadline_passed, ._shares.done = lag_shares_done};
     tracker->_seed = io_random(lag_io(tracker));
-    map_init(&tracker->_partitions, io_mem(lag_io(tracker)));
+    mem_monitoring_init(&tracker->_memory, io_mem(lag_io(tracker)));
+    tracker->_memory.mem.limit /= 2; /* the rest is for the scrape's text */
+    map_init(&tracker->_partitions, &tracker->_memory.mem);
     list_init(&tracker->_list);
 }
 

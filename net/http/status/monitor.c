@@ -38,6 +38,7 @@ enum err monitor_open(struct control *control, struct monitor **opened)
         return ERR_NO_MEMORY;
     monitor->hooks = (struct control_monitor){monitor_report, monitor_stop, monitor_is_idle};
     monitor->control = control;
+    mem_monitoring_init(&monitor->memory, mem);
     node_client_init(&monitor->client, control);
     advice_init(&monitor->advice, control->shard);
     lag_init(&monitor->lags, &monitor->client);

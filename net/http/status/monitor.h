@@ -21,6 +21,7 @@
 struct monitor {
     struct control_monitor hooks;
     struct control *control;
+    struct mem_monitoring memory; /* of the console's queries and of reports */
     struct node_client client;
     struct lag_tracker lags;
     struct advice advice;

@@ -124,8 +124,8 @@ bool report_start(struct report *report)
 {
     const struct shard *shard = report->monitor->control->shard;
     const struct report_view *view = report_find_view(report->view);
-    arena_init(&report->_arena, io_mem(shard->io), ARENA_BYTES);
-    json_writer_init(&report->json, io_mem(shard->io), SIZE_MAX);
+    arena_init(&report->_arena, &report->monitor->memory.mem, ARENA_BYTES);
+    json_writer_init(&report->json, &report->monitor->memory.mem, SIZE_MAX);
     report->json.is_for_browser = true;
     if (report->node_id != shard->broker->node_id)
         return report_request(report, 0, report_request_done);

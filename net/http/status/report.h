@@ -19,7 +19,7 @@
  *
  * A report has only what the viewer may describe. Naming another principal needs ClusterAction.
  *
- * Threads: control shard. Memory: io_mem of that shard, until report_fini. Errors: Kafka's codes.
+ * Threads: control shard. Memory: the monitor's, until report_fini. Errors: Kafka's codes.
  */
 #ifndef RINGMAIN_NET_HTTP_STATUS_REPORT_H
 #define RINGMAIN_NET_HTTP_STATUS_REPORT_H

@@ -161,30 +161,45 @@ static void report_group_topics(struct report *report, struct lag_cursor cursor)
     json_write_close(&report->json, ']');
 }
 
+static void report_group_sum(struct report *report, const struct image *image, const struct group *group,
+                             const struct group_listing *listing)
+{
+    struct json_writer *json = &report->json;
+    json_write_open(json, '{');
+    json_put_string(json, "id", listing->id);
+    json_put_text(json, "type", group_type_name(listing->type));
+    json_put_text(json, "state", listing->state);
+    json_put_int(json, "members", group_member_count(group));
+    report_group_topics(report, lag_begin(&report->monitor->lags, image, group, listing->id));
+    json_write_close(json, '}');
+}
+
+/* As in a scrape, groups with members come first, and those for which there is no room are counted. */
 void report_group_sums(struct report *report, const struct scrape_facts *facts)
 {
     struct groups *groups = report->monitor->control->groups;
     struct json_writer *json = &report->json;
+    size_t most_bytes = json->length + json->mem->limit / 8;
+    int64_t omitted_count = 0;
     json_put_open(json, "groups", '[');
-    for (int32_t i = 0; i < coordinator_partition_count(groups_coordinator(groups)); i++) {
-        struct group_machine *machine;
-        struct group_listing listing;
-        if (groups_enter_at(groups, i, &machine) != KAFKA_ERROR_NONE)
-            continue;
-        for (struct group *group = NULL; (group = group_list_next(machine, group, &listing)) != NULL;) {
-            if (!report_shows(report, ACL_GROUP, listing.id))
+    for (int wants_empty = 0; wants_empty <= 1; wants_empty++)
+        for (int32_t i = 0; i < coordinator_partition_count(groups_coordinator(groups)); i++) {
+            struct group_machine *machine;
+            struct group_listing listing;
+            if (groups_enter_at(groups, i, &machine) != KAFKA_ERROR_NONE)
                 continue;
-            json_write_open(json, '{');
-            json_put_string(json, "id", listing.id);
-            json_put_text(json, "type", group_type_name(listing.type));
-            json_put_text(json, "state", listing.state);
-            json_put_int(json, "members", group_member_count(group));
-            report_group_topics(report, lag_begin(&report->monitor->lags, facts->image, group, listing.id));
-            json_write_close(json, '}');
+            for (struct group *group = NULL; (group = group_list_next(machine, group, &listing)) != NULL;) {
+                if ((group_member_count(group) == 0) != wants_empty || !report_shows(report, ACL_GROUP, listing.id))
+                    continue;
+                if (json->length < most_bytes)
+                    report_group_sum(report, facts->image, group, &listing);
+                else
+                    omitted_count++;
+            }
+            groups_leave(machine);
         }
-        groups_leave(machine);
-    }
     json_write_close(json, ']');
+    json_put_int(json, "omitted_groups", omitted_count);
 }
 
 /* False: no memory. */

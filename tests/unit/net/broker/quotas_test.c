@@ -365,7 +365,7 @@ static void metrics_name_the_client_as_text(void **state)
     char text[8192] = "";
     set(DEFAULT, DEFAULT, QUOTA_PRODUCE, 10000);
     produce_as(0, "alice", "a\"\\\n", 300000);
-    quota_metrics_copy(&metrics, broker_control(handler.host.broker)->control, &handler.arena);
+    quota_metrics_copy(&metrics, broker_control(handler.host.broker)->control, &handler.arena, sizeof text);
     assert_int_equal(quota_metrics_text(&metrics, text, 10), quota_metrics_text(&metrics, text, sizeof text - 1));
     assert_non_null(strstr(text, "\nringmain_quota_throttled_total{quota=\"producer_byte_rate\",user=\"alice\",client_"
                                  "id=\"a\\\"\\\\\\n\"} 1\n"));
