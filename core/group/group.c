@@ -40,6 +40,13 @@ bool group_may_grow(struct group_machine *machine)
     return may;
 }
 
+bool group_may_add(struct group_machine *machine)
+{
+    bool may = machine_may_add_id(machine->mem);
+    machine->refused_count += !may;
+    return may;
+}
+
 bool group_slots_take(struct group_machine *machine, uint32_t count)
 {
     uint32_t wanted = machine->deadline_slots + count;

@@ -376,7 +376,7 @@ static void join_existing(const struct join *join)
 
 static struct group *make_group(struct group_machine *machine, struct slice id)
 {
-    struct group *group = group_may_grow(machine) ? group_find_or_make(machine, id) : NULL;
+    struct group *group = group_may_add(machine) ? group_find_or_make(machine, id) : NULL;
     if (group == NULL)
         return NULL;
     struct group_append *append = group_append_new(machine, APPEND_NEW, group);

@@ -114,7 +114,7 @@ void group_commit(struct group_machine *machine, const struct group_commit *comm
     int16_t error = is_new ? unknown_group(commit, call->version) : check_commit(group, commit, call->version, &member);
     if (error == KAFKA_ERROR_STALE_MEMBER_EPOCH && !offsets_has_exact_errors(commit, call->version))
         error = KAFKA_ERROR_ILLEGAL_GENERATION;
-    if (error == KAFKA_ERROR_NONE && is_new && group_may_grow(machine))
+    if (error == KAFKA_ERROR_NONE && is_new && group_may_add(machine))
         group = group_find_or_make(machine, commit->group_id);
     if (error == KAFKA_ERROR_NONE && group == NULL)
         error = KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;

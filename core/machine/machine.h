@@ -85,6 +85,12 @@ static inline bool machine_may_grow(const struct mem *mem)
     return mem->used - mem->monitoring <= mem->limit / 2;
 }
 
+/* A new group or transactional id is refused a little earlier, so that existing groups can still take new members. */
+static inline bool machine_may_add_id(const struct mem *mem)
+{
+    return mem->used - mem->monitoring <= mem->limit / 2 - mem->limit / 32;
+}
+
 static inline bool machine_may_borrow(const struct mem *mem)
 {
     return mem->used - mem->monitoring <= mem->limit / 8 * 5;

@@ -119,7 +119,7 @@ void txn_init_producer_id(struct txn_machine *machine, const struct txn_producer
         return;
     }
     struct txn *txn = txn_lookup(machine, producer->id);
-    bool room = txn != NULL || machine_may_grow(machine->mem);
+    bool room = txn != NULL || machine_may_add_id(machine->mem);
     machine->refused_count += !room;
     if (txn == NULL && room)
         txn = new_id(machine, producer->id, timeout_ms);
@@ -182,6 +182,7 @@ static bool take_partitions(struct txn_machine *machine, struct txn *txn, struct
         txn_answer(machine, call, error);
         return false;
     }
+    machine->refused_count += !*is_begun && !machine_may_borrow(machine->mem);
     if (!*is_begun)
         *is_begun = machine_may_borrow(machine->mem) && txn_begin_step(machine, txn, TXN_ONGOING, true);
     if (!*is_begun || !add_all(machine, &txn->next.topics, call->_topics, call->_topic_count)) {

@@ -1,4 +1,5 @@
 /* One call, from its authorization to its response. */
+#include "core/clients/client_name.h"
 #include "core/controller/registry_topic.h"
 #include "core/meta/acl_index.h"
 #include "io/base/prefix.h"
@@ -92,11 +93,22 @@ static const char *task_missing_on_topic(const struct registry_task *task)
 
 /* ---- the end ---- */
 
+static void task_log_full(const struct registry_task *task)
+{
+    const struct request_session *session = task->call->session;
+    struct client_limit limit = {"memory for schemas", "ringmain.memory.bytes",
+                                 (int64_t)task->service->follower.store.mem.limit / 3 * 2, "refused the request"};
+    client_limit_log(task->service->io, &limit,
+                     (struct client_name){.user = session->principal.name, .address = &session->peer});
+}
+
 static void task_set_response(struct registry_task *task)
 {
     struct registry_call *call = task->call;
     struct metrics *metrics = &task->service->control->shard->metrics;
     (void)task_authorize(task, &task->request.decided);
+    if (task->request.is_full)
+        task_log_full(task);
     call->status = call->_out.failed ? 500 : task->request.status;
     call->response = call->_out.failed
                          ? SLICE_LITERAL("{\"error_code\":50001,\"message\":\"There is not enough memory.\"}")

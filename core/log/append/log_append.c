@@ -2,6 +2,7 @@
 #include "core/log/log_internal.h"
 #include "core/log/log_phase.h"
 #include "core/wire/batch_time.h"
+#include "io/reactor/diag.h"
 
 /* A compacted topic's records must come out of the growing segment before they are overdue (KIP-354). */
 static int64_t segment_ms(const struct log *log)
@@ -20,6 +21,19 @@ void log_draw_jitter(struct log *log)
     log->roll_jitter_ms = most > 0 ? (int64_t)(io_random(log->io) % (uint64_t)most) : 0;
 }
 
+/* A tiny segment.ms or segment.index.bytes, or timestamps far apart, would give each batch a segment, and each segment
+ * takes memory. So while memory is short, a log that has many rolls a small one only once an hour. */
+static bool log_postpones_roll(const struct log *log, const struct segment *segment, int64_t now_ms)
+{
+    enum { MANY_SEGMENTS = 16, SMALL_BYTES = 1 << 20, POSTPONED_MS = 3600 * 1000 };
+    if (log->segment_count < MANY_SEGMENTS || segment->size >= SMALL_BYTES ||
+        now_ms - segment->created_ms >= POSTPONED_MS || mem_available(log->mem) >= log->mem->limit / 4 * 3)
+        return false;
+    DIAG(log->io, DIAG_WARN, "small segments are rolled later than configured, because memory is short",
+         "directory=%s segments=%d setting=ringmain.memory.bytes", log->directory, (int)log->segment_count);
+    return true;
+}
+
 static bool must_roll(const struct log *log, const struct segment *segment, const struct batch_header *header,
                       int64_t base_offset, int64_t now_ms)
 {
@@ -31,10 +45,14 @@ static bool must_roll(const struct log *log, const struct segment *segment, cons
     int64_t newest_ms = timestamp >= 0 ? timestamp : -1; /* a leader's may be anything */
     int64_t waited_ms =
         segment->first_timestamp >= 0 ? newest_ms - segment->first_timestamp : now_ms - segment->created_ms;
-    return segment->size + (int64_t)header->size > log_phase_limit_bytes(log, config->segment_bytes) ||
-           last_offset - segment->base_offset > INT32_MAX || waited_ms > segment_ms(log) ||
-           (int64_t)(segment->index_first + segment->index_count) * INDEX_ENTRY_BYTES >= config->segment_index_bytes ||
-           (int64_t)(segment->time_first + segment->time_count) * TIME_ENTRY_BYTES >= config->segment_index_bytes;
+    if (segment->size + (int64_t)header->size > log_phase_limit_bytes(log, config->segment_bytes) ||
+        last_offset - segment->base_offset > INT32_MAX)
+        return true;
+    bool is_due =
+        waited_ms > segment_ms(log) ||
+        (int64_t)(segment->index_first + segment->index_count) * INDEX_ENTRY_BYTES >= config->segment_index_bytes ||
+        (int64_t)(segment->time_first + segment->time_count) * TIME_ENTRY_BYTES >= config->segment_index_bytes;
+    return is_due && !log_postpones_roll(log, segment, now_ms);
 }
 
 enum err log_roll(struct log *log)

@@ -276,7 +276,8 @@ bool route_is_writer(struct route *route)
 bool route_has_space(struct route *route, size_t bytes)
 {
     const struct mem *mem = &route->store->mem;
-    return mem->used + bytes <= mem->limit / 3 * 2 ||
+    route->request->is_full = mem->used + bytes > mem->limit / 3 * 2;
+    return !route->request->is_full ||
            ROUTE_FAIL(
                route, REGISTRY_TOO_LARGE,
                "The registry is full. Delete schemas permanently, or raise ringmain.memory.bytes on every broker.");

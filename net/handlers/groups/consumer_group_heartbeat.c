@@ -94,5 +94,5 @@ void handle_consumer_group_heartbeat(struct request *request)
         return;
     }
     consumer_group_heartbeat(machine, &state->exchange, &state->base.call);
-    groups_leave(machine);
+    group_request_leave(&state->base, machine, state->exchange.request.group_id);
 }

@@ -1,6 +1,7 @@
 #include "net/handlers/groups/group_call.h"
 
 #include "core/group/modern.h"
+#include "net/conn/request_client.h"
 
 void group_request_init(struct group_request *group_request, struct request *request,
                         void (*answered)(struct group_call *call))
@@ -40,4 +41,39 @@ int16_t group_request_enter_typed(const struct request *request, enum group_type
         return KAFKA_ERROR_UNSUPPORTED_VERSION;
     return group_id.length == 0 ? KAFKA_ERROR_INVALID_GROUP_ID
                                 : groups_enter(request_groups(request), group_id, machine);
+}
+
+static struct client_limit group_size_limit(const struct request *request, const struct group_machine *machine,
+                                            struct slice group_id)
+{
+    const struct broker_config *config = request->shard->image->config;
+    struct client_limit limit = {"members of one group", "group.max.size", config->group_max_size, "refused the member"};
+    if (request->header.api_key == API_SHARE_GROUP_HEARTBEAT) {
+        limit.setting = "group.share.max.size";
+        limit.value = config->group_share_max_size;
+    } else if (request->header.api_key == API_STREAMS_GROUP_HEARTBEAT) {
+        limit.setting = "group.streams.max.size";
+        limit.value = config->group_streams_max_size;
+    } else if (request->header.api_key == API_CONSUMER_GROUP_HEARTBEAT ||
+               modern_find(machine, GROUP_TYPE_CONSUMER, group_id) != NULL) {
+        limit.setting = "group.consumer.max.size";
+        limit.value = config->group_consumer_max_size;
+    }
+    return limit;
+}
+
+void group_request_leave(const struct group_request *group_request, struct group_machine *machine,
+                         struct slice group_id)
+{
+    const struct request *request = group_request->request;
+    if (machine->refused_count > 0) {
+        struct client_limit limit = {"memory for more groups, members and offsets", "ringmain.memory.bytes",
+                                     (int64_t)machine->mem->limit / 2, "refused the request"};
+        client_limit_log(request->shard->io, &limit, request_client_name(request));
+        machine->refused_count = 0;
+    } else if (group_request->call.error == KAFKA_ERROR_GROUP_MAX_SIZE_REACHED) {
+        struct client_limit limit = group_size_limit(request, machine, group_id);
+        client_limit_log(request->shard->io, &limit, request_client_name(request));
+    }
+    groups_leave(machine);
 }

@@ -40,5 +40,5 @@ void handle_join_group(struct request *request)
         return;
     }
     group_join(machine, &state->asked, &state->base.call);
-    groups_leave(machine);
+    group_request_leave(&state->base, machine, state->asked.group_id);
 }

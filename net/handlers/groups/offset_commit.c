@@ -141,5 +141,5 @@ void handle_offset_commit(struct request *request)
         return;
     }
     group_commit(machine, &state->commit, &state->base.call);
-    groups_leave(machine);
+    group_request_leave(&state->base, machine, state->asked.group_id);
 }

@@ -61,5 +61,5 @@ void handle_share_group_heartbeat(struct request *request)
         return;
     }
     share_group_heartbeat(machine, &state->asked, &state->response, &state->work, &state->base.call);
-    groups_leave(machine);
+    group_request_leave(&state->base, machine, state->asked.group_id);
 }

@@ -189,5 +189,5 @@ void handle_streams_group_heartbeat(struct request *request)
         return;
     }
     streams_group_heartbeat(machine, &state->asked, &state->result, &state->base.call);
-    groups_leave(machine);
+    group_request_leave(&state->base, machine, state->asked.group_id);
 }

@@ -33,5 +33,5 @@ void handle_sync_group(struct request *request)
         return;
     }
     group_sync(machine, &state->asked, &state->base.call);
-    groups_leave(machine);
+    group_request_leave(&state->base, machine, state->asked.group_id);
 }

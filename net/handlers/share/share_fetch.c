@@ -1,6 +1,7 @@
 /* ShareFetch and ShareAcknowledge (KIP-932, KIP-1206, KIP-1222): the checks in Kafka's order, and the session. */
 #include "core/wire/error.h"
 #include "core/wire/schema/share/share_acknowledge.h"
+#include "net/conn/request_client.h"
 #include "net/broker/quotas.h"
 #include "net/handlers/api.h"
 #include "net/handlers/authorize.h"
@@ -264,11 +265,23 @@ static bool share_may_fetch(struct share_call *call)
     return quotas_admit_fetch(call->request, 0, &call->throttle_ms);
 }
 
+static void share_log_session_limit(const struct request *request)
+{
+    const struct mem *mem = io_mem(request->shard->io);
+    struct client_limit limit = {"share sessions", "group.share.max.share.sessions",
+                                 request->shard->image->config->group_share_max_share_sessions, "refused the session"};
+    if (!machine_may_grow(mem))
+        limit = (struct client_limit){"memory for share sessions", "ringmain.memory.bytes", (int64_t)mem->limit / 2,
+                                      limit.action};
+    client_limit_log(request->shard->io, &limit, request_client_name(request));
+}
+
 static void share_begin(struct share_call *call)
 {
     struct share_session *session = NULL;
     int16_t error = share_enter_session(call, &session);
     if (error == KAFKA_ERROR_SHARE_SESSION_LIMIT_REACHED) {
+        share_log_session_limit(call->request);
         share_refuse_session_later(call);
         return;
     }

@@ -2,6 +2,7 @@
  * AddOffsetsToTxn, EndTxn (KIP-98, 360, 588, 890). */
 #include "core/controller/controller.h"
 #include "core/wire/messages.h"
+#include "net/conn/request_client.h"
 #include "net/handlers/api.h"
 #include "net/handlers/txns/txn_call.h"
 
@@ -11,6 +12,18 @@ int32_t group_partition_of(const struct image *image, struct slice group_id)
 {
     int32_t partition = coordinator_partition_of(image, CONTROLLER_GROUP_TOPIC, group_id);
     return partition >= 0 ? partition : coordinator_partition_in(image->config->offsets_topic_num_partitions, group_id);
+}
+
+/* After a call that can add something. */
+static void transactions_leave(const struct request *request, struct txn_machine *machine)
+{
+    if (machine->refused_count > 0) {
+        struct client_limit limit = {"memory for more transactional ids and transactions", "ringmain.memory.bytes",
+                                     (int64_t)machine->mem->limit / 2, "refused the request"};
+        client_limit_log(request->shard->io, &limit, request_client_name(request));
+        machine->refused_count = 0;
+    }
+    txns_leave(machine);
 }
 
 /* ---- InitProducerId ---------------------------------------------------------------------------------------------- */
@@ -50,7 +63,7 @@ static void init_go(struct txns_wait *wait, bool has_ids)
                                     .producer_id = init->asked.producer_id,
                                     .epoch = init->asked.producer_epoch};
     txn_init_producer_id(machine, &producer, init->asked.transaction_timeout_ms, &init->base.call);
-    txns_leave(machine);
+    transactions_leave(request, machine);
 }
 
 void handle_init_transactional(struct request *request)
@@ -205,7 +218,7 @@ static void run_one(struct add_one *one, bool all_good)
     else
         txn_add_partitions(machine, &producer, asked->topics.items, asked->topics.count,
                            request->header.version >= FIRST_OF_BROKERS ? 2 : 0, &one->call);
-    txns_leave(machine);
+    transactions_leave(request, machine);
 }
 
 static bool prepare_add(struct add *add, const asked_transaction **list, int32_t *count)
@@ -308,7 +321,7 @@ void handle_add_offsets_to_txn(struct request *request)
     state->topic =
         (txn_asked_topic){.name = SLICE_LITERAL(CONTROLLER_GROUP_TOPIC), .partitions = {&state->partition, 1}};
     txn_add_partitions(machine, &producer, &state->topic, 1, 0, &state->base.call);
-    txns_leave(machine);
+    transactions_leave(request, machine);
 }
 
 /* ---- EndTxn ------------------------------------------------------------------------------------------------------ */

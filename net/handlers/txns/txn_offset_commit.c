@@ -65,7 +65,7 @@ static void commit(struct txn_offset_commit *state)
         return;
     }
     group_commit(machine, &state->commit, &state->base.call);
-    groups_leave(machine);
+    group_request_leave(&state->base, machine, state->asked.group_id);
 }
 
 /* ---- the transaction --------------------------------------------------------------------------------------------- */

@@ -26,6 +26,7 @@ struct http1_connection {
     struct list link;
     struct http1_server *server;
     struct stream stream;
+    struct io_address peer;
     struct http1_exchange *exchange;
     struct io_hook hook;
     struct io_op receive; /* also the TLS handshake */
@@ -458,6 +459,7 @@ static void http1_begin_exchange(struct http1_connection *connection, struct sli
         problem = (struct http1_problem){503, "The gateway has too many connections (--max-connections)."};
     exchange->problem = problem;
     connection->exchange = exchange;
+    exchange->peer = connection->peer;
     connection->is_last |= problem.status != 0 || !exchange->head.keeps_alive;
     connection->start += head.length;
     connection->searched = 0;
@@ -621,6 +623,7 @@ static void http1_accepted(struct io_listener *listener, io_socket socket, const
     }
     memset(connection, 0, offsetof(struct http1_connection, input));
     connection->server = server;
+    connection->peer = *peer;
     connection->is_refused = server->_connection_count++ >= server->max_connections;
     connection->hook.run = http1_iteration_end;
     connection->send.done = http1_send_done;

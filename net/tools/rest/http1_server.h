@@ -23,6 +23,7 @@ struct http1_connection;
 
 struct http1_exchange {
     struct http1_server *server;
+    struct io_address peer;
     struct http1_head head;
     struct http1_problem problem; /* of the head in on_request, of the body in on_body */
     struct arena arena;

@@ -650,7 +650,8 @@ void rest_create_instance(struct rest_request *request)
         rest_fail(request, REST_NAME_TAKEN, "Group %.*s already has an instance %.*s.", SLICE_ARG(request->group),
                   SLICE_ARG(name));
     else if (gateway->instance_count >= gateway->options.max_instances)
-        rest_fail(request, REST_TOO_MANY, "The gateway has too many consumer instances (--max-instances).");
+        rest_fail_limit(request, REST_TOO_MANY, "consumer instances", "--max-instances",
+                        gateway->options.max_instances);
     else if ((instance = rest_instance_new(request, name, &settings)) == NULL)
         rest_fail_memory(request);
     else

@@ -1,3 +1,4 @@
+#include "core/clients/client_name.h"
 #include "core/wire/error.h"
 #include "net/tools/rest/instance.h"
 
@@ -112,6 +113,13 @@ void rest_fail_http(struct rest_request *request)
     rest_write_code(json, problem.status, problem.message);
     json_write_close(json, '}');
     rest_reply(request, problem.status);
+}
+
+bool rest_fail_limit(struct rest_request *request, enum rest_error error, const char *what, const char *flag, int limit)
+{
+    client_limit_log(request->gateway->io, &(struct client_limit){what, flag, limit, "refused the request"},
+                     (struct client_name){.address = &request->exchange->peer});
+    return rest_fail(request, error, "The gateway has too many %s (%s).", what, flag);
 }
 
 bool rest_fail_memory(struct rest_request *request)

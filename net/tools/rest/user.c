@@ -286,7 +286,7 @@ static struct rest_user *rest_user_of(struct rest_request *request, struct slice
     if (user != NULL)
         return user;
     if (!rest_user_reserve_slot(gateway)) {
-        rest_fail(request, REST_OVERLOADED, "The gateway has too many active users (--max-users).");
+        rest_fail_limit(request, REST_OVERLOADED, "active users", "--max-users", gateway->options.max_users);
     } else if ((user = rest_user_open(gateway, credentials)) == NULL) {
         rest_fail_memory(request);
     } else if (credentials.length > 0 && (user->_security.login = rest_user_login_options(user)) == NULL) {
