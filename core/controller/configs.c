@@ -1,8 +1,9 @@
 #include "core/config/cordons.h"
 #include "core/config/tiered.h"
+#include "core/controller/guards.h"
 #include "core/controller/internal.h"
-#include "core/controller/registry_topic.h"
 #include "core/meta/group_config.h"
+#include "io/base/prefix.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -101,6 +102,12 @@ static const struct config_key *key_of(const struct alter *alter, struct slice n
 /* ---- the new set --------------------------------------------------------------------------------------------------
  */
 
+/* AlterConfigs removes the settings that it does not name. A tool that does not know these must not switch them off. */
+static bool is_guard(const struct config_setting *setting)
+{
+    return strcmp(setting->name, PROTECTION_KEY) == 0 || string_starts_with(setting->name, POLICY_KEY_PREFIX);
+}
+
 static struct verdict begin_set(struct alter *alter, int changes, bool keep)
 {
     alter->after_count = 0;
@@ -108,8 +115,9 @@ static struct verdict begin_set(struct alter *alter, int changes, bool keep)
     alter->after = ARENA_ARRAY(alter->controller->arena, struct config_setting, (size_t)alter->after_capacity);
     if (alter->after == NULL)
         return NO_MEMORY;
-    for (int i = 0; keep && i < alter->before_count; i++)
-        alter->after[alter->after_count++] = alter->before[i];
+    for (int i = 0; i < alter->before_count; i++)
+        if (keep || is_guard(&alter->before[i]))
+            alter->after[alter->after_count++] = alter->before[i];
     return GOOD;
 }
 
@@ -453,14 +461,20 @@ static struct verdict check_topic_change(const struct alter *alter)
     }
     const struct image *image = alter->controller->image;
     struct verdict verdict = check_topic_settings(arena, image->config, checked, count);
-    if (is_bad(verdict) || !registry_topic_is_protected(image, image_topic_by_name(image, alter->name)))
-        return verdict;
-    struct topic_config resolved;
-    config_resolve_topic(image->config, checked, count, &resolved);
-    if (resolved.cleanup_policy == CONFIG_CLEANUP_COMPACT)
-        return GOOD;
-    return refuse(arena, KAFKA_ERROR_INVALID_CONFIG,
-                  REGISTRY_TOPIC " must keep cleanup.policy=compact" REGISTRY_IN_USE);
+    const struct image_topic *topic = image_topic_by_name(image, alter->name);
+    const struct config_settings after = {.items = checked, .count = count};
+    if (!is_bad(verdict))
+        verdict = protection_check_settings(alter->controller, topic, &after);
+    return is_bad(verdict) ? verdict : policy_check_settings(alter->controller, topic, &after);
+}
+
+static struct verdict check_broker_change(const struct alter *alter)
+{
+    const struct config_settings before = {.items = (struct config_setting *)alter->before,
+                                           .count = alter->before_count};
+    const struct config_settings after = {.items = alter->after, .count = alter->after_count};
+    struct verdict verdict = check_broker_settings(alter);
+    return is_bad(verdict) ? verdict : policy_check_defaults(alter->controller, alter->name, &before, &after);
 }
 
 static struct verdict check_group_settings(const struct alter *alter)
@@ -476,7 +490,7 @@ static struct verdict finish(const struct alter *alter)
 {
     struct verdict verdict = alter->type == CONFIG_RESOURCE_TOPIC   ? check_topic_change(alter)
                              : alter->type == CONFIG_RESOURCE_GROUP ? check_group_settings(alter)
-                                                                    : check_broker_settings(alter);
+                                                                    : check_broker_change(alter);
     if (!is_bad(verdict))
         verdict = check_remote_storage(alter);
     for (int i = 0; i < alter->before_count && !is_bad(verdict); i++) {
@@ -641,7 +655,7 @@ enum err controller_incremental_alter_configs(struct controller *controller,
     return alter_resources(controller, request, true, response);
 }
 
-/* AlterConfigs sets every entry, and keeps none of the resource's other settings. */
+/* AlterConfigs sets every entry, and keeps none of the resource's other settings but the guards. */
 enum err controller_alter_configs(struct controller *controller, const struct alter_configs_request *request,
                                   struct alter_configs_response *response)
 {

@@ -1,4 +1,5 @@
 #include "core/tier/catalog/record.h"
+#include "core/controller/guards.h"
 #include "core/controller/internal.h"
 #include "core/controller/registry_topic.h"
 
@@ -37,6 +38,8 @@ static enum err remove_topic(const struct deletion *deletion, const struct image
 {
     struct controller *controller = deletion->controller;
     struct verdict verdict = check_unused(controller, topic);
+    if (!is_bad(verdict))
+        verdict = protection_check_deletion(controller, topic);
     if (!is_bad(verdict))
         verdict = controller_charge(controller, topic->partition_count);
     if (is_bad(verdict)) {

@@ -2,6 +2,7 @@
  * change (partition_change.c). */
 #include "core/controller/partition_change.h"
 
+#include "core/controller/guards.h"
 #include "core/controller/internal.h"
 #include "core/meta/assignment.h"
 #include "io/base/array.h"
@@ -128,6 +129,8 @@ static struct verdict reassignment_decide(struct controller *controller, struct 
     struct verdict verdict = may_change_factor ? GOOD : check_factor(controller, now, requested->replicas.count);
     if (!is_bad(verdict))
         verdict = check_replicas(controller, requested->replicas.items, requested->replicas.count, 0);
+    if (!is_bad(verdict))
+        verdict = policy_check_reassignment(controller, topic, requested->partition_index, requested->replicas.count);
     if (!is_bad(verdict))
         verdict = reassignment_check_partial_copies(controller, topic, requested);
     return is_bad(verdict) ? verdict

@@ -1,4 +1,5 @@
 #include "core/tier/catalog/record.h"
+#include "core/controller/guards.h"
 #include "core/controller/internal.h"
 #include "core/controller/registry_topic.h"
 #include "core/meta/assignment.h"
@@ -336,6 +337,9 @@ static struct verdict create_one(struct controller *controller,
         return verdict;
     struct uuid id = controller->ids->next(controller->ids);
     verdict = place_topic(controller, topic, id, &placement);
+    if (!is_bad(verdict))
+        verdict = policy_check_new_topic(controller, topic->name, &placement,
+                                         &(struct config_settings){.items = settings, .count = setting_count});
     if (is_bad(verdict))
         return verdict;
     if (placement.partition_count > *partitions_left)
@@ -434,7 +438,11 @@ static struct verdict grow_one(struct controller *controller,
     if (placement.partition_count > *partitions_left)
         return refuse(arena, KAFKA_ERROR_POLICY_VIOLATION,
                       "Excessively large number of additional partitions per request.");
-    struct verdict verdict = GOOD;
+    struct verdict verdict = protection_check_growth(controller, topic);
+    if (!is_bad(verdict))
+        verdict = policy_check_growth(controller, topic, &placement);
+    if (is_bad(verdict))
+        return verdict;
     if (asked->assignments.count < 0) {
         verdict = controller_place(controller, topic->id, has, &placement);
     } else if (asked->assignments.count != placement.partition_count) {

@@ -204,6 +204,13 @@ struct image_topic *topic_pack(struct mem *mem, const struct draft_topic *draft,
     if (topic->is_internal)
         topic->config.remote_storage_enable = false; /* as in Kafka's UnifiedLog.isRemoteLogEnabled */
     config_protect_tiered(topic->name, &topic->config);
+    if (strcmp(topic->name, "__share_group_state") == 0) { /* the brokers' defaults must not delete its records */
+        const struct config_settings own = {(struct config_setting *)topic->overrides, topic->override_count, 0};
+        if (config_setting(&own, "retention.ms") == NULL)
+            topic->config.retention_ms = -1;
+        if (config_setting(&own, "retention.bytes") == NULL)
+            topic->config.retention_bytes = -1;
+    }
     /* A power failure must take back neither a schema id nor what the coordinator knows of a transaction. */
     if (strcmp(topic->name, REGISTRY_TOPIC) == 0 || strcmp(topic->name, "__transaction_state") == 0)
         topic->config.durability = CONFIG_DURABILITY_FLUSHED;
