@@ -6,6 +6,7 @@
 #include "net/start/directory_check.h"
 #include "net/start/environment.h"
 #include "net/start/exit_code.h"
+#include "net/start/ignored_guards.h"
 #include "net/start/quorum_check.h"
 
 #include <stdio.h>
@@ -152,7 +153,11 @@ static enum err resolve(struct io *io, const struct settings_source *source, str
     enum err err = directory_check(io_fs(io), settings, arena, problems);
     if (err == ERR_OK && !source->is_for_files)
         err = quorum_check(io, settings, arena, problems);
-    return err == ERR_OK ? config_load(&layers, arena, problems, config) : err;
+    if (err == ERR_OK)
+        err = config_load(&layers, arena, problems, config);
+    if (err == ERR_OK && !source->is_for_files)
+        err = ignored_guards_check(io_fs(io), settings, *config, arena, problems);
+    return err;
 }
 
 static bool settings_failure_may_pass(enum err err, const struct config_problems *problems)

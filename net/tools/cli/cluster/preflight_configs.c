@@ -13,14 +13,14 @@ typedef struct describe_configs_response_describe_configs_resource_result prefli
 
 enum { PREFLIGHT_TOPICS_AT_ONCE = 200 };
 
-/* Keys with which a node would start, although it would not do what they ask for. */
+/* Keys that pass config_load, although a node would not do what they ask for. */
 static const struct {
     const char *key;
     const char *harmless; /* a value that needs nothing, besides the empty one */
     const char *consequence;
 } preflight_ignored[] = {
-    {"alter.config.policy.class.name", "", "Java plugins are not loaded, so the policy would not be enforced."},
-    {"create.topic.policy.class.name", "", "Java plugins are not loaded, so the policy would not be enforced."},
+    {"alter.config.policy.class.name", "", "Java plugins are not loaded. Replace it with the keys ringmain.policy.*."},
+    {"create.topic.policy.class.name", "", "Java plugins are not loaded. Replace it with the keys ringmain.policy.*."},
     {"client.quota.callback.class", "", "Java plugins are not loaded. Only the quotas in the metadata are enforced."},
     {"group.streams.topology.description.plugin.class", "",
      "Java plugins are not loaded, so topology descriptions would be neither stored, shown nor deleted."},

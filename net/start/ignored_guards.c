@@ -1,0 +1,100 @@
+#include "net/start/ignored_guards.h"
+
+#include "core/config/listener_keys.h"
+#include "io/base/prefix.h"
+#include "io/base/words.h"
+
+static bool ignored_is_named(struct slice value, const struct broker_config *config)
+{
+    return value.length > 0;
+}
+
+/* A secured listener refuses the key itself. On the others it matters only to ACLs. */
+static bool ignored_builds_principals(struct slice value, const struct broker_config *config)
+{
+    return config->has_authorizer && value.length > 0 &&
+           !slice_equal_string(value, "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder");
+}
+
+static bool ignored_is_named_with_tls(struct slice value, const struct broker_config *config)
+{
+    bool has_tls = false;
+    for (int i = 0; i < config->listener_count; i++)
+        has_tls |= config_security_uses_tls(config->listeners_parsed[i].security);
+    return has_tls && value.length > 0;
+}
+
+/* The JDK's own names all mean the validation of certificate chains that OpenSSL does too. */
+static bool ignored_decides_trust(struct slice value, const struct broker_config *config)
+{
+    static const char *const built_in[] = {"PKIX", "SunPKIX", "X509", "X.509", "SunX509"};
+    for (size_t i = 0; i < COUNT_OF(built_in); i++)
+        if (words_equal(value, built_in[i]))
+            return false;
+    return ignored_is_named_with_tls(value, config);
+}
+
+static bool ignored_stops_cleaner(struct slice value, const struct broker_config *config)
+{
+    return slice_equal_string(value, "0") && config->log_cleaner_enable;
+}
+
+static const struct ignored_guard {
+    const char *key;
+    bool (*enforces)(struct slice value, const struct broker_config *config);
+    const char *text;
+} ignored_guards[] = {
+    {"create.topic.policy.class.name", ignored_is_named,
+     "Java plugins cannot be loaded, so the policy would not be enforced; replace the key with "
+     "ringmain.policy.min.replication.factor, ringmain.policy.max.partitions and ringmain.policy.min.retention.ms"},
+    {"alter.config.policy.class.name", ignored_is_named,
+     "Java plugins cannot be loaded, so the policy would not be enforced; replace the key with "
+     "ringmain.policy.min.retention.ms and ringmain.policy.min.retention.bytes"},
+    {"client.quota.callback.class", ignored_is_named,
+     "Java plugins cannot be loaded, so its quotas would not be enforced; remove the key, and set quotas with "
+     "`ringmain quota`"},
+    {"principal.builder.class", ignored_builds_principals,
+     "Java plugins cannot be loaded, so ACLs would be checked for other principals; remove the key"},
+    {"security.providers", ignored_is_named_with_tls,
+     "Java plugins cannot be loaded, so TLS would use OpenSSL instead of these providers; remove the key"},
+    {"ssl.trustmanager.algorithm", ignored_decides_trust,
+     "Java plugins cannot be loaded, so only the trust store would decide which certificates are trusted; remove the "
+     "key"},
+    {"log.cleaner.threads", ignored_stops_cleaner, "0 would not stop compaction; set log.cleaner.enable=false instead"},
+};
+
+static bool ignored_visit(void *context, const char *name, bool is_directory)
+{
+    bool *has_run = context;
+    *has_run |=
+        !is_directory && (strcmp(name, "ringmain-manifest") == 0 || string_starts_with(name, "ringmain-room.") ||
+                          string_starts_with(name, "ringmain-journal."));
+    return !*has_run;
+}
+
+/* Neither Apache Kafka nor formatting writes these files. */
+static bool ignored_node_has_run(struct fs *fs, const struct broker_config *config)
+{
+    bool has_run = false;
+    for (int i = 0; i < config->log_dir_count && !has_run; i++) {
+        enum err err = fs_list(fs, config->log_dirs_parsed[i], ignored_visit, &has_run);
+        MAYBE(err != ERR_OK); /* the directory does not exist yet, or the start reports it */
+    }
+    return has_run;
+}
+
+enum err ignored_guards_check(struct fs *fs, const struct config_settings *settings, const struct broker_config *config,
+                              struct arena *arena, struct config_problems *problems)
+{
+    enum err err = ERR_OK;
+    for (int i = 0; i < settings->count && err == ERR_OK; i++) {
+        const struct config_setting *setting = &settings->items[i];
+        const struct config_key *key = config_broker_key(slice_from_string(setting->name)); /* also of a listener */
+        struct slice value = slice_trim(slice_from_string(setting->value));
+        for (size_t k = 0; key != NULL && k < COUNT_OF(ignored_guards); k++)
+            if (strcmp(key->name, ignored_guards[k].key) == 0 && ignored_guards[k].enforces(value, config))
+                err = config_problem_add(problems, arena, !ignored_node_has_run(fs, config), setting->line, "%s: %s",
+                                         setting->name, ignored_guards[k].text);
+    }
+    return err;
+}
