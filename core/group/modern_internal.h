@@ -27,8 +27,9 @@ struct modern_log {
     struct map records;    /* struct modern_stored, by kind and name */
     struct list unwritten; /* struct modern_write, oldest first */
     int64_t put_count, written_count;
-    struct list calls; /* struct group_call that wait for records */
-    struct list held;  /* struct group_append of the classic group that must not overtake the unwritten records */
+    int64_t changed_ms; /* the wall time of the newest record; every join and leave writes one */
+    struct list calls;  /* struct group_call that wait for records */
+    struct list held;   /* struct group_append of the classic group that must not overtake the unwritten records */
     struct group_deadline deadline; /* of the first call */
     bool is_in_flight;
     bool is_irreversible; /* an unwritten record has converted a classic group: only a load can undo that */

@@ -148,6 +148,7 @@ enum err modern_replay(struct group_machine *machine, const struct machine_repla
     struct group *group = group_find_or_make(machine, id);
     if (group == NULL || (!is_tombstone && !modern_replay_open(group, type)))
         return ERR_NO_MEMORY;
+    group->log->changed_ms = replayed->timestamp_ms;
     struct modern_stored *replaced;
     enum err err = modern_stored_apply(group, &record, &replaced);
     modern_stored_release(machine->mem, replaced);
@@ -354,6 +355,7 @@ bool modern_put_encoded(struct group *group, struct machine_record record)
         modern_fail(machine);
         return false;
     }
+    group->log->changed_ms = machine->wall_ms;
     list_push_back(&group->log->unwritten, &write->link);
     group->log->put_count++;
     return true;

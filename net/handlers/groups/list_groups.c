@@ -1,4 +1,5 @@
 /* ListGroups: the groups of every partition led here, by state and type if asked so (KIP-518, KIP-848). */
+#include "core/group/idle.h"
 #include "core/group/java_order.h"
 #include "io/base/words.h"
 #include "net/handlers/api.h"
@@ -53,7 +54,8 @@ static int16_t list_partition(struct groups *groups, int32_t partition, const st
                 (listed){.group_id = listing.id,
                          .protocol_type = listing.protocol_type,
                          .group_state = slice_from_string(listing.state),
-                         .group_type = slice_from_string(group_type_name(listing.type))};
+                         .group_type = slice_from_string(group_type_name(listing.type)),
+                         .ringmain_idle_ms = asked->ringmain_with_idle_time ? group_idle_ms(group) : 0};
     groups_leave(machine);
     return KAFKA_ERROR_NONE;
 }

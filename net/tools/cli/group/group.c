@@ -2,6 +2,8 @@
 #include "core/wire/error.h"
 #include "core/wire/text.h"
 #include "net/tools/cli/admin_commands.h"
+#include "net/tools/cli/confirm.h"
+#include "net/tools/cli/group/group_delete.h"
 #include "net/tools/cli/group/group_view.h"
 #include "net/tools/cli/table.h"
 
@@ -10,8 +12,8 @@
 struct group_options {
     const char *states[CLI_REPEAT_MAX], *topics[CLI_REPEAT_MAX];
     int state_count, topic_count;
-    const char *type, *partition, *offset, *timestamp, *duration;
-    bool earliest, latest, dry_run;
+    const char *type, *partition, *offset, *timestamp, *duration, *pattern, *age;
+    bool earliest, latest, dry_run, is_confirmed;
     struct group_lag_options lag;
 };
 
@@ -440,6 +442,27 @@ static bool delete_one(struct cli *cli, const char *id, json_t *deleted)
     return true;
 }
 
+static bool has_conditions(const struct group_options *options)
+{
+    return options->pattern != NULL || options->state_count > 0 || options->age != NULL;
+}
+
+static bool delete_groups(struct cli *cli, const struct group_options *options)
+{
+    struct group_selection selection = {.pattern = options->pattern,
+                                        .states = options->states,
+                                        .state_count = options->state_count,
+                                        .idle_ms = -1,
+                                        .is_dry_run = options->dry_run,
+                                        .is_confirmed = options->is_confirmed};
+    if (!has_conditions(options) && !options->dry_run)
+        return cli_for_each_name(cli, delete_one);
+    for (int i = 0; i < options->state_count; i++)
+        if (!is_state(options->states[i]))
+            return false;
+    return group_parse_age(options->age, &selection.idle_ms) && group_delete_selected(cli, &selection);
+}
+
 typedef struct offset_delete_request_offset_delete_request_topic delete_topic;
 typedef struct offset_delete_request_offset_delete_request_partition delete_partition;
 
@@ -482,12 +505,13 @@ static bool delete_offsets(struct cli *cli, const struct group_options *options)
     if (view.type == GROUP_TYPE_SHARE && options->partition != NULL)
         return cli_error("The offsets of a share group can be deleted only for whole topics. Leave out --partition.");
     group_sort(&view);
-    if (!(view.type == GROUP_TYPE_SHARE ? group_delete_share_offsets(&view) : delete_committed(&view)))
+    if (!options->dry_run &&
+        !(view.type == GROUP_TYPE_SHARE ? group_delete_share_offsets(&view) : delete_committed(&view)))
         return false;
     if (cli->json)
         cli_print_json(json_pack("{s:o,s:i}", "group", cli_json_word(cli->words[1]), "partitions", view.count));
     else
-        printf("deleted the offsets of %d partitions\n", view.count);
+        printf("%s the offsets of %d partitions\n", options->dry_run ? "would delete" : "deleted", view.count);
     return true;
 }
 
@@ -501,12 +525,16 @@ static bool is_sensible(const struct cli *cli, const struct group_options *optio
                   (options->duration != NULL);
     if (options->type != NULL && strcmp(what, "list") != 0)
         return false;
+    if ((options->pattern != NULL || options->age != NULL) && strcmp(what, "delete") != 0)
+        return false;
     if (strcmp(what, "lag") == 0)
         return targets == 0 && options->state_count + options->topic_count == 0 && options->partition == NULL;
     if (options->lag.watches || options->lag.interval != NULL || options->lag.count != NULL)
         return false;
     if (strcmp(what, "list") == 0)
         return cli->word_count == 1 && targets == 0;
+    if (strcmp(what, "delete") == 0 && cli->word_count == 1) /* an ignored --topic would select too much */
+        return has_conditions(options) && targets + options->topic_count == 0 && options->partition == NULL;
     if (strcmp(what, "describe") == 0 || strcmp(what, "delete") == 0)
         return cli->word_count > 1 && targets == 0;
     if (strcmp(what, "reset-offsets") == 0)
@@ -522,15 +550,19 @@ static bool run(struct cli *cli, const struct group_options *options)
         return cli_for_each_name(cli, describe_one);
     if (strcmp(cli->words[0], "reset-offsets") == 0)
         return reset_offsets(cli, options);
-    return strcmp(cli->words[0], "delete") == 0 ? cli_for_each_name(cli, delete_one) : delete_offsets(cli, options);
+    return strcmp(cli->words[0], "delete") == 0 ? delete_groups(cli, options) : delete_offsets(cli, options);
 }
 
 int group_command(int argc, char **argv)
 {
     struct group_options options = {0};
     const struct cli_option list_of[] = {
-        {"--state", "STATE", "List only groups in this state. May be repeated.", options.states, &options.state_count,
-         NULL},
+        {"--state", "STATE", "List or delete only groups in this state. May be repeated.", options.states,
+         &options.state_count, NULL},
+        {"--pattern", "REGEX", "Delete the groups whose whole id matches this regular expression.",
+         .texts = &options.pattern},
+        {"--older-than", "AGE", "Delete the groups that have had no member and no commit for AGE, such as 12h or 30d.",
+         .texts = &options.age},
         {"--type", "TYPE", "List only classic, consumer, share or streams groups.", .texts = &options.type},
         {"--topic", "TOPIC", "Select this topic (default: all with committed offsets). May be repeated.",
          options.topics, &options.topic_count, NULL},
@@ -541,7 +573,8 @@ int group_command(int argc, char **argv)
         {"--to-timestamp", "MS", "Reset to the first record at or after this time (milliseconds since 1970).",
          .texts = &options.timestamp},
         {"--by-duration", "MS", "Reset to the first record of the last MS milliseconds.", .texts = &options.duration},
-        {"--dry-run", NULL, "Show the new offsets without committing them.", .flag = &options.dry_run},
+        {"--dry-run", NULL, "Show what would be reset or deleted without changing anything.", .flag = &options.dry_run},
+        CONFIRM_OPTION(&options.is_confirmed),
         {"--watch", NULL, "Show the lag again and again, with rates and the time to catch up.",
          .flag = &options.lag.watches},
         {"--interval", "MS", "Watch the lag every MS milliseconds (default 5000).", .texts = &options.lag.interval},
@@ -555,6 +588,7 @@ int group_command(int argc, char **argv)
                                   "  ringmain group reset-offsets billing --topic orders --to-earliest --dry-run\n"
                                   "  ringmain group reset-offsets billing --by-duration 3600000\n"
                                   "  ringmain group delete-offsets billing --topic orders --partition 3\n"
+                                  "  ringmain group delete --pattern 'console-.*' --older-than 7d --dry-run\n"
                                   "  ringmain group delete billing\n",
                       .options = list_of,
                       .option_count = COUNT_OF(list_of)};
