@@ -1,6 +1,7 @@
 /* ringmain config describe|alter topic|broker|group NAME */
 #include "core/wire/error.h"
-#include "net/tools/cli/cli.h"
+#include "net/tools/cli/config_change.h"
+#include "net/tools/cli/confirm.h"
 #include "net/tools/cli/key_hints.h"
 #include "net/tools/cli/table.h"
 #include "net/tools/client/configs.h"
@@ -81,66 +82,96 @@ static int describe(struct cli *cli, int8_t type, const char *name, bool all)
 
 typedef struct incremental_alter_configs_request_alterable_config alterable;
 
-static int alter(struct cli *cli, int8_t type, const char *name, const char **sets, int set_count, const char **deletes,
-                 int delete_count)
+static bool config_send(struct cli *cli, int32_t node, const struct incremental_alter_configs_request *request)
 {
-    struct incremental_alter_configs_request_alter_configs_resource resource;
-    struct incremental_alter_configs_request request;
     struct incremental_alter_configs_response response;
-    int32_t node;
-    alterable *changes = ARENA_ARRAY(&cli->arena, alterable, (size_t)(set_count + delete_count) + 1);
-    if (changes == NULL)
-        return cli_out_of_memory() ? CLI_OK : CLI_FAILED;
-    if (type == CONFIG_RESOURCE_TOPIC)
-        key_hints_for_topic(sets, set_count);
-    else if (type == CONFIG_RESOURCE_BROKER)
-        key_hints_for_broker(sets, set_count);
+    if (!cli_call(cli, node, API_INCREMENTAL_ALTER_CONFIGS, request, &response))
+        return false;
+    if (response.responses.count != 1)
+        return cli_unfit("IncrementalAlterConfigs");
+    const struct alter_configs_result *result = response.responses.items;
+    return result->error_code == KAFKA_ERROR_NONE ||
+           cli_refused("Cannot alter the configuration of", request->resources.items->resource_name, result->error_code,
+                       result->error_message);
+}
+
+/* Validates first, so that nobody is asked about a change that would be refused. */
+static bool config_review(struct cli *cli, const struct config_change *change, int32_t node,
+                          struct incremental_alter_configs_request request, struct retention_loss *loss)
+{
+    if (retention_loss_is_possible(change))
+        *loss = retention_loss_count(cli, change);
+    bool may_delete = loss->deleted_count > 0 || loss->compacted_count > 0 || loss->unknown != NULL;
+    request.validate_only = true;
+    if ((may_delete || change->is_dry_run) && !config_send(cli, node, &request))
+        return false;
+    if (loss->is_lowered)
+        retention_loss_print(loss);
+    return !may_delete || change->is_dry_run || change->is_confirmed || confirm_ask(cli, "Apply the change?");
+}
+
+static void config_print_change(const struct cli *cli, const struct config_change *change,
+                                const struct retention_loss *loss)
+{
+    int count = change->set_count + change->delete_count;
+    if (!cli->json) {
+        printf("%s %d setting%s of %s\n", change->is_dry_run ? "would change" : "changed", count, count == 1 ? "" : "s",
+               change->name[0] == '\0' ? "all brokers" : change->name);
+        return;
+    }
+    json_t *document = json_pack("{s:o,s:i}", "name", cli_json_word(change->name), "changed", count);
+    if (change->is_dry_run) {
+        json_object_set_new(document, "deleted_records", cli_json_known(loss->unknown ? -1 : loss->deleted_count));
+        json_object_set_new(document, "compacted_records", cli_json_known(loss->unknown ? -1 : loss->compacted_count));
+    }
+    cli_print_json(document);
+}
+
+int config_alter(struct cli *cli, const struct config_change *change)
+{
+    alterable changes[2 * CLI_REPEAT_MAX];
+    if (change->type == CONFIG_RESOURCE_TOPIC)
+        key_hints_for_topic(change->sets, change->set_count);
+    else if (change->type == CONFIG_RESOURCE_BROKER)
+        key_hints_for_broker(change->sets, change->set_count);
     int count = 0;
-    for (int i = 0; i < set_count; i++) {
-        const char *equals = strchr(sets[i], '=');
+    for (int i = 0; i < change->set_count; i++) {
+        const char *pair = change->sets[i], *equals = strchr(pair, '=');
         if (equals == NULL) {
-            cli_error("'%s' is not of the form key=value.", sets[i]);
+            cli_error("'%s' is not of the form key=value.", pair);
             return CLI_USAGE;
         }
-        changes[count++] = (alterable){.name = slice_of(sets[i], (size_t)(equals - sets[i])),
+        changes[count++] = (alterable){.name = slice_of(pair, (size_t)(equals - pair)),
                                        .config_operation = OPERATION_SET,
                                        .value = slice_from_string(equals + 1)};
     }
-    for (int i = 0; i < delete_count; i++)
-        changes[count++] = (alterable){.name = slice_from_string(deletes[i]), .config_operation = OPERATION_DELETE};
-    wire_set_defaults(&incremental_alter_configs_request_alter_configs_resource_struct, &resource);
-    WIRE_DEFAULTS(incremental_alter_configs_request_schema, &request);
-    resource.resource_type = type;
-    resource.resource_name = slice_from_string(name);
-    resource.configs.items = changes;
-    resource.configs.count = count;
-    request.resources.items = &resource;
-    request.resources.count = 1;
-    if (!find_node(cli, type, name, &node) ||
-        !cli_call(cli, node, API_INCREMENTAL_ALTER_CONFIGS, &request, &response) ||
-        (response.responses.count != 1 && !cli_unfit("IncrementalAlterConfigs")))
+    for (int i = 0; i < change->delete_count; i++)
+        changes[count++] =
+            (alterable){.name = slice_from_string(change->deletes[i]), .config_operation = OPERATION_DELETE};
+    struct incremental_alter_configs_request_alter_configs_resource resource = {
+        .resource_type = change->type, .resource_name = slice_from_string(change->name), .configs = {changes, count}};
+    const struct incremental_alter_configs_request request = {.resources = {&resource, 1}};
+    struct retention_loss loss = {0};
+    int32_t node;
+    if (!find_node(cli, change->type, change->name, &node) || !config_review(cli, change, node, request, &loss) ||
+        (!change->is_dry_run && !config_send(cli, node, &request)))
         return CLI_FAILED;
-    if (response.responses.items[0].error_code != KAFKA_ERROR_NONE) {
-        cli_refused("Cannot alter the configuration of", resource.resource_name, response.responses.items[0].error_code,
-                    response.responses.items[0].error_message);
-        return CLI_FAILED;
-    }
-    if (cli->json)
-        cli_print_json(json_pack("{s:o,s:i}", "name", cli_json_word(name), "changed", count));
-    else
-        printf("changed %d setting%s of %s\n", count, count == 1 ? "" : "s", *name == '\0' ? "all brokers" : name);
+    config_print_change(cli, change, &loss);
     return CLI_OK;
 }
 
 int config_command(int argc, char **argv)
 {
-    const char *sets[CLI_REPEAT_MAX], *deletes[CLI_REPEAT_MAX];
-    int set_count = 0, delete_count = 0;
+    struct config_change change = {0};
     bool all = false;
     const struct cli_option options[] = {
         {"--all", NULL, "Also describe the keys that have their default value.", .flag = &all},
-        {"--set", "KEY=VALUE", "Set a key. May be repeated.", .texts = sets, .count = &set_count},
-        {"--delete", "KEY", "Reset a key to its default. May be repeated.", .texts = deletes, .count = &delete_count},
+        {"--set", "KEY=VALUE", "Set a key. May be repeated.", .texts = change.sets, .count = &change.set_count},
+        {"--delete", "KEY", "Reset a key to its default. May be repeated.", .texts = change.deletes,
+         .count = &change.delete_count},
+        {"--dry-run", NULL, "Validate the change and count the records that it would delete, without applying it.",
+         .flag = &change.is_dry_run},
+        CONFIRM_OPTION(&change.is_confirmed),
     };
     struct cli cli = {.usage = "ringmain config describe|alter topic|broker|group NAME [OPTION]...",
                       .examples = "  ringmain config describe topic orders --all\n"
@@ -158,13 +189,13 @@ int config_command(int argc, char **argv)
     bool is_describe = cli.word_count == 3 && strcmp(cli.words[0], "describe") == 0;
     bool is_alter = cli.word_count == 3 && strcmp(cli.words[0], "alter") == 0;
     if ((!is_topic && !is_broker && !is_group) || (!is_describe && !is_alter) ||
-        (is_alter && set_count + delete_count == 0))
+        (is_alter && change.set_count + change.delete_count == 0))
         return cli_misused(&cli);
     if (!cli_connect(&cli))
         return CLI_FAILED;
-    int8_t type = is_topic ? CONFIG_RESOURCE_TOPIC : is_group ? CONFIG_RESOURCE_GROUP : CONFIG_RESOURCE_BROKER;
-    code = is_describe ? describe(&cli, type, cli.words[2], all)
-                       : alter(&cli, type, cli.words[2], sets, set_count, deletes, delete_count);
+    change.name = cli.words[2];
+    change.type = is_topic ? CONFIG_RESOURCE_TOPIC : is_group ? CONFIG_RESOURCE_GROUP : CONFIG_RESOURCE_BROKER;
+    code = is_describe ? describe(&cli, change.type, change.name, all) : config_alter(&cli, &change);
     cli_disconnect(&cli);
     return code;
 }

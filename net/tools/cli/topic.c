@@ -3,6 +3,8 @@
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/cluster/cluster.h"
 #include "net/tools/cli/cluster/cluster_health.h"
+#include "net/tools/cli/config_change.h"
+#include "net/tools/cli/confirm.h"
 #include "net/tools/cli/key_hints.h"
 #include "net/tools/cli/table.h"
 #include "net/tools/client/configs.h"
@@ -13,8 +15,7 @@
 
 struct topic_options {
     const char *partitions, *replication, *replicas, *throttle;
-    const char *configs[CLI_REPEAT_MAX];
-    int config_count;
+    struct config_change configs;
     bool validate, force;
     struct delete_records_options records;
 };
@@ -76,13 +77,13 @@ static int create(struct cli *cli, const struct topic_options *options)
     request.topics.count = count;
     request.topics.items = ARENA_ARRAY(&cli->arena, struct create_topics_request_creatable_topic, (size_t)count);
     struct create_topics_request_creatable_topic_config *configs = ARENA_ARRAY(
-        &cli->arena, struct create_topics_request_creatable_topic_config, (size_t)options->config_count + 1);
+        &cli->arena, struct create_topics_request_creatable_topic_config, (size_t)options->configs.set_count + 1);
     if (request.topics.items == NULL || configs == NULL)
         return cli_out_of_memory() ? CLI_OK : CLI_FAILED;
-    for (int i = 0; i < options->config_count; i++)
-        if (!split_pair(options->configs[i], &configs[i].name, &configs[i].value))
+    for (int i = 0; i < options->configs.set_count; i++)
+        if (!split_pair(options->configs.sets[i], &configs[i].name, &configs[i].value))
             return CLI_USAGE;
-    key_hints_for_topic(options->configs, options->config_count);
+    key_hints_for_topic(options->configs.sets, options->configs.set_count);
     for (int i = 0; i < count; i++) {
         struct create_topics_request_creatable_topic *topic = &request.topics.items[i];
         wire_set_defaults(&create_topics_request_creatable_topic_struct, topic);
@@ -92,7 +93,7 @@ static int create(struct cli *cli, const struct topic_options *options)
         topic->assignments.items = assignments;
         topic->assignments.count = assignment_count;
         topic->configs.items = configs;
-        topic->configs.count = options->config_count;
+        topic->configs.count = options->configs.set_count;
     }
     if (!cli_call(cli, CLIENT_ANY_BROKER, API_CREATE_TOPICS, &request, &response))
         return CLI_FAILED;
@@ -254,15 +255,30 @@ static int alter_replication_factor(struct cli *cli, const struct topic_options 
     return cluster_replicate(cli, &plan);
 }
 
+static int alter_settings(struct cli *cli, const struct topic_options *options)
+{
+    struct config_change change = options->configs;
+    change.type = CONFIG_RESOURCE_TOPIC;
+    change.name = cli->words[1];
+    change.is_dry_run = options->validate;
+    return config_alter(cli, &change);
+}
+
 static int alter(struct cli *cli, const struct topic_options *options)
 {
     int64_t partitions;
+    bool has_settings = options->configs.set_count + options->configs.delete_count > 0;
+    if (has_settings && options->partitions == NULL && options->replication == NULL && cli->word_count == 2)
+        return alter_settings(cli, options);
+    if (has_settings && cli->word_count == 2)
+        cli_error("Warning: settings are ignored with --partitions and --replication-factor. Change them in a second "
+                  "command.");
     if (options->partitions == NULL && options->replication != NULL && cli->word_count == 2)
         return alter_replication_factor(cli, options);
     if (options->partitions == NULL || cli->word_count != 2) {
         fprintf(stderr, "usage: ringmain topic alter NAME --partitions N\n"
                         "       ringmain topic alter NAME --replication-factor N\n"
-                        "Use `ringmain config alter` to change the configuration of a topic.\n");
+                        "       ringmain topic alter NAME --config KEY=VALUE --delete-config KEY\n");
         return CLI_USAGE;
     }
     if (!cli_number_in("--partitions", options->partitions, 1, INT32_MAX, &partitions))
@@ -342,8 +358,11 @@ int topic_command(int argc, char **argv)
          "Place the replicas explicitly: 1:2,2:3 puts partition 0 on brokers 1 and 2,\nand partition 1 on brokers 2 "
          "and 3.",
          .texts = &options.replicas},
-        {"--config", "KEY=VALUE", "Create the topic with this configuration. May be repeated.",
-         .texts = options.configs, .count = &options.config_count},
+        {"--config", "KEY=VALUE", "Create or alter the topic with this configuration. May be repeated.",
+         .texts = options.configs.sets, .count = &options.configs.set_count},
+        {"--delete-config", "KEY", "Reset a key of the topic to its default. May be repeated.",
+         .texts = options.configs.deletes, .count = &options.configs.delete_count},
+        CONFIRM_OPTION(&options.configs.is_confirmed),
         {"--validate", NULL, "Validate create, alter or delete-records without changing anything.",
          .flag = &options.validate},
         {"--before-offset", "N", "Delete the records before offset N.", .texts = &options.records.offset},

@@ -1,0 +1,39 @@
+/* net/tools/cli/config_change.h -- a change of settings by `config alter` or `topic alter`, and what it would delete.
+ *
+ * Core: the command line's one thread. Memory: cli->arena.
+ */
+#ifndef RINGMAIN_NET_TOOLS_CLI_CONFIG_CHANGE_H
+#define RINGMAIN_NET_TOOLS_CLI_CONFIG_CHANGE_H
+
+#include "net/tools/cli/cli.h"
+
+struct config_change {
+    int8_t type;                                                /* enum config_resource */
+    const char *name;                                           /* of a broker resource, "" means all brokers */
+    const char *sets[CLI_REPEAT_MAX], *deletes[CLI_REPEAT_MAX]; /* KEY=VALUE, and KEY */
+    int set_count, delete_count;
+    bool is_dry_run, is_confirmed;
+};
+
+/* config.c. Returns the exit code. */
+int config_alter(struct cli *cli, const struct config_change *change);
+
+/* ---- retention_loss.c -------------------------------------------------------------------------------------------- */
+
+/* The counts are of offsets, and whole segments are deleted, so they are upper bounds. */
+struct retention_loss {
+    bool is_lowered;   /* some partition would retain less, or that could not be ruled out */
+    bool is_estimated; /* from the average size of a record, because retention.bytes is lowered */
+    int32_t topic_count;
+    int64_t total_count;     /* the records of the partitions that would retain less */
+    int64_t deleted_count;   /* those that exceed the new limits */
+    int64_t compacted_count; /* the others, where compaction would be switched on */
+    const char *unknown;     /* why the counts are incomplete; NULL: they are complete */
+};
+
+bool retention_loss_is_possible(const struct config_change *change); /* it names a key that limits retention */
+/* It never fails and waits only briefly, because a lower retention may be the remedy for a cluster in trouble. */
+struct retention_loss retention_loss_count(struct cli *cli, const struct config_change *change);
+void retention_loss_print(const struct retention_loss *loss); /* to standard error */
+
+#endif

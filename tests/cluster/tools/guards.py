@@ -1,0 +1,194 @@
+"""Guards against an operator's mistakes: protected topics, policies, the count before a lower retention, and `group delete`."""
+
+from __future__ import annotations
+
+import os
+import pty
+import socket
+import struct
+import subprocess
+import time
+
+from tests.cluster.tools.admin_commands import Commands
+from tests.harness import frames, groups
+from tests.harness.nodes import STABLE_LEADERS, Cluster, wait_for
+from tests.harness.programs import previous_release
+from tests.harness.scenario import Need, Tier, scenario
+
+SETTINGS = groups.SETTINGS | STABLE_LEADERS | {"log.retention.check.interval.ms": "3600000"}
+HOUR_MS = 3600000
+POLICY = "create.topic.policy.class.name"
+
+
+def change(commands: Commands, line: str) -> None:
+    """Returns when every broker has the change, which a topic that is created afterwards proves."""
+    commands.run(line)
+    marker = f"marker-{time.monotonic_ns()}"
+    commands.cluster.create(marker, "--config", "retention.ms=-1", "--config", "retention.bytes=-1", replicas=len(commands.cluster.brokers))
+    commands.cluster.wait_on_every_broker(lambda: commands.cluster.run("topic", "describe", marker).returncode == 0)
+
+
+def defaults(commands: Commands, *words: str) -> subprocess.CompletedProcess[str]:
+    return commands.cluster.run("config", "alter", "broker", "", *words)
+
+
+def on_terminal(cluster: Cluster, line: str, answer: str) -> tuple[int, bool]:
+    """The exit code, and whether the command has asked."""
+    terminal, device = pty.openpty()
+    os.write(terminal, answer.encode() + b"\n")
+    done = subprocess.run([cluster.binary, *line.split(), "--bootstrap", cluster.bootstrap], stdin=device, stdout=device, stderr=device, timeout=200)
+    os.close(device)
+    shown = b""
+    try:
+        while part := os.read(terminal, 4096):
+            shown += part
+    except OSError:  # Linux reports the end as EIO
+        pass
+    os.close(terminal)
+    return done.returncode, b"[y/N]" in shown
+
+
+def produce_aged(cluster: Cluster, topic: str, hours: list[int]) -> None:
+    """One record of each age to partition 0."""
+    leader = cluster.wait_for_leader(topic)
+    with socket.create_connection((leader.host, leader.port), 40) as connection:
+        for age in hours:
+            batch = bytearray(frames.batch(b"x" * 100))
+            then = int(time.time() * 1000) - age * HOUR_MS
+            struct.pack_into(">qq", batch, 27, then, then)
+            struct.pack_into(">I", batch, 17, frames.crc32c(bytes(batch[21:])))
+            if not wait_for(lambda data=bytes(batch): frames.produce(connection, topic, [0], data, -1) == [0], 60):  # type: ignore[misc]
+                raise RuntimeError("a record was not accepted")
+
+
+def check_retention(commands: Commands) -> None:
+    cluster = commands.cluster
+
+    def counts(line: str) -> tuple[int, int]:
+        found = commands.run(f"{line} --dry-run")
+        return found["deleted_records"], found["compacted_records"]
+
+    def overrides() -> dict[str, str]:
+        return dict(cluster.query("topic", "describe", "orders")[0]["settings"])
+
+    change(commands, f"topic create orders --partitions 2 --replication-factor {len(cluster.brokers)}")
+    produce_aged(cluster, "orders", [100] * 3 + [50] * 4 + [0] * 3)
+    alter, two_hours = "config alter topic orders", f"retention.ms={2 * HOUR_MS}"
+    commands.expect("by time", counts(f"{alter} --set retention.ms={60 * HOUR_MS}"), (3, 0))
+    commands.expect("topic alter", counts(f"topic alter orders --config {two_hours}"), (7, 0))
+    commands.expect("by size", counts(f"{alter} --set retention.bytes={len(frames.batch(b'x' * 100)) * 2 + 9}"), (8, 0))
+    commands.expect("a higher retention", counts(f"{alter} --set retention.ms=-1"), (0, 0))
+    commands.expect("compaction", counts(f"{alter} --set cleanup.policy=compact"), (0, 10))
+    commands.expect("one broker", counts(f"config alter broker {cluster.brokers[0].id} --set log.retention.ms={60 * HOUR_MS}"), (3, 0))
+    commands.expect("all brokers", "up to 7 of 10 records in 1 topic." in defaults(commands, "--set", f"log.{two_hours}", "--dry-run").stderr, True)
+    commands.expect("no on a terminal", on_terminal(cluster, f"{alter} --set {two_hours}", ""), (1, True))
+    commands.expect("after dry runs and no", overrides(), {})
+    commands.expect("nothing to delete", on_terminal(cluster, f"{alter} --set retention.ms={150 * HOUR_MS}", ""), (0, False))
+    commands.expect("yes on a terminal", on_terminal(cluster, f"topic alter orders --config retention.ms={70 * HOUR_MS}", "y"), (0, True))
+    commands.expect("--yes", on_terminal(cluster, f"{alter} --set retention.ms={60 * HOUR_MS} --yes", ""), (0, False))
+    commands.shows(f"{alter} --set {two_hours}", r"changed 1 setting of orders\n.*up to 7 of 10 records")
+    commands.expect("JSON", commands.run(f"{alter} --set retention.ms={HOUR_MS}"), {"name": "orders", "changed": 1})
+    change(commands, f"{alter} --set cleanup.policy=compact --set {two_hours}")
+    commands.expect("from compact to delete", counts(f"{alter} --delete cleanup.policy"), (7, 0))
+    change(commands, f"{alter} --delete cleanup.policy --set retention.ms=-1")
+    commands.expect("back to log.retention.hours", counts("topic alter orders --delete-config retention.ms"), (0, 0))
+    commands.expect("a default that orders overrides", defaults(commands, "--set", f"log.retention.ms={60 * HOUR_MS}").stderr, "")
+    change(commands, f"{alter} --set segment.ms={HOUR_MS}")
+    commands.expect("back to the cluster's default", counts(f"{alter} --delete retention.ms"), (3, 0))
+
+
+def check_groups(commands: Commands) -> None:
+    cluster = commands.cluster
+    for name in ("test-1", "test-2", "test-3", "latest-1"):
+        commands.run(f"group reset-offsets {name} --topic orders --to-earliest")
+    coordinator = cluster.wait_for_leader(groups.GROUPS)
+    gone, busy = groups.Member(coordinator, "consumer", "test-gone", "a"), groups.Member(coordinator, "consumer", "test-busy", "b")
+    commands.expect("joins", [gone.beat()["ErrorCode"], busy.beat()["ErrorCode"]], [0, 0])
+    gone.epoch = -1
+    gone.beat()
+    left = time.time()
+    time.sleep(1)
+    coordinator.stop()
+    coordinator.start()
+    cluster.wait_on_every_broker(lambda: len(cluster.query("group", "list") or []) == 6)
+
+    def selected(options: str) -> list[str]:
+        return sorted(commands.run(f"group delete {options} --dry-run"))
+
+    idle = ["test-1", "test-2", "test-3", "test-gone"]
+    commands.expect("by age, after a restart", selected(f"--pattern test-.* --older-than {int((time.time() - left) * 1000) - 50}ms"), idle)
+    commands.expect("too young", selected("--older-than 1h"), [])
+    commands.expect("by state", selected("--pattern test-.* --state empty"), idle)
+    commands.expect("by name", selected("test-1"), ["test-1"])
+    commands.shows("group delete-offsets test-1 --topic orders --dry-run", "would delete the offsets of 2")
+    commands.expect("offsets after a dry run", len(commands.run("group describe test-1")[0]["offsets"]), 2)
+    commands.shows("group delete", "usage", 2)
+    commands.shows("group delete --older-than 7", "needs a positive number with the unit", 1)
+    commands.shows("group delete --pattern (", "not a regular expression", 1)
+    commands.shows("group delete nobody --dry-run", "GROUP_ID_NOT_FOUND", 1)
+    commands.expect("no on a terminal", on_terminal(cluster, "group delete --state Empty", "n"), (1, True))
+    commands.expect("yes on a terminal", on_terminal(cluster, "group delete --pattern test-1", "yes"), (0, True))
+    commands.shows("group delete --pattern test-.*", r"deleted test-2[\s\S]*test-busy.*NON_EMPTY_GROUP", 1)
+    commands.expect("the rest", sorted(group["group"] for group in commands.run("group list")), ["latest-1", "test-busy"])
+
+
+def check_refusals(commands: Commands) -> None:
+    for line in ("topic alter {} --partitions 60", "topic delete {}", "config alter topic {} --set cleanup.policy=delete"):
+        commands.shows(line.format(groups.GROUPS), r"POLICY_VIOLATION[\s\S]*ringmain.protected=false", 1)
+    commands.shows(f"topic delete-records {groups.GROUPS} --all", "INVALID_TOPIC", 1)
+    commands.run("topic alter orders --config ringmain.protected=true")
+    commands.shows("topic delete orders", "POLICY_VIOLATION", 1)
+    limits = ("min.replication.factor=2", "max.partitions=2", f"min.retention.ms={HOUR_MS}")
+    commands.expect("the policy", defaults(commands, *(word for limit in limits for word in ("--set", f"ringmain.policy.{limit}"))).returncode, 0)
+    commands.shows("topic create new", "ringmain.policy.min.replication.factor is 2", 1)
+    commands.shows("topic alter orders --partitions 3", "ringmain.policy.max.partitions is 2", 1)
+    commands.expect("no question about a refused change", on_terminal(commands.cluster, "topic alter orders --config retention.ms=1", "y"), (1, False))
+    commands.cluster.run("produce", "implicit", "--timeout", "300", text="record\n")
+    logged = wait_for(lambda: any('topic="implicit" error=POLICY_VIOLATION' in node.log() for node in commands.cluster.nodes), 60)
+    commands.expect("automatic creation is refused", logged, True)
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SETTINGS)
+@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings=SETTINGS)
+def mistakes_are_counted_or_refused(cluster: Cluster) -> list[str]:
+    commands = Commands(cluster)
+    for check in (check_retention, check_groups, check_refusals):
+        check(commands)
+    return commands.problems
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=groups.SMALL, start=False)
+def a_new_node_does_not_start_without_the_rules_of_its_file(cluster: Cluster) -> list[str]:
+    node, commands = cluster.node(1), Commands(cluster)
+    node.format()
+    authorizer = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
+    for key, value, remedy, others in (
+        (POLICY, "a.B", "ringmain.policy.max.partitions", {}),
+        ("alter.config.policy.class.name", "a.B", "ringmain.policy.min.retention.ms", {}),
+        ("client.quota.callback.class", "a.B", "ringmain quota", {}),
+        ("principal.builder.class", "a.B", "other principals", authorizer),
+        ("log.cleaner.threads", "0", "log.cleaner.enable=false", {}),
+    ):
+        node.settings = {key: value} | others
+        done = subprocess.run(node.command(), capture_output=True, text=True, timeout=60)
+        errors = [line for line in done.stderr.splitlines() if "level=error" in line and key in line and remedy in line]
+        commands.expect(f"{key} {done.stderr}", (done.returncode, len(errors)), (2, 1))
+    return commands.problems
+
+
+@scenario(Tier.ALL, nodes="Rc,Rb", needs=[Need.PREVIOUS_RELEASE], settings=groups.SMALL | {POLICY: "a.B"}, start=False)
+def an_upgrade_keeps_a_policy_key_and_groups_of_unknown_age(cluster: Cluster) -> list[str]:
+    commands = Commands(cluster)
+    for node in cluster.nodes:
+        node.binary = previous_release()
+    cluster.start()
+    cluster.create("orders", replicas=1)
+    commands.run("group reset-offsets old --topic orders --to-earliest")
+    commands.shows("group delete --older-than 1ms", r"no group matches[\s\S]*1 empty group is kept")
+    for node in cluster.nodes:
+        node.kill()
+        node.binary = ""
+        node.start()
+        commands.expect("the warning", any("level=warn" in line and "ringmain.policy" in line for line in node.log().splitlines()), True)
+    commands.expect("the age", wait_for(lambda: cluster.query("group", "delete", "--older-than", "1ms") == ["old"], 60), True)
+    return commands.problems
