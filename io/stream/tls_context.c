@@ -81,14 +81,6 @@ SSL *tls_context_new_ssl(struct tls_context *context, const char *host)
     return ssl;
 }
 
-int64_t tls_context_expiry_ms(struct tls_context *context)
-{
-    struct tls_profile *profile = tls_context_acquire(context);
-    int64_t expiry_ms = profile->expiry_ms;
-    tls_profile_release(profile);
-    return expiry_ms;
-}
-
 bool tls_context_equals(struct tls_context *one, struct tls_context *other)
 {
     struct tls_profile *a = tls_context_acquire(one), *b = tls_context_acquire(other);
@@ -99,14 +91,6 @@ bool tls_context_equals(struct tls_context *one, struct tls_context *other)
 }
 
 /* ---- checks ------------------------------------------------------------------------------------------------------ */
-
-enum err tls_context_check_dates(struct tls_context *context, char why[TLS_WHY_SIZE])
-{
-    struct tls_profile *profile = tls_context_acquire(context);
-    memcpy(why, profile->date_problem, TLS_WHY_SIZE);
-    tls_profile_release(profile);
-    return why[0] == '\0' ? ERR_OK : ERR_TLS;
-}
 
 static bool tls_context_shake_hands(SSL *server, SSL *client)
 {

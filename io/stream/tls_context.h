@@ -15,6 +15,8 @@
 
 enum tls_role { TLS_SERVER, TLS_CLIENT };
 
+enum { TLS_SUBJECT_SIZE = 121 };
+
 struct tls_context;
 struct ssl_st; /* OpenSSL's SSL */
 
@@ -25,9 +27,12 @@ void tls_context_close(struct tls_context *context); /* may be NULL; open connec
 /* For a caller with its own sockets, who ends it with SSL_free. A client names the host that it connects to. */
 struct ssl_st *tls_context_new_ssl(struct tls_context *context, const char *host);
 
-/* When the first of its own certificates expires, in Unix time; 0: it has none. */
-int64_t tls_context_expiry_ms(struct tls_context *context);
-/* Fails if one of its own certificates had expired, or was not valid yet, when the context was opened. */
+/* When the first certificate expires, in Unix time; 0: it has none. That is one of its own, one of their issuers up to
+ * the root, or an authority that it checks peers against and that was valid when it was opened. subject may be NULL. */
+int64_t tls_context_expiry_ms(struct tls_context *context, char subject[TLS_SUBJECT_SIZE]);
+/* Whether one of its own certificates or any issuer of theirs has expired by now, so that peers may reject it. */
+bool tls_context_has_expired(struct tls_context *context);
+/* Fails if a certificate that peers take from it has expired or is not valid yet at this moment. */
 enum err tls_context_check_dates(struct tls_context *context, char why[TLS_WHY_SIZE]) MUST_CHECK;
 /* Runs a handshake between the two in memory, without the check of the host name. `why` has only the cause. */
 enum err tls_context_check_handshake(struct tls_context *server, struct tls_context *client,

@@ -1,13 +1,11 @@
 #include "io/stream/tls_profile.h"
 
-#include "io/certs/subject_name.h"
 #include "io/stream/tls_stores.h"
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <strings.h>
-#include <time.h>
 
 enum {
     TLS_SECURITY_LEVEL = 2,         /* 112 bits: RSA-2048, no SHA-1 */
@@ -23,33 +21,12 @@ struct tls_builder {
 
 /* ---- its own certificates ---------------------------------------------------------------------------------------- */
 
-static void tls_profile_note_dates(struct tls_builder *builder, const X509 *certificate)
-{
-    struct tls_profile *profile = builder->profile;
-    char date[32], text[TLS_WHY_SIZE];
-    struct tm from = {0}, until = {0};
-    if (ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &from) != 1 ||
-        ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &until) != 1)
-        return; /* peers reject it with their own message */
-    int64_t expiry_ms = (int64_t)timegm(&until) * 1000;
-    if (profile->expiry_ms == 0 || expiry_ms < profile->expiry_ms)
-        profile->expiry_ms = expiry_ms;
-    bool has_expired = X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0;
-    if (!has_expired && X509_cmp_current_time(X509_get0_notBefore(certificate)) < 0)
-        return;
-    char *subject = subject_name_text(X509_get_subject_name(certificate));
-    strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%SZ", has_expired ? &until : &from);
-    snprintf(text, sizeof text, "the certificate of %.120s %s %s", subject != NULL ? subject : "this node",
-             has_expired ? "expired at" : "is not valid before", date);
-    OPENSSL_free(subject);
-    tls_stores_blame_keys(builder->settings, text, profile->date_problem);
-}
-
 static enum err tls_profile_use_chain(struct tls_builder *builder, EVP_PKEY *key, STACK_OF(X509) * chain)
 {
     struct tls_profile *profile = builder->profile;
     char cause[TLS_WHY_SIZE / 2], text[TLS_WHY_SIZE];
     int needed_count = tls_trust_count_needed(&builder->trusted, chain) - 1; /* of the issuers */
+    tls_dates_note_chain(profile, chain, 1 + needed_count, &builder->trusted);
     X509 *own = sk_X509_shift(chain);
     for (int i = sk_X509_num(chain) - 1; i >= needed_count && SSL_CTX_get_security_level(profile->ssl_ctx) > 0; i--)
         if (tls_trust_is_weak(sk_X509_value(chain, i))) /* OpenSSL would refuse the whole chain */
@@ -62,10 +39,6 @@ static enum err tls_profile_use_chain(struct tls_builder *builder, EVP_PKEY *key
         return tls_stores_blame_keys(builder->settings, text, builder->why);
     }
     profile->certificates[profile->certificate_count++] = own;
-    for (int i = 0; i < needed_count; i++)
-        if (X509_self_signed(sk_X509_value(chain, i), 0) != 1) /* peers use their own copy of the root */
-            tls_profile_note_dates(builder, sk_X509_value(chain, i));
-    tls_profile_note_dates(builder, own);
     return ERR_OK;
 }
 
@@ -178,6 +151,9 @@ static enum err tls_profile_build(struct tls_builder *builder)
         err = tls_profile_use_keys(builder);
     if (err == ERR_OK)
         err = tls_trust_set(ssl_ctx, profile->role, settings, &builder->trusted, builder->why);
+    if (SSL_CTX_get_verify_mode(ssl_ctx) != SSL_VERIFY_NONE)
+        tls_dates_note_trusted(profile, &builder->trusted);
+    tls_stores_blame_keys(settings, "", profile->key_store);
     return err == ERR_OK ? tls_profile_digest(builder) : err;
 }
 

@@ -16,6 +16,12 @@
 
 enum { TLS_HANDSHAKE_MESSAGE_MAX = 32768 }; /* as Java's jdk.tls.maxHandshakeMessageSize */
 
+/* The moment at which the first of some certificates expires, or the last becomes valid. */
+struct tls_date {
+    int64_t unix_ms; /* 0: there is no such certificate */
+    char subject[TLS_SUBJECT_SIZE];
+};
+
 struct tls_profile {
     atomic_int references;
     atomic_bool is_closed; /* a server that admits nobody */
@@ -27,8 +33,10 @@ struct tls_profile {
     bool checks_host;                       /* of a client */
     X509 *certificates[KEY_STORE_KEYS_MAX]; /* its own, one for each type of key */
     int certificate_count;
-    int64_t expiry_ms;
-    char date_problem[TLS_WHY_SIZE];      /* empty: none */
+    struct tls_date start, end;           /* of its own certificates and the issuers that peers take from it */
+    struct tls_date authority_end;        /* of the issuers above those */
+    struct tls_date trusted_end;          /* of the authorities that it checks peers against */
+    char key_store[TLS_WHY_SIZE];         /* the start of a message about it */
     uint8_t digest[SHA256_DIGEST_LENGTH]; /* of the settings and all certificates */
 };
 
@@ -37,6 +45,11 @@ enum err tls_profile_open(enum tls_role role, const struct tls_settings *setting
 struct tls_profile *tls_context_acquire(struct tls_context *context);          /* a new reference */
 void tls_profile_release(struct tls_profile *profile);                         /* may be NULL */
 SSL *tls_profile_new_ssl(const struct tls_profile *profile, const char *host); /* host NULL: it is not checked */
+
+/* tls_dates.c. chain: its own certificate and its issuers in the key store, of which peers use needed_count. */
+void tls_dates_note_chain(struct tls_profile *profile, STACK_OF(X509) * chain, int needed_count,
+                          const struct key_store *trusted);
+void tls_dates_note_trusted(struct tls_profile *profile, const struct key_store *trusted);
 
 /* tls_kernel.c: ringmain.ssl.kernel.send.enable, for a server. */
 void tls_kernel_enable(struct tls_profile *profile);

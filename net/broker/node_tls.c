@@ -224,11 +224,17 @@ static struct tls_context *node_tls_any(struct tls_context *const contexts[2])
     return contexts[TLS_SERVER] != NULL ? contexts[TLS_SERVER] : contexts[TLS_CLIENT];
 }
 
+/* The side that checks its peers, if either does, and for which the dates of the trust store therefore count. */
+static struct tls_context *node_tls_verifying(struct tls_context *const contexts[2])
+{
+    return contexts[TLS_CLIENT] != NULL ? contexts[TLS_CLIENT] : contexts[TLS_SERVER];
+}
+
 int64_t node_tls_expiry_ms(const struct node_tls *tls)
 {
     int64_t first_ms = 0;
     for (int i = 0; tls != NULL && tls->is_loaded && i < tls->listener_count; i++) {
-        int64_t expiry_ms = tls_context_expiry_ms(node_tls_any(tls->listeners[i].contexts));
+        int64_t expiry_ms = tls_context_expiry_ms(node_tls_verifying(tls->listeners[i].contexts), NULL);
         if (expiry_ms != 0 && (first_ms == 0 || expiry_ms < first_ms))
             first_ms = expiry_ms;
     }
@@ -253,8 +259,11 @@ static enum err node_tls_check_successor(const struct node_tls_listener *listene
     char ignored[TLS_WHY_SIZE];
     struct tls_context *current = node_tls_any(listener->contexts), *next = node_tls_any(candidate->contexts);
     enum err err = tls_context_check_successor(current, next, &candidate->settings, candidate->why);
-    if (err != ERR_OK || !listener->must_trust_itself || tls_context_check_dates(current, ignored) != ERR_OK)
+    if (err != ERR_OK || !listener->must_trust_itself)
         return err;
+    if (tls_context_has_expired(current) || /* the current stores are of no use, so there is nothing to preserve */
+        tls_context_check_handshake(listener->contexts[TLS_SERVER], listener->contexts[TLS_CLIENT], ignored) != ERR_OK)
+        return ERR_OK;
     err = node_tls_check_trust(candidate->contexts[TLS_SERVER], listener->contexts[TLS_CLIENT], candidate, problem);
     if (err != ERR_OK)
         return err;
@@ -457,13 +466,14 @@ static enum err node_tls_first_problem(const struct node_tls_renewal *renewal, c
 static void node_tls_report_use(const struct node_tls *tls, const char *listener, struct tls_context *next)
 {
     enum { DAY_MS = 24 * 60 * 60 * 1000 };
-    char why[TLS_WHY_SIZE];
+    char why[TLS_WHY_SIZE], subject[TLS_SUBJECT_SIZE];
+    int64_t expiry_ms = tls_context_expiry_ms(next, subject);
     if (tls_context_check_dates(next, why) != ERR_OK)
         DIAG(tls->io, DIAG_ERROR, "clients will reject the certificate of a listener", "listener=%s reason=\"%s\"",
              listener, why);
-    else if (tls_context_expiry_ms(next) != 0)
-        DIAG(tls->io, DIAG_INFO, "TLS certificates were loaded", "listener=%s days_left=%lld", listener,
-             (long long)((tls_context_expiry_ms(next) - io_wall_ms(tls->io)) / DAY_MS));
+    else if (expiry_ms != 0)
+        DIAG(tls->io, DIAG_INFO, "TLS certificates were loaded", "listener=%s days_left=%lld expires_first=\"%s\"",
+             listener, (long long)((expiry_ms - io_wall_ms(tls->io)) / DAY_MS), subject);
 }
 
 static void node_tls_use(struct node_tls *tls, int index, const struct node_tls_candidate *candidate)
@@ -489,7 +499,7 @@ static void node_tls_use(struct node_tls *tls, int index, const struct node_tls_
         DIAG(tls->io, DIAG_ERROR, "a listener admits nobody, because its dynamic TLS settings do not work",
              "listener=%s reason=\"%s\"", listener->name, candidate->why);
     else if (outcome != NODE_TLS_UNCHANGED)
-        node_tls_report_use(tls, listener->name, node_tls_any(candidate->contexts));
+        node_tls_report_use(tls, listener->name, node_tls_verifying(candidate->contexts));
 }
 
 static void node_tls_use_all(const struct node_tls_renewal *renewal)

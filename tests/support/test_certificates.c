@@ -44,7 +44,8 @@ struct test_identity test_identity_new(struct arena *arena, struct test_identity
     X509_set_version(certificate, options.is_version_1 ? X509_VERSION_1 : X509_VERSION_3);
     ASN1_INTEGER_set(X509_get_serialNumber(certificate), 1);
     X509_gmtime_adj(X509_getm_notBefore(certificate), -2 * DAY_SECONDS);
-    X509_gmtime_adj(X509_getm_notAfter(certificate), options.has_expired ? -DAY_SECONDS : DAY_SECONDS);
+    int seconds = options.seconds != 0 ? options.seconds : DAY_SECONDS;
+    X509_gmtime_adj(X509_getm_notAfter(certificate), options.has_expired ? -DAY_SECONDS : seconds);
     X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_UTF8,
                                (const unsigned char *)options.name, -1, -1, 0);
     X509_set_pubkey(certificate, key);

@@ -4,6 +4,7 @@
 #include "tests/support/test_certificates.h"
 
 #include <openssl/ssl.h>
+#include <unistd.h>
 
 #define ISSUE(...) test_identity_new(&arena, (struct test_identity_options){.name = __VA_ARGS__})
 
@@ -88,7 +89,7 @@ static bool has_valid_dates(struct test_identity own)
     char why[TLS_WHY_SIZE];
     struct tls_context *context = open_context(TLS_SERVER, own, root);
     bool is_valid = tls_context_check_dates(context, why) == ERR_OK;
-    assert_int_equal(tls_context_expiry_ms(context) / 1000 > time(NULL), is_valid);
+    assert_int_equal(tls_context_expiry_ms(context, NULL) / 1000 > time(NULL), is_valid);
     tls_context_close(context);
     return is_valid;
 }
@@ -98,6 +99,43 @@ static void an_expired_certificate_beyond_the_trusted_root_is_no_problem(void **
     struct test_identity retired = ISSUE("retired"), middle = ISSUE("middle", &root, .has_expired = true);
     assert_true(has_valid_dates(followed_by(broker, ISSUE("root", &retired, .has_expired = true, .key = root.key))));
     assert_false(has_valid_dates(followed_by(ISSUE("broker", &middle, "DNS:a"), middle)));
+}
+
+static void a_certificate_expires_while_its_context_is_open(void **state)
+{
+    char why[TLS_WHY_SIZE];
+    struct test_identity middle = ISSUE("middle", &root, .seconds = 1);
+    struct tls_context *context = open_context(TLS_SERVER, followed_by(ISSUE("a", &middle, "DNS:a"), middle), root);
+    while (time(NULL) <= tls_context_expiry_ms(context, NULL) / 1000)
+        usleep(10000);
+    assert_true(tls_context_has_expired(context));
+    assert_int_equal(tls_context_check_dates(context, why), ERR_TLS);
+    assert_non_null(strstr(why, "CN=middle expired at"));
+    tls_context_close(context);
+}
+
+static void expect_first_to_expire(struct test_identity own, struct test_identity trusted, const char *expected)
+{
+    char subject[TLS_SUBJECT_SIZE], why[TLS_WHY_SIZE];
+    struct tls_context *context = open_context(TLS_SERVER, own, trusted);
+    tls_context_expiry_ms(context, subject);
+    assert_string_equal(subject, expected);
+    assert_int_equal(tls_context_check_dates(context, why), ERR_OK);
+    tls_context_close(context);
+}
+
+static void the_expiry_is_that_of_the_first_certificate_that_matters(void **state)
+{
+    struct test_identity brief = ISSUE("brief", .seconds = 600), old = ISSUE("old", .has_expired = true);
+    struct test_identity middle = ISSUE("middle", &old), renewed = ISSUE("brief", .key = brief.key);
+    struct test_identity own = ISSUE("own", &root, "DNS:a", .seconds = 3600);
+    struct test_identity heir = ISSUE("heir", &brief, "DNS:a", .seconds = 3600);
+    expect_first_to_expire(heir, brief, "CN=brief");
+    expect_first_to_expire(followed_by(heir, brief), root, "CN=brief");
+    expect_first_to_expire(heir, followed_by(brief, renewed), "CN=heir");
+    expect_first_to_expire(own, followed_by(root, brief), "CN=brief");
+    expect_first_to_expire(own, followed_by(old, root), "CN=own");
+    expect_first_to_expire(ISSUE("a", &middle, "DNS:a"), followed_by(middle, old), "CN=old");
 }
 
 static bool connects(const char *host, struct test_identity own)
@@ -149,6 +187,8 @@ int main(void)
         cmocka_unit_test(a_certificate_may_have_the_subject_of_its_issuer),
         cmocka_unit_test(a_renewed_issuer_is_sent_in_place_of_the_expired_one),
         cmocka_unit_test(only_the_usage_of_the_clients_own_certificate_counts),
+        cmocka_unit_test(a_certificate_expires_while_its_context_is_open),
+        cmocka_unit_test(the_expiry_is_that_of_the_first_certificate_that_matters),
         cmocka_unit_test(an_expired_certificate_beyond_the_trusted_root_is_no_problem),
         cmocka_unit_test(host_names_match_as_in_java),
     };
