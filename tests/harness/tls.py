@@ -23,7 +23,7 @@ class Site:
 
     def __init__(self, cluster: Cluster) -> None:
         self.binary, self.folder = cluster.binary, cluster.folder
-        self.authority = issue(self.folder / "ca", "/CN=authority")
+        self.authority = issue(self.folder / "ca", "/CN=authority", days=60)
         self.own = self.issue_own("own")
         self.alice = issue(self.folder / "alice", "/O=Example/CN=Alice", self.authority, "DNS:alice")
         self.ports: dict[str, int] = {}
