@@ -135,6 +135,8 @@ void audit_entry_write(const struct audit_entry *entry, struct json_writer *json
     json_put_text(json, "listener", entry->config->listeners_parsed[session->listener].name);
     json_put_string(json, "client_id", audit_truncate(request->header.client_id, &is_truncated));
     json_put_text(json, "api", request->api == NULL ? "HTTP" : request->api->name);
+    if (entry->command != NULL)
+        json_put_text(json, "command", entry->command);
     json_put_text(json, "operation", acl_operation_name(entry->action->operation));
     json_put_text(json, "resource_type", acl_resource_name(entry->action->resource));
     json_put_string(json, "resource_name", audit_truncate(entry->action->name, &is_truncated));

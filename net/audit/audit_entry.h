@@ -16,6 +16,7 @@ struct audit_entry {
     bool is_allowed;
     const char *rule;
     const struct acl_binding *acl; /* the one that decided, or NULL */
+    const char *command;           /* of bounded length; NULL: the API says what is done */
 };
 
 bool audit_entry_is_selected(const struct audit_entry *entry);

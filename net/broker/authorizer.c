@@ -148,30 +148,36 @@ static struct diag_subject authorizer_subject(const struct request *request, con
 /* ---- the hook and the audit log ---------------------------------------------------------------------------------- */
 
 static void authorizer_audit(const struct request *request, const struct acl_action *action,
-                             struct authorizer_result result)
+                             struct authorizer_result result, const char *command)
 {
     const struct audit_entry entry = {.request = request,
                                       .config = request->shard->image->config,
                                       .action = action,
                                       .is_allowed = result.is_allowed,
                                       .rule = result.rule,
-                                      .acl = result.acl};
+                                      .acl = result.acl,
+                                      .command = command};
     audit_log_record(request->shard->broker->audit, &entry);
 }
 
 void authorizer_audit_grant(const struct request *request, const struct acl_action *action,
                             const struct acl_action *grant)
 {
-    authorizer_audit(request, action, authorizer_decide(request, grant));
+    authorizer_audit(request, action, authorizer_decide(request, grant), NULL);
 }
 
 bool authorizer_allows(const struct request *request, const struct acl_action *action)
+{
+    return authorizer_allows_command(request, action, NULL);
+}
+
+bool authorizer_allows_command(const struct request *request, const struct acl_action *action, const char *command)
 {
     struct authorizer_result result = authorizer_decide(request, action);
     ASSERT(!result.is_allowed || result.acl == NULL ||
            (result.acl->permission == ACL_ALLOW && result.acl->resource == (int8_t)action->resource));
     if (UNLIKELY(request->shard->broker->audit != NULL) && !action->is_filter)
-        authorizer_audit(request, action, result);
+        authorizer_audit(request, action, result, command);
     if (result.is_allowed || action->is_filter)
         return result.is_allowed;
     struct diag_subject subject = authorizer_subject(request, action);

@@ -23,6 +23,8 @@ struct image;
 enum err authorizer_open(struct broker *broker, const struct broker_config *config, struct io *const *ios,
                          char why[512]) MUST_CHECK;
 bool authorizer_allows(const struct request *request, const struct acl_action *action);
+/* The same for one of Ringmain's commands, which the API does not tell apart. The audit log records its text. */
+bool authorizer_allows_command(const struct request *request, const struct acl_action *action, const char *command);
 /* The same decision for a named resource, from an image alone. Nothing is logged, so a job may call it. */
 bool authorizer_image_allows(const struct image *image, const struct request_session *session,
                              const struct acl_action *action);

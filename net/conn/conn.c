@@ -86,6 +86,7 @@ static void free_if_idle(struct conn *conn)
     struct conn_server *server = conn->server;
     if (conn->reading != CONN_PAUSED || conn->sending_count > 0 || conn->running_count > 0 || conn->in_run)
         return;
+    conn_clients_close(conn);
     conn_free_requests(conn);
     ASSERT(conn->request_count == 0);
     drop_block(conn);

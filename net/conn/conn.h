@@ -29,6 +29,7 @@
 
 #include "net/conn/request_internal.h"
 #include "io/stream/stream.h"
+#include "net/conn/conn_clients.h"
 #include "net/conn/server.h"
 
 struct authentication; /* authentication.h */
@@ -77,6 +78,7 @@ struct conn {
     struct conn_server *server;
     struct stream stream;
     struct request_session session;
+    struct conn_client client;
     struct io_receiver receiver;
     struct io_op bulk;
     struct io_send send;

@@ -129,7 +129,9 @@ static void move_complete(struct move *move)
     original->_copy = copy;
     original->waits_ns = copy->waits_ns;
     original->_error = copy->_error;
+    original->_told |= copy->_told;
     original->speaks_for = copy->speaks_for;
+    original->created_count += copy->created_count;
     request_complete(original, copy->_outcome);
 }
 

@@ -314,6 +314,7 @@ void conn_complete_request(struct request *request, int32_t throttle_ms)
     conn->running_overlap_count -= conn_may_overlap(request);
     if (request->_error != REQUEST_NO_ERROR_CODE)
         metrics_error(conn->server->metrics, request->header.api_key, request->_error, 1);
+    conn_clients_count_request(conn, request);
     if (request->speaks_for != NULL)
         conn_server_note_broker(conn->visitor, *request->speaks_for, io_now_ns(request->io));
     conn->held_back = conn->held_back && !request->_holds;

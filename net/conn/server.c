@@ -140,6 +140,8 @@ static void refuse(struct conn_server *server, io_socket socket, const struct io
     else
         DIAG(server->io, DIAG_WARN, "a connection was refused", "peer=%s reason=\"%s\"", text, reason);
     server->refused_count += !server->_stopping;
+    if (!server->_stopping)
+        conn_clients_count_refusal(server, peer);
     io_close_socket(server->io, socket);
 }
 
@@ -310,6 +312,7 @@ static void stop_when_empty(struct conn_server *server)
     io_timer_stop(server->io, &server->_retry);
     io_check_stop(&server->_check);
     conn_spares_free(server);
+    conn_clients_fini(server);
     mem_free(io_mem(server->io), server->_listeners, (size_t)server->_listener_count * sizeof *server->_listeners);
     server->_listeners = NULL;
     server->_listener_count = 0;

@@ -2,6 +2,7 @@
 #include "core/meta/features.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
+#include "net/conn/conn_clients.h"
 #include "net/conn/refusals.h"
 #include "net/handlers/api.h"
 #include "net/broker/control.h"
@@ -167,6 +168,7 @@ void handle_api_versions(struct request *request)
     struct api_versions_response response;
     if (!request_decode(request, &asked))
         return;
+    conn_clients_note_software(request, asked.client_software_name, asked.client_software_version);
     WIRE_DEFAULTS(api_versions_response_schema, &response);
     bool bad_name = request->header.version >= 3 &&
                     (!is_software_word(asked.client_software_name) || !is_software_word(asked.client_software_version));

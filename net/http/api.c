@@ -290,6 +290,7 @@ static const struct api_route {
     {"/api/partitions", api_report, "topic"},
     {"/api/group", api_report, "group"},
     {"/slow", api_report, "slow"},
+    {"/api/clients", api_report, "clients"},
     {"/api/problems", api_problems, NULL},
     {"/api/acls", api_acls, NULL},
     {"/api/configs", api_configs, NULL},

@@ -10,6 +10,7 @@
  *   /api/partitions?name=[&node=]                     offsets and sizes at a leader     report.h
  *   /api/group?name=[&node=]                          a group at its coordinator        report.h
  *   /api/balancer, /api/balancer/dry-run              the balancer's status; a plan     report.h
+ *   /api/clients[?node=][&name=COLUMN]                a node's clients                  report.h
  *   /slow[?node=]                                     slow requests                     report.h
  *   /api/records?name=&partition=[&before=][&count=]  records                           records.h
  *       [&from=|&time=][&key=][&text=][&decode=1][&whole=1]

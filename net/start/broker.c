@@ -13,6 +13,7 @@
 #include "net/handlers/pipeline.h"
 #include "net/broker/authorizer.h"
 #include "net/registry/service.h"
+#include "net/broker/node_requests.h"
 #include "net/broker/node_tls.h"
 #include "net/broker/share/service.h"
 #include "net/auth/authenticator.h"
@@ -415,6 +416,7 @@ static void init_server(struct boot *boot, struct shard *shard)
     struct broker *broker = &boot->broker;
     conn_server_init(&shard->server, shard->io, shard, pipeline_dispatch, boot->config, &boot->control.gate);
     shard->server.hooks = &broker->hooks;
+    shard->server.is_from_node = node_requests_include;
     shard->server.metrics = &shard->metrics;
     shard->server.authenticator = broker->authenticator;
     shard->server.tls = node_tls_servers(broker->tls);

@@ -2,6 +2,7 @@
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "net/handlers/api.h"
+#include "net/handlers/cluster/disconnect_clients.h"
 #include "net/broker/endpoints.h"
 #include "net/handlers/authorize.h"
 #include "net/broker/control.h"
@@ -78,16 +79,20 @@ static bool is_refused(struct request *request, int8_t wanted, struct describe_c
     return true;
 }
 
-/* Another node's web console asks. False: this node has no monitor, and responds as Kafka would. */
-static bool describe_cluster_report(struct request *request)
+/* For a request with a view. False: this node has no monitor, and responds as Kafka would. */
+static bool describe_cluster_report(struct request *request, const struct describe_cluster_request *asked)
 {
     struct control *control = request->shard->control;
     if (control == NULL)
         request_move(request, broker_control(request->shard->broker), io_control_shard(request->io),
                      handle_describe_cluster);
+    else if (slice_equal_string(asked->ringmain_view, "disconnect"))
+        disconnect_clients_handle(request, asked->ringmain_subject);
     else if (control->monitor != NULL)
         control->monitor->report(control->monitor, request);
-    return control == NULL || control->monitor != NULL;
+    else
+        return false;
+    return true;
 }
 
 static void describe_cluster_registry(struct request *request)
@@ -111,7 +116,7 @@ void handle_describe_cluster(struct request *request)
         describe_cluster_registry(request);
         return;
     }
-    if (!slice_is_null(asked.ringmain_view) && describe_cluster_report(request))
+    if (!slice_is_null(asked.ringmain_view) && describe_cluster_report(request, &asked))
         return;
     const struct broker *broker = request->shard->broker;
     bool is_for_controllers = request_is_for_controller(request);

@@ -306,6 +306,7 @@ void handle_metadata(struct request *request)
             waiting->request = request;
             waiting->create.done = on_created;
             waiting->create.request = request;
+            request->created_count = (uint32_t)waiting->create.count;
             auto_create_topics(request->shard, &waiting->create);
             return;
         }

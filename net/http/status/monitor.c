@@ -17,7 +17,8 @@ static void monitor_stop(struct control_monitor *hooks)
 static bool monitor_is_idle(const struct control_monitor *hooks)
 {
     const struct monitor *monitor = CONTAINER_OF(hooks, const struct monitor, hooks);
-    return node_client_is_idle(&monitor->client) && lag_is_idle(&monitor->lags) && advice_is_idle(&monitor->advice);
+    return node_client_is_idle(&monitor->client) && lag_is_idle(&monitor->lags) && advice_is_idle(&monitor->advice) &&
+           monitor->client_report_count == 0;
 }
 
 static enum err monitor_open_metrics(struct monitor *monitor)

@@ -12,6 +12,7 @@
  *   topic     a topic   this node's replicas of it
  *   group     a group   members and offsets, if this node is its coordinator
  *   slow                slow requests
+ *   clients   [column]  the table of clients, sorted by that column, also without metrics
  *   tier                the tiered partitions that this node leads, and whether it can use the bucket
  *   metrics             the text of /metrics, not JSON
  *   balancer            the balancer's status, which any node gets from the active controller, also without metrics
@@ -69,7 +70,8 @@ void report_tier(struct report *report, const struct scrape_facts *facts); /* re
 /* Steps of a report. They return what report_start does. */
 bool report_balancer(struct report *report); /* report_balancer.c */
 bool report_dry_run(struct report *report);
-bool report_end(struct report *report); /* closes the JSON object, which becomes the body */
+bool report_clients(struct report *report); /* report_clients.c */
+bool report_end(struct report *report);     /* closes the JSON object, which becomes the body */
 /* Requests the report from report->node_id. `done` calls report_take_response, which sets the error and the body. */
 bool report_request(struct report *report, int32_t wait_ms, void (*done)(struct node_query *call));
 struct report *report_take_response(struct node_query *call);

@@ -4,6 +4,7 @@
 #include "net/tools/cli/security/access.h"
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/cli.h"
+#include "net/tools/cli/top/clients.h"
 #include "net/tools/cli/top/slow.h"
 #include "net/tools/cli/rest.h"
 #include "net/tools/cli/schema/command.h"
@@ -45,6 +46,7 @@ static const char usage[] =
     "  log-dirs        Show the log directories, and move replicas between them.\n"
     "  tier            Test, show and verify tiered storage, and restore a cluster from its bucket.\n"
     "  features        Show, upgrade and downgrade the feature levels of the cluster.\n"
+    "  client          List the clients by their load, and disconnect them.\n"
     "  quota           Describe, alter and delete client quotas.\n"
     "  top             Show the live activity of a broker.\n"
     "  tune            Check and tune the kernel settings of this machine.\n"
@@ -63,7 +65,7 @@ static const struct {
     int (*run)(int argc, char **argv);
 } commands[] = {
     {"rest", rest_command},       {"schema", schema_command},
-    {"slow", slow_command},       {"sql", sql_command},
+    {"slow", slow_command},       {"sql", sql_command},         {"client", clients_command},
     {"quota", quota_command},     {"bundle", bundle_command},   {"features", features_command},
     {"log-dirs", log_dirs_command}, {"tier", tier_command},
     {"setup", setup_command},     {"secure", secure_command},

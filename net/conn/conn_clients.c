@@ -1,0 +1,221 @@
+#include "net/conn/conn_clients.h"
+
+#include "core/clients/client_table.h"
+#include "net/conn/authentication.h"
+#include "net/conn/conn.h"
+
+#ifndef RINGMAIN_CLIENTS
+#define RINGMAIN_CLIENTS 1
+#endif
+
+/* NULL: no memory. */
+static struct client_table *conn_clients_table(struct conn_server *server)
+{
+    struct mem *mem = io_mem(server->io);
+    if (RINGMAIN_CLIENTS && server->_clients == NULL && (server->_clients = MEM_NEW(mem, struct client_table)) != NULL)
+        client_table_init(server->_clients, mem, (uint64_t)io_now_ns(server->io));
+    return server->_clients;
+}
+
+void conn_clients_fini(struct conn_server *server)
+{
+    if (server->_clients == NULL)
+        return;
+    client_table_fini(server->_clients);
+    MEM_DELETE(io_mem(server->io), server->_clients);
+    server->_clients = NULL;
+}
+
+/* ---- a connection's entry ---------------------------------------------------------------------------------------- */
+
+/* request: NULL if none has arrived. False: the connection has no entry, for lack of memory. */
+static bool conn_clients_identify(struct conn *conn, const struct request *request)
+{
+    struct conn_server *server = conn->server;
+    struct conn_client *client = &conn->client;
+    struct client_table *table = conn_clients_table(server);
+    struct client_entry *previous = client->entry;
+    struct slice id = request != NULL ? request->header.client_id : SLICE_NULL;
+    struct client_key key = {0};
+    if (table == NULL)
+        return false;
+    io_address_format(&conn->session.peer, key.address);
+    client_text_set(key.client_id, sizeof key.client_id, id);
+    if (!conn->awaits_login) {
+        client_text_set(key.user, sizeof key.user, conn->session.principal.name);
+        key.is_node = request != NULL && server->is_from_node != NULL &&
+                      server->is_from_node(request, slice_from_string(client->software.name));
+    }
+    client->entry = client_table_hold(table, &key, io_now_ns(server->io));
+    client->id_length = (uint32_t)id.length;
+    if (client->software.name[0] != '\0' && !client->entry->key.is_merged)
+        client->entry->software = client->software;
+    if (previous != NULL)
+        client_table_release(table, previous, io_now_ns(server->io));
+    return true;
+}
+
+/* Also for a connection that is in its handshake, or whose first request is still running. NULL: no memory. */
+static struct client_entry *conn_clients_entry(struct conn *conn)
+{
+    const struct request *first =
+        list_empty(&conn->requests) ? NULL : CONTAINER_OF(conn->requests.next, struct request, _link);
+    if (conn->client.entry == NULL || (!conn->client.is_counted && first != NULL))
+        conn_clients_identify(conn, first);
+    if (conn->client.entry != NULL)
+        client_entry_advance(conn->client.entry, io_now_ns(conn->server->io));
+    return conn->client.entry;
+}
+
+static bool conn_clients_has_id(const struct conn_client *client, struct slice id)
+{
+    return id.length == client->id_length && (id.length == 0 || memcmp(id.data, client->entry->key.client_id,
+                                                                       size_min(id.length, CLIENT_ID_SIZE - 1)) == 0);
+}
+
+/* ---- counting ---------------------------------------------------------------------------------------------------- */
+
+void conn_clients_count_request(struct conn *conn, struct request *request)
+{
+    struct conn_client *client = &conn->client;
+    if (!RINGMAIN_CLIENTS)
+        return;
+    bool is_known = client->is_counted && conn_clients_has_id(client, request->header.client_id);
+    if (UNLIKELY(!is_known) && (!conn_clients_identify(conn, request) || conn->awaits_login))
+        return;
+    struct client_entry *entry = client->entry;
+    client_entry_advance(entry, request->_answered_ns);
+    client_entry_count(entry, CLIENT_NEW_CONNECTIONS, !client->is_counted);
+    client_entry_count(entry, CLIENT_REQUESTS, 1);
+    client_entry_count(entry, CLIENT_BYTES_IN, REQUEST_SIZE_BYTES + request->_frame_size);
+    if (request->_outcome == OUTCOME_RESPOND)
+        client_entry_count(entry, CLIENT_BYTES_OUT,
+                           (uint32_t)get_i32(request_response(request)->data) + (uint64_t)REQUEST_SIZE_BYTES);
+    client_entry_count(entry, CLIENT_ERRORS, request->_told || request->_error > 0);
+    client_entry_count(entry, CLIENT_CREATED, request->created_count);
+    client->is_counted = true;
+    if (UNLIKELY(request->header.api_key == API_INIT_PRODUCER_ID)) {
+        client_entry_count(entry, CLIENT_PRODUCER_IDS, 1);
+        client->unused_id_count++;
+    }
+}
+
+/* A client can make up producer ids without InitProducerId. The first one of a connection is not counted, because a
+ * producer requests its id from one broker and sends batches to all. */
+void conn_clients_note_first_batch(const struct request *request, int64_t producer_id)
+{
+    struct conn *conn = request->_conn;
+    if (conn == NULL || (conn->client.has_produced && conn->client.producer_id == producer_id))
+        return;
+    struct conn_client *client = &conn->client;
+    if (client->unused_id_count > 0)
+        client->unused_id_count--;
+    else if (client->has_produced && conn_clients_entry(conn) != NULL)
+        client_entry_count(client->entry, CLIENT_PRODUCER_IDS, 1);
+    client->has_produced = true;
+    client->producer_id = producer_id;
+}
+
+void conn_clients_note_software(const struct request *request, struct slice name, struct slice version)
+{
+    if (request->_conn == NULL || name.length == 0)
+        return;
+    struct client_software *software = &request->_conn->client.software;
+    client_text_set(software->name, sizeof software->name, name);
+    client_text_set(software->version, sizeof software->version, version);
+}
+
+void conn_clients_count_refusal(struct conn_server *server, const struct io_address *peer)
+{
+    struct client_table *table = conn_clients_table(server);
+    int64_t now_ns = io_now_ns(server->io);
+    struct client_key key = {0};
+    if (table == NULL)
+        return;
+    io_address_format(peer, key.address);
+    struct client_entry *entry = client_table_hold(table, &key, now_ns);
+    client_entry_advance(entry, now_ns);
+    client_entry_count(entry, CLIENT_NEW_CONNECTIONS, 1);
+    client_entry_count(entry, CLIENT_ERRORS, 1);
+    client_table_release(table, entry, now_ns);
+}
+
+void conn_clients_close(struct conn *conn)
+{
+    struct client_entry *entry = conn_clients_entry(conn);
+    if (entry == NULL)
+        return;
+    client_entry_count(entry, CLIENT_NEW_CONNECTIONS, !conn->client.is_counted);
+    client_entry_count(entry, CLIENT_ERRORS,
+                       conn->awaits_login && conn->authentication->state == AUTHENTICATION_FAILED);
+    client_table_release(conn->server->_clients, entry, io_now_ns(conn->server->io));
+}
+
+/* ---- for the operator -------------------------------------------------------------------------------------------- */
+
+/* A running request is not inspected, because another shard may be using it. */
+static void conn_clients_measure(struct conn *conn, struct client_entry *entry)
+{
+    entry->memory_bytes += sizeof *conn + conn->held_bytes + conn->stash_size;
+    if (conn->block != NULL)
+        entry->memory_bytes += conn->block->capacity - conn->frame_begin;
+    LIST_EACH(link, &conn->requests)
+    {
+        struct request *request = CONTAINER_OF(link, struct request, _link);
+        entry->memory_bytes += sizeof *request;
+        if (request->_state != REQUEST_ANSWERED && request->_state != REQUEST_SENDING)
+            continue;
+        entry->memory_bytes += request->arena.total + request_response(request)->capacity;
+        entry->unsent_bytes += wire_writer_total(request_response(request));
+    }
+}
+
+void conn_clients_collect(struct conn_server *server, struct client_summary *summary)
+{
+    LIST_EACH(link, &server->_conns)
+    {
+        struct conn *conn = CONTAINER_OF(link, struct conn, link);
+        if (conn_clients_entry(conn) != NULL)
+            conn_clients_measure(conn, conn->client.entry);
+    }
+    if (server->_clients != NULL)
+        client_table_collect(server->_clients, io_now_ns(server->io), summary);
+}
+
+static bool conn_clients_id_matches(const char *id, struct slice wanted)
+{
+    bool is_prefix = wanted.data[wanted.length - 1] == '*';
+    size_t length = size_min(wanted.length - is_prefix, CLIENT_ID_SIZE - 1);
+    return memcmp(id, wanted.data, length) == 0 && (is_prefix || id[length] == '\0');
+}
+
+static bool conn_clients_is_selected(struct conn *conn, const struct conn_selection *selection)
+{
+    static const struct client_key unknown;
+    const struct io_address *peer = &conn->session.peer;
+    const struct client_key *key = conn_clients_entry(conn) != NULL ? &conn->client.entry->key : &unknown;
+    char address[IO_ADDRESS_TEXT_SIZE];
+    if (conn->closing || key->is_node ||
+        (peer->port == selection->spared->port &&
+         memcmp(peer->bytes, selection->spared->bytes, sizeof peer->bytes) == 0))
+        return false;
+    io_address_format(peer, address);
+    return (selection->address.length == 0 || slice_equal_string(selection->address, address)) &&
+           (selection->user.length == 0 ||
+            (!conn->awaits_login && slice_equal(selection->user, conn->session.principal.name))) &&
+           (selection->client_id.length == 0 || conn_clients_id_matches(key->client_id, selection->client_id));
+}
+
+int32_t conn_clients_disconnect(struct conn_server *server, const struct conn_selection *selection)
+{
+    int32_t count = 0;
+    LIST_EACH(link, &server->_conns)
+    {
+        struct conn *conn = CONTAINER_OF(link, struct conn, link);
+        if (conn_clients_is_selected(conn, selection)) {
+            conn_close(conn);
+            count++;
+        }
+    }
+    return count;
+}

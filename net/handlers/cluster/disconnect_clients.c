@@ -1,0 +1,111 @@
+#include "net/handlers/cluster/disconnect_clients.h"
+
+#include "core/wire/error.h"
+#include "core/wire/messages.h"
+#include "core/wire/text.h"
+#include "io/reactor/diag.h"
+#include "io/reactor/scatter.h"
+#include "net/broker/authorizer.h"
+#include "net/broker/shard.h"
+#include "net/conn/conn_clients.h"
+#include "net/conn/request_client.h"
+#include "net/handlers/authorize.h"
+
+#include <stdio.h>
+
+struct disconnect_clients {
+    struct io_call call; /* visits the data shards in turn */
+    struct request *request;
+    struct shard *shard;
+    struct conn_selection selection;
+    int32_t closed_count;
+    char text[3 * CLIENT_USER_SIZE + 64]; /* the command, for the logs */
+};
+
+static void disconnect_clients_respond(struct request *request, int16_t error, int32_t closed_count)
+{
+    struct describe_cluster_response response;
+    char report[32];
+    WIRE_DEFAULTS(describe_cluster_response_schema, &response);
+    snprintf(report, sizeof report, "{\"connections\":%d}", (int)closed_count);
+    response.error_code = error;
+    response.cluster_id = slice_from_string(request->shard->broker->cluster_id);
+    response.ringmain_report = error == KAFKA_ERROR_NONE ? slice_from_string(report) : SLICE_NULL;
+    request_answer(request, &response);
+}
+
+static void disconnect_clients_close(struct io_call *call)
+{
+    struct disconnect_clients *state = CONTAINER_OF(call, struct disconnect_clients, call);
+    state->closed_count += conn_clients_disconnect(&state->shard->server, &state->selection);
+    io_call_release(call);
+}
+
+static void disconnect_clients_close_done(struct io_call *call)
+{
+    struct disconnect_clients *state = CONTAINER_OF(call, struct disconnect_clients, call);
+    struct request *request = state->request;
+    char sender[CLIENT_NAME_SIZE];
+    if (++state->shard != request->shard) {
+        io_call_start(request->io, state->shard->index, call);
+        return;
+    }
+    DIAG(request->io, DIAG_INFO, "disconnected clients", "command=\"%s\" connections=%d %s", state->text,
+         (int)state->closed_count, client_name_format(request_client_name(request), sender));
+    disconnect_clients_respond(request, KAFKA_ERROR_NONE, state->closed_count);
+}
+
+static bool disconnect_clients_take_line(struct slice *text, struct slice *line)
+{
+    const uint8_t *end = text->length > 0 ? memchr(text->data, '\n', text->length) : NULL;
+    if (end == NULL)
+        return false;
+    *line = slice_of(text->data, (size_t)(end - text->data));
+    *text = slice_of(end + 1, text->length - line->length - 1);
+    return true;
+}
+
+static void disconnect_clients_add_option(struct disconnect_clients *state, const char *option, struct slice value)
+{
+    char quotable[CLIENT_USER_SIZE];
+    size_t length = strlen(state->text);
+    if (value.length > 0)
+        snprintf(state->text + length, sizeof state->text - length, " %s '%s'", option,
+                 text_quotable(value, quotable, sizeof quotable));
+}
+
+/* False: it is malformed, or selects every client. */
+static bool disconnect_clients_parse(struct disconnect_clients *state, struct slice subject)
+{
+    struct conn_selection *selection = &state->selection;
+    if (!disconnect_clients_take_line(&subject, &selection->address) ||
+        !disconnect_clients_take_line(&subject, &selection->user))
+        return false;
+    selection->client_id = subject;
+    selection->spared = &state->request->session->peer;
+    disconnect_clients_add_option(state, "--user", selection->user);
+    disconnect_clients_add_option(state, "--client-id", selection->client_id);
+    disconnect_clients_add_option(state, "--ip", selection->address);
+    return selection->address.length + selection->user.length + selection->client_id.length > 0;
+}
+
+void disconnect_clients_handle(struct request *request, struct slice subject)
+{
+    const struct acl_action action = {ACL_CLUSTER, ACL_ALTER, SLICE_LITERAL(ACL_CLUSTER_NAME), .is_filter = false};
+    struct disconnect_clients *state = ARENA_NEW(&request->arena, struct disconnect_clients);
+    if (state == NULL) {
+        request_close(request);
+        return;
+    }
+    *state =
+        (struct disconnect_clients){.call = {.run = disconnect_clients_close, .back = disconnect_clients_close_done},
+                                    .request = request,
+                                    .shard = &request->shard->broker->shards[0],
+                                    .text = "client disconnect"};
+    if (!disconnect_clients_parse(state, subject))
+        disconnect_clients_respond(request, KAFKA_ERROR_INVALID_REQUEST, 0);
+    else if (authorize_is_on(request) && !authorizer_allows_command(request, &action, state->text))
+        disconnect_clients_respond(request, KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED, 0);
+    else
+        io_call_start(request->io, 0, &state->call);
+}

@@ -1,0 +1,19 @@
+/* net/handlers/cluster/disconnect_clients.h -- closes clients' connections to this node, for `ringmain client disconnect`.
+ *
+ * Kafka has no such request, so it is a DescribeCluster with Ringmain's tagged fields (net/http/status/report.h):
+ *
+ *   ringmain_view     disconnect
+ *   ringmain_subject  the address, the user and the client id, with a newline between them; an empty one matches all
+ *   ringmain_report   {"connections":N}
+ *
+ * It needs Alter on the cluster. The sender's own connection and those of nodes stay open.
+ * Threads: control shard. Memory: the request's arena.
+ */
+#ifndef RINGMAIN_NET_HANDLERS_CLUSTER_DISCONNECT_CLIENTS_H
+#define RINGMAIN_NET_HANDLERS_CLUSTER_DISCONNECT_CLIENTS_H
+
+#include "net/conn/request.h"
+
+void disconnect_clients_handle(struct request *request, struct slice subject);
+
+#endif

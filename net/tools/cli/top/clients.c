@@ -1,0 +1,421 @@
+#include "net/tools/cli/top/clients.h"
+
+#include "core/wire/error.h"
+#include "core/wire/text.h"
+#include "net/tools/cli/table.h"
+#include "net/tools/client/http.h"
+
+enum { ROWS_MAX = 16384, TEXT_SIZE = CLIENT_USER_SIZE + 16 };
+
+static const char unsupported[] = "It is Apache Kafka or an older Ringmain.";
+
+/* ---- the brokers ------------------------------------------------------------------------------------------------- */
+
+static bool clients_fail(struct clients *clients, const char *why)
+{
+    snprintf(clients->client->why, sizeof clients->client->why, "%s", why);
+    return false;
+}
+
+static bool clients_allocate(struct clients *clients, size_t broker_count)
+{
+    clients->brokers = ARENA_ARRAY(clients->arena, struct clients_broker, broker_count + 1);
+    clients->summary.rows = arena_reserve(clients->arena, ROWS_MAX * sizeof(struct client_row));
+    clients->summary.capacity = ROWS_MAX;
+    return (clients->brokers != NULL && clients->summary.rows != NULL) || clients_fail(clients, "Out of memory.");
+}
+
+static bool clients_open_http(struct clients *clients)
+{
+    struct slice body;
+    if (http_get(clients->client, clients->http, "/api/cluster", clients->arena, &body) != ERR_OK)
+        return false;
+    json_t *cluster = json_loadb((const char *)body.data, body.length, 0, NULL);
+    const json_t *brokers = json_object_get(cluster, "brokers");
+    bool ok = json_is_array(brokers) ? clients_allocate(clients, json_array_size(brokers))
+                                     : clients_fail(clients, "The node has not listed the brokers.");
+    for (size_t i = 0; ok && i < json_array_size(brokers); i++)
+        if (!json_is_true(json_object_get(json_array_get(brokers, i), "fenced")))
+            clients->brokers[clients->broker_count++].id =
+                (int32_t)json_integer_value(json_object_get(json_array_get(brokers, i), "id"));
+    json_decref(cluster);
+    return ok;
+}
+
+bool clients_open(struct clients *clients)
+{
+    struct metadata_response cluster;
+    if (clients->http != NULL)
+        return clients_open_http(clients);
+    if (client_metadata(clients->client, NULL, 0, false, &cluster, clients->arena) != ERR_OK ||
+        !clients_allocate(clients, (size_t)cluster.brokers.count))
+        return false;
+    for (int32_t i = 0; i < cluster.brokers.count; i++)
+        clients->brokers[clients->broker_count++].id = cluster.brokers.items[i].node_id;
+    return true;
+}
+
+/* Always returns NULL. */
+static json_t *clients_note_problem(struct clients *clients, struct clients_broker *broker, const char *problem)
+{
+    const char *copy = arena_printf(clients->arena, "%s", problem);
+    broker->problem = copy != NULL ? copy : "Out of memory.";
+    broker->is_unsupported = problem == unsupported;
+    return NULL;
+}
+
+static json_t *clients_parse(struct clients *clients, struct clients_broker *broker, struct slice body)
+{
+    json_t *report = json_loadb((const char *)body.data, body.length, 0, NULL);
+    return report != NULL ? report : clients_note_problem(clients, broker, "Its report is not JSON.");
+}
+
+/* NULL: the broker has a problem. */
+static json_t *clients_request(struct clients *clients, struct clients_broker *broker, const char *view,
+                               const char *subject)
+{
+    struct describe_cluster_request request;
+    struct describe_cluster_response response;
+    WIRE_DEFAULTS(describe_cluster_request_schema, &request);
+    request.ringmain_view = slice_from_string(view);
+    request.ringmain_subject = slice_from_string(subject);
+    enum err err = client_call(clients->client, broker->id, API_DESCRIBE_CLUSTER, &request, &response, clients->arena);
+    if (err != ERR_OK)
+        return clients_note_problem(clients, broker, err == ERR_UNSUPPORTED ? unsupported : clients->client->why);
+    broker->error = response.error_code;
+    if (broker->error != KAFKA_ERROR_NONE && broker->error != KAFKA_ERROR_INVALID_REQUEST)
+        return clients_note_problem(clients, broker, kafka_error_text(broker->error));
+    if (slice_is_null(response.ringmain_report)) /* older releases refuse a view that they do not know */
+        return clients_note_problem(clients, broker, unsupported);
+    return clients_parse(clients, broker, response.ringmain_report);
+}
+
+static json_t *clients_request_http(struct clients *clients, struct clients_broker *broker)
+{
+    struct slice body;
+    enum err err = http_get(clients->client, clients->http, CLI_CELL("/api/clients?node=%d", (int)broker->id),
+                            clients->arena, &body);
+    return err == ERR_OK ? clients_parse(clients, broker, body)
+                         : clients_note_problem(clients, broker, clients->client->why);
+}
+
+static void clients_take_text(char *text, size_t size, const json_t *row, const char *key)
+{
+    client_text_set(text, size, slice_from_string(json_string_value(json_object_get(row, key))));
+}
+
+static void clients_add_row(struct clients *clients, const json_t *json)
+{
+    struct client_row row = {.key = {.is_node = json_is_true(json_object_get(json, "is_node")),
+                                     .is_merged = json_is_true(json_object_get(json, "is_merged"))}};
+    clients_take_text(row.key.user, sizeof row.key.user, json, "user");
+    clients_take_text(row.key.client_id, sizeof row.key.client_id, json, "client_id");
+    clients_take_text(row.key.address, sizeof row.key.address, json, "address");
+    clients_take_text(row.software.name, sizeof row.software.name, json, "software_name");
+    clients_take_text(row.software.version, sizeof row.software.version, json, "software_version");
+    for (int i = 0; i < CLIENT_COLUMN_COUNT; i++)
+        row.values[i] = json_number_value(json_object_get(json, client_columns[i].json_key));
+    client_summary_add(&clients->summary, &row);
+}
+
+void clients_read(struct clients *clients)
+{
+    const char *order = client_columns[clients->summary.order].name;
+    for (struct clients_broker *broker = clients->brokers; broker < clients->brokers + clients->broker_count;
+         broker++) {
+        if (broker->problem != NULL)
+            continue;
+        json_t *report = clients->http != NULL ? clients_request_http(clients, broker)
+                                               : clients_request(clients, broker, "clients", order);
+        const json_t *rows = json_object_get(report, "clients");
+        for (size_t i = 0; i < json_array_size(rows); i++)
+            clients_add_row(clients, json_array_get(rows, i));
+        json_decref(report);
+    }
+    client_summary_finish(&clients->summary, clients->summary.capacity);
+}
+
+void clients_leave_out_nodes(struct clients *clients)
+{
+    while (clients->summary.count > 0 && clients->summary.rows[clients->summary.count - 1].key.is_node)
+        clients->summary.count--;
+}
+
+/* ---- output ------------------------------------------------------------------------------------------------------ */
+
+static json_t *clients_problems_json(const struct clients *clients)
+{
+    json_t *problems = json_array();
+    for (int i = 0; i < clients->broker_count; i++)
+        if (clients->brokers[i].problem != NULL)
+            json_array_append_new(problems, json_pack("{s:i,s:o}", "node", (int)clients->brokers[i].id, "reason",
+                                                      cli_json_word(clients->brokers[i].problem)));
+    return problems;
+}
+
+void clients_to_json(const struct clients *clients, int most, json_t *object)
+{
+    struct client_summary shown = clients->summary;
+    struct json_writer writer;
+    shown.count = shown.count < most ? shown.count : most;
+    json_writer_init(&writer, clients->client->mem, SIZE_MAX);
+    json_write_open(&writer, '{');
+    client_summary_write(&shown, &writer);
+    json_write_close(&writer, '}');
+    json_object_update_new(object,
+                           writer.failed ? NULL : json_loadb((const char *)writer.data, writer.length, 0, NULL));
+    json_object_set_new(object, "not_reporting", clients_problems_json(clients));
+    json_writer_fini(&writer);
+}
+
+enum clients_text { TEXT_USER, TEXT_CLIENT_ID, TEXT_ADDRESS, TEXT_SOFTWARE, TEXT_COUNT };
+
+static const char *const clients_text_headings[TEXT_COUNT] = {"USER", "CLIENT ID", "ADDRESS", "SOFTWARE"};
+static const char *const clients_headings[CLIENT_COLUMN_COUNT] = {
+    "SCORE", "CONN", "MEMORY", "UNSENT", "IN/S", "OUT/S", "REQ/S", "NEWCONN", "ERRORS", "PIDS", "CREATED"};
+
+static const char *clients_text(const struct client_row *row, int which, char text[TEXT_SIZE])
+{
+    const struct client_key *key = &row->key;
+    const char *const texts[TEXT_COUNT] = {
+        key->user, CLI_CELL("%s%s%s", key->client_id, key->is_merged ? "*" : "", key->is_node ? " (node)" : ""),
+        key->address[0] != '\0' ? key->address : "(all others)",
+        row->software.name[0] != '\0' ? CLI_CELL("%s/%s", row->software.name, row->software.version) : ""};
+    return text_printable(slice_from_string(texts[which][0] != '\0' ? texts[which] : "-"), text, TEXT_SIZE);
+}
+
+/* At most four characters below 10^15. */
+static const char *clients_amount(double value, char text[CLI_CELL_SIZE])
+{
+    static const char *const prefixes[] = {"", "k", "M", "G", "T"};
+    size_t prefix = 0;
+    for (; value >= 999.5 && prefix + 1 < COUNT_OF(prefixes); prefix++)
+        value /= 1000;
+    bool has_fraction = value < 9.95 && (prefix > 0 || value != (int)value);
+    return cli_table_cell(text, "%.*f%s", has_fraction ? 1 : 0, value, prefixes[prefix]);
+}
+
+/* A width of 0 leaves a column out, and a text that is wider than its column is shortened. */
+struct clients_layout {
+    int text_widths[TEXT_COUNT], widths[CLIENT_COLUMN_COUNT];
+    int gap;
+};
+
+/* row: NULL for the headings. */
+static void clients_print_row(const struct clients_layout *layout, const struct client_row *row)
+{
+    char text[CLI_CELL_SIZE], shortened[TEXT_SIZE];
+    for (int i = 0; i < TEXT_COUNT; i++) {
+        int width = layout->text_widths[i];
+        const char *cell = row == NULL ? clients_text_headings[i] : clients_text(row, i, text);
+        if (width == 0)
+            continue;
+        if ((int)text_width(slice_from_string(cell)) > width)
+            cell = cli_table_cell(text, "%s..", text_printable(slice_from_string(cell), shortened, (size_t)width - 1));
+        printf("%s%*s", cell, width - (int)text_width(slice_from_string(cell)), "");
+        if (i + 1 < TEXT_COUNT && layout->text_widths[i + 1] > 0)
+            printf("%*s", layout->gap, "");
+    }
+    for (int i = 0; i < CLIENT_COLUMN_COUNT; i++)
+        if (layout->widths[i] > 0)
+            printf("%*s", layout->gap + layout->widths[i],
+                   row == NULL ? clients_headings[i] : clients_amount(row->values[i], text));
+    putchar('\n');
+}
+
+static void clients_print(const struct clients *clients, const struct clients_layout *layout, int most)
+{
+    clients_print_row(layout, NULL);
+    for (int i = 0; i < clients->summary.count && i < most; i++)
+        clients_print_row(layout, &clients->summary.rows[i]);
+}
+
+void clients_print_narrow(const struct clients *clients, int most)
+{
+    static const struct clients_layout layout = {.text_widths = {9, 12, 15, 0},
+                                                 .widths = {[CLIENT_CONNECTIONS] = 4,
+                                                            [CLIENT_MEMORY] = 6,
+                                                            [CLIENT_BYTES_IN] = 4,
+                                                            [CLIENT_BYTES_OUT] = 5,
+                                                            [CLIENT_REQUESTS] = 5,
+                                                            [CLIENT_ERRORS] = 6,
+                                                            [CLIENT_PRODUCER_IDS] = 4},
+                                                 .gap = 1};
+    clients_print(clients, &layout, most);
+    for (int i = 0; i < clients->broker_count; i++)
+        if (clients->brokers[i].problem != NULL)
+            printf("Broker %d does not report its clients.\n", (int)clients->brokers[i].id);
+}
+
+static void clients_print_wide(const struct clients *clients, int most)
+{
+    struct clients_layout layout = {.gap = 2};
+    char text[TEXT_SIZE];
+    for (int k = 0; k < TEXT_COUNT; k++) {
+        size_t width = strlen(clients_text_headings[k]);
+        for (int i = 0; i < clients->summary.count && i < most; i++)
+            width = size_max(width, text_width(slice_from_string(clients_text(&clients->summary.rows[i], k, text))));
+        layout.text_widths[k] = (int)width;
+    }
+    for (int k = 0; k < CLIENT_COLUMN_COUNT; k++)
+        layout.widths[k] = (int)strlen(clients_headings[k]);
+    clients_print(clients, &layout, most);
+}
+
+/* ---- the command ------------------------------------------------------------------------------------------------- */
+
+struct clients_command {
+    struct cli cli;
+    struct clients clients;
+    const char *sort, *count, *user, *client_id, *address;
+    bool shows_nodes;
+    int64_t most;
+    char canonical_address[IO_ADDRESS_TEXT_SIZE];
+};
+
+/* False: every broker has refused for lack of the right, which has been printed. */
+static bool clients_is_authorized(const struct clients *clients, const char *what, const char *why)
+{
+    for (int i = 0; i < clients->broker_count; i++)
+        if (clients->brokers[i].error != KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED)
+            return true;
+    return clients->broker_count == 0 ||
+           cli_refused(what, SLICE_NULL, KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED, slice_from_string(why));
+}
+
+static bool clients_list(struct clients_command *command)
+{
+    struct clients *clients = &command->clients;
+    bool has_report = false, has_failure = false;
+    clients_read(clients);
+    if (!clients_is_authorized(clients, "Cannot list the clients", "This needs Describe on the cluster."))
+        return false;
+    if (!command->shows_nodes)
+        clients_leave_out_nodes(clients);
+    if (command->cli.json) {
+        json_t *document = json_pack("{s:i}", "client_count", clients->summary.count);
+        clients_to_json(clients, (int)command->most, document);
+        cli_print_json(document);
+    } else {
+        clients_print_wide(clients, (int)command->most);
+        if (clients->summary.count > command->most)
+            printf("%d of %d rows are shown; --count shows more.\n", (int)command->most, clients->summary.count);
+    }
+    for (const struct clients_broker *broker = clients->brokers; broker < clients->brokers + clients->broker_count;
+         broker++) {
+        if (broker->problem != NULL)
+            cli_error("Broker %d does not report its clients. %s", (int)broker->id, broker->problem);
+        has_report |= broker->problem == NULL;
+        has_failure |= broker->problem != NULL && !broker->is_unsupported;
+    }
+    return has_report && !has_failure;
+}
+
+static bool clients_disconnect(struct clients_command *command)
+{
+    struct clients *clients = &command->clients;
+    const char *subject =
+        arena_printf(clients->arena, "%s\n%s\n%s", command->canonical_address,
+                     command->user != NULL ? command->user : "", command->client_id != NULL ? command->client_id : "");
+    json_int_t closed_count = 0;
+    int done_count = 0;
+    if (subject == NULL)
+        return cli_out_of_memory();
+    for (int i = 0; i < clients->broker_count; i++) {
+        json_t *report = clients_request(clients, &clients->brokers[i], "disconnect", subject);
+        closed_count += json_integer_value(json_object_get(report, "connections"));
+        done_count += report != NULL;
+        json_decref(report);
+    }
+    if (!clients_is_authorized(clients, "Cannot disconnect clients", "This needs Alter on the cluster."))
+        return false;
+    if (command->cli.json)
+        cli_print_json(
+            json_pack("{s:I,s:o}", "connections", closed_count, "not_reporting", clients_problems_json(clients)));
+    else
+        printf("Closed %lld connection%s on %d broker%s.\n", (long long)closed_count, closed_count == 1 ? "" : "s",
+               done_count, done_count == 1 ? "" : "s");
+    for (int i = 0; i < clients->broker_count; i++)
+        if (clients->brokers[i].problem != NULL)
+            cli_error("Broker %d may have kept the connections. %s", (int)clients->brokers[i].id,
+                      clients->brokers[i].problem);
+    return done_count == clients->broker_count;
+}
+
+static bool clients_check_list(struct clients_command *command)
+{
+    command->most = 20;
+    if (command->user != NULL || command->client_id != NULL || command->address != NULL)
+        return cli_error("--user, --client-id and --ip are options of `client disconnect`.");
+    if (command->sort != NULL &&
+        !client_column_parse(slice_from_string(command->sort), &command->clients.summary.order))
+        return cli_error("There is no column '%s'.", command->sort);
+    return cli_number_in("--count", command->count, 1, ROWS_MAX, &command->most);
+}
+
+/* An empty value would select more than was meant, as when a shell variable is not set. */
+static bool clients_check_disconnect(struct clients_command *command)
+{
+    const char *const values[] = {command->user, command->client_id, command->address};
+    struct io_address address;
+    if (command->sort != NULL || command->count != NULL || command->shows_nodes)
+        return cli_error("--sort, --count and --nodes are options of `client list`.");
+    if (command->user == NULL && command->client_id == NULL && command->address == NULL)
+        return cli_error("Select the clients with --user, --client-id or --ip.");
+    for (size_t i = 0; i < COUNT_OF(values); i++)
+        if (values[i] != NULL && (values[i][0] == '\0' || strchr(values[i], '\n') != NULL))
+            return cli_error("The values of --user, --client-id and --ip cannot be empty or have several lines.");
+    if (command->address == NULL)
+        return true;
+    if (!io_address_parse(command->address, 0, &address))
+        return cli_error("'%s' is not an IP address.", command->address);
+    io_address_format(&address, command->canonical_address);
+    return true;
+}
+
+int clients_command(int argc, char **argv)
+{
+    struct clients_command command = {0};
+    struct cli *cli = &command.cli;
+    const struct cli_option options[] = {
+        {"--sort", "COLUMN",
+         "list: sort by score (default), connections, memory, unsent, in, out, requests,\nnew-connections, errors, "
+         "producer-ids or created.",
+         .texts = &command.sort},
+        {"--count", "N", "list: show the first N rows (default 20).", .texts = &command.count},
+        {"--nodes", NULL, "list: also show the connections between nodes, after all clients.",
+         .flag = &command.shows_nodes},
+        {"--user", "NAME", "disconnect: select this user, without User:.", .texts = &command.user},
+        {"--client-id", "ID", "disconnect: select this client id, or with a final * this prefix.",
+         .texts = &command.client_id},
+        {"--ip", "ADDRESS", "disconnect: select this IP address.", .texts = &command.address},
+    };
+    *cli = (struct cli){
+        .usage = "ringmain client list|disconnect [OPTION]...\n\n"
+                 "Lists the clients of all brokers, or closes the connections that match all selections.\n"
+                 "The first row is the client that burdens the cluster most. CONN, MEMORY and UNSENT (bytes\n"
+                 "of responses) are current. NEWCONN, ERRORS, PIDS (new producer ids) and CREATED (topics,\n"
+                 "partitions and groups) count the last minute. A client id with * stands for many.",
+        .timeout_help = "Wait at most MS milliseconds for each broker (default 10000).",
+        .examples = "  ringmain client list\n"
+                    "  ringmain client list --sort producer-ids --count 5 --json\n"
+                    "  ringmain client disconnect --user alice --ip 10.1.2.3\n",
+        .options = options,
+        .option_count = COUNT_OF(options)};
+    int code = cli_parse(cli, argc, argv);
+    if (code >= 0)
+        return code;
+    const char *what = cli->word_count == 1 ? cli->words[0] : "";
+    bool is_list = strcmp(what, "list") == 0;
+    if (is_list ? !clients_check_list(&command)
+                : strcmp(what, "disconnect") != 0 || !clients_check_disconnect(&command))
+        return cli_misused(cli);
+    cli->timeout = cli->timeout != NULL ? cli->timeout : "10000";
+    if (!cli_connect(cli))
+        return CLI_FAILED;
+    command.clients.client = &cli->client;
+    command.clients.arena = &cli->arena;
+    if (!clients_open(&command.clients))
+        return cli_finish(cli, cli_error("%s", cli->client.why));
+    return cli_finish(cli, is_list ? clients_list(&command) : clients_disconnect(&command));
+}
