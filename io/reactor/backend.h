@@ -113,11 +113,20 @@ struct diag_seen {
     uint32_t thing; /* what the newest line of a kind was about, */
     int64_t thing_ns; /* and when it was printed */
 };
+/* The same for each call site of diag_change.h. */
+enum { DIAG_CHANGE_SITES = 64 };
+struct diag_change_seen {
+    const struct diag_site *site;
+    int64_t paid_until_ns; /* when the site's rate will have covered the bytes that it has written */
+    uint64_t left_out;
+};
 struct diag {
-    enum diag_level level;
+    _Atomic(enum diag_level) level;
     int site_count, kind_count;
     struct diag_seen sites[DIAG_SITES];
     struct diag_seen kinds[DIAG_KINDS];
+    struct diag_change_seen changes[DIAG_CHANGE_SITES];
+    struct io_timer suppressed_timer;
 };
 
 struct io {

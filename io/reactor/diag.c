@@ -1,8 +1,11 @@
 #include "io/reactor/diag.h"
 
+#include "io/base/duration.h"
 #include "io/reactor/backend.h"
+#include "io/reactor/diag_change.h"
 
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 
 static const char *const level_names[] = {"debug", "info", "warn", "error"};
@@ -19,7 +22,17 @@ bool diag_level_parse(const char *text, enum diag_level *level)
 
 void diag_set_level(struct io *io, enum diag_level level)
 {
-    io->diag.level = level;
+    atomic_store_explicit(&io->diag.level, level, memory_order_relaxed); /* it publishes nothing else */
+}
+
+enum diag_level diag_level(const struct io *io)
+{
+    return atomic_load_explicit(&io->diag.level, memory_order_relaxed);
+}
+
+const char *diag_level_name(enum diag_level level)
+{
+    return level_names[level];
 }
 
 /* Days since 1970 to a date: Howard Hinnant's civil_from_days. */
@@ -98,7 +111,7 @@ static struct diag_seen *diag_seen_kind(struct io *io, const struct diag_site *s
 
 static bool diag_may_say(struct io *io, const struct diag_site *site)
 {
-    return site->level >= io->diag.level && io->backend->print != NULL;
+    return site->level >= diag_level(io) && io->backend->print != NULL;
 }
 
 static bool diag_is_too_much(struct io *io, struct diag_seen *seen)
@@ -110,8 +123,9 @@ static bool diag_is_too_much(struct io *io, struct diag_seen *seen)
     return seen->said == DIAG_BURST;
 }
 
-static void diag_print(struct io *io, const struct diag_site *site, struct diag_seen *seen, const char *format,
-                       va_list arguments)
+/* Returns the length of the line. */
+static size_t diag_print(struct io *io, const struct diag_site *site, struct diag_seen *seen, const char *format,
+                         va_list arguments)
 {
     char text[DIAG_LINE_MAX], line[DIAG_LINE_MAX + 1];
     text[0] = '\0';
@@ -122,6 +136,7 @@ static void diag_print(struct io *io, const struct diag_site *site, struct diag_
     seen->left_out = 0;
     line[length] = '\n';
     io->backend->print(io, line, length + 1);
+    return length + 1;
 }
 
 void diag_say(struct io *io, const struct diag_site *site, const char *format, ...)
@@ -172,5 +187,64 @@ void diag_say_of(struct io *io, const struct diag_site *site, struct diag_subjec
     va_list arguments;
     va_start(arguments, format);
     diag_print(io, site, seen, format, arguments);
+    va_end(arguments);
+}
+
+/* ---- changes ----------------------------------------------------------------------------------------------------- */
+
+static struct diag_change_seen *diag_change_seen(struct diag *diag, const struct diag_site *site)
+{
+    struct diag_change_seen *seen = diag->changes;
+    while (seen->site != NULL && seen->site != site) {
+        seen++;
+        ASSERT(seen < diag->changes + DIAG_CHANGE_SITES);
+    }
+    seen->site = site;
+    return seen;
+}
+
+void diag_change_flush(struct io *io)
+{
+    static const struct diag_site site = {.message = "log lines were suppressed because there were too many",
+                                          .level = DIAG_WARN};
+    for (struct diag_change_seen *seen = io->diag.changes; seen < io->diag.changes + DIAG_CHANGE_SITES; seen++) {
+        if (seen->left_out > 0)
+            diag_say_always(io, &site, "line=\"%s\" count=%llu", seen->site->message,
+                            (unsigned long long)seen->left_out);
+        seen->left_out = 0;
+    }
+}
+
+static void diag_suppressed_timer_fire(struct io_timer *timer)
+{
+    diag_change_flush(CONTAINER_OF(timer, struct io, diag.suppressed_timer));
+}
+
+static void diag_change_suppress(struct io *io, struct diag_change_seen *seen)
+{
+    struct io_timer *timer = &io->diag.suppressed_timer;
+    seen->left_out++;
+    if (io_timer_running(timer))
+        return;
+    timer->fire = diag_suppressed_timer_fire;
+    enum err err = io_timer_start(io, timer, io->now_ns + DIAG_WINDOW_NS);
+    MAYBE(err != ERR_OK); /* the count stays, for the next attempt or the end of the shard */
+}
+
+void diag_change_log(struct io *io, const struct diag_change_site *site, const char *format, ...)
+{
+    const int64_t byte_ns = 1000 * NS_PER_MS / DIAG_CHANGE_BYTES_PER_SECOND;
+    if (site->ignores_level ? io->backend->print == NULL : !diag_may_say(io, &site->base))
+        return;
+    struct diag_change_seen *seen = diag_change_seen(&io->diag, &site->base);
+    if (seen->paid_until_ns < io->now_ns)
+        seen->paid_until_ns = io->now_ns;
+    if (seen->paid_until_ns - io->now_ns >= DIAG_CHANGE_BURST_BYTES * byte_ns) {
+        diag_change_suppress(io, seen);
+        return;
+    }
+    va_list arguments;
+    va_start(arguments, format);
+    seen->paid_until_ns += (int64_t)diag_print(io, &site->base, &(struct diag_seen){0}, format, arguments) * byte_ns;
     va_end(arguments);
 }

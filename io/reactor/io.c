@@ -1,5 +1,6 @@
 /* What is the same on every machine: dispatch to the backend, deferred completions, hooks, addresses. */
 #include "io/reactor/backend.h"
+#include "io/reactor/diag_change.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -27,6 +28,7 @@ void io_init(struct io *io, const struct io_backend *backend, struct mem *mem, s
 
 void io_fini(struct io *io)
 {
+    diag_change_flush(io);
     mem_free(io->mem, io->timers, io->timer_capacity * sizeof(*io->timers));
     io->timers = NULL;
     io->timer_count = io->timer_capacity = 0;

@@ -9,6 +9,7 @@
 #include "net/broker/node_tls.h"
 #include "net/broker/registry.h"
 #include "net/broker/share/service.h"
+#include "replication/cluster/change_log.h"
 #include "replication/tier/bucket/bucket.h"
 #include "replication/tier/segments/tiering.h"
 
@@ -44,33 +45,20 @@ static void say_idle(struct io *io, const struct image_topic *before, const stru
     }
 }
 
-static bool say_config_differs(const struct image_topic *before, const struct image_topic *after)
-{
-    bool differs = before->override_count != after->override_count;
-    for (int i = 0; !differs && i < after->override_count; i++)
-        differs = strcmp(before->overrides[i].name, after->overrides[i].name) != 0 ||
-                  strcmp(before->overrides[i].value, after->overrides[i].value) != 0;
-    return differs;
-}
-
 static bool say_topic(struct image_differ *differ, const struct image_topic *before, const struct image_topic *after)
 {
     struct io *io = CONTAINER_OF(differ, struct say_changes, differ)->io;
     char id[UUID_TEXT_SIZE];
-    uuid_format((after != NULL ? after : before)->id, id);
+    if (after == NULL)
+        return true;
+    uuid_format(after->id, id);
     if (before == NULL)
         DIAG(io, DIAG_INFO, "a topic was created", "topic=%s id=%s partitions=%d", after->name, id,
              (int)after->partition_count);
-    else if (after == NULL)
-        DIAG(io, DIAG_INFO, "a topic was deleted", "topic=%s id=%s partitions=%d", before->name, id,
-             (int)before->partition_count);
     else if (after->partition_count != before->partition_count)
         DIAG(io, DIAG_INFO, "partitions were added to a topic", "topic=%s id=%s partitions=%d before=%d", after->name,
              id, (int)after->partition_count, (int)before->partition_count);
-    else if (say_config_differs(before, after))
-        DIAG(io, DIAG_INFO, "the configuration of a topic was changed", "topic=%s id=%s", after->name, id);
-    if (after != NULL)
-        say_idle(io, before, after);
+    say_idle(io, before, after);
     return true;
 }
 
@@ -88,8 +76,14 @@ static void say_changes(struct control *control, const struct image *image)
 {
     struct say_changes say = {.differ.topic = say_topic, .io = control->shard->io};
     const struct image *before = metadata_current(control->metadata);
-    if (before != NULL && before != image)
-        image_diff(before, image, &say.differ);
+    if (before == NULL || before == image)
+        return;
+    image_diff(before, image, &say.differ);
+    if (control_is_elsewhere(control)) { /* the active controller logs them with their client */
+        char cause[64];
+        snprintf(cause, sizeof cause, "cause=metadata offset=%lld", (long long)image->offset);
+        change_log_write(say.io, before, image, cause);
+    }
 }
 
 /* ---- an image for every shard ------------------------------------------------------------------------------------ */
@@ -158,6 +152,7 @@ static void control_published(struct io_scatter *scatter)
     control->publishing = NULL;
     shard_map_published(control->shard->broker->shard_map);
     say_changes(control, image);
+    log_level_apply(&control->log_level, image);
     control_warn_of_unenforced_acls(control, image);
     share_service_apply(control->share_service, image);
     groups_apply(control->groups, image);
@@ -177,6 +172,7 @@ enum err control_init(struct control *control, struct shard *shard)
 {
     struct broker *broker = shard->broker;
     *control = (struct control){.shard = shard, .publisher.publish = control_publish};
+    log_level_init(&control->log_level, broker);
     control->publications =
         mem_alloc_zero(io_mem(shard->io), (size_t)broker->data_shards * sizeof *control->publications);
     if (control->publications == NULL)

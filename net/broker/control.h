@@ -11,6 +11,7 @@
 
 #include "io/reactor/scatter.h"
 #include "replication/cluster/member.h"
+#include "net/broker/log_level.h"
 #include "net/broker/quotas.h"
 #include "net/broker/shard.h"
 #include "net/broker/txn_verifier.h"
@@ -44,6 +45,7 @@ struct control {
     struct publication *publications; /* one per data shard */
     struct conn_gate gate;
     struct quotas quotas;
+    struct log_level log_level;
     struct cluster_member member;
     struct forwardable forwardable;
     struct txn_verifier txn_asks; /* of partitions led here, to coordinators of transactions */

@@ -9,6 +9,7 @@ struct control_change {
     struct request *request;
     struct forward forward;
     struct quota_mutations mutations;
+    char client[CLIENT_NAME_SIZE];
 };
 
 /* Only a decision that takes effect counts against the client's quota, not one that builds an error response. */
@@ -16,6 +17,7 @@ static void control_change_start(struct control_change *change)
 {
     quota_mutations_init(&change->mutations, change->request->shard->control, change->request);
     change->call.quota = &change->mutations.quota;
+    change->call.client = client_name_format(request_client_name(change->request), change->client);
     controller_call_start(&change->call);
 }
 

@@ -1,4 +1,5 @@
 #include "net/auth/authenticator.h"
+#include "net/broker/control.h"
 #include "net/http/viewer.h"
 #include "net/start/start.h"
 
@@ -329,7 +330,8 @@ static bool on_hangup(void *context)
     if (console_terminal_has_closed())
         return false;
     if (!process->is_interrupted) {
-        reload_start(&process->reload, broker_control(process->broker)->io);
+        struct shard *shard = broker_control(process->broker);
+        reload_start(&process->reload, shard->io, &shard->control->log_level);
         node_tls_reload(process->broker->tls);
     }
     return true;

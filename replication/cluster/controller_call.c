@@ -7,6 +7,7 @@
 #include "core/wire/codes.h"
 #include "replication/cluster/active_controller.h"
 #include "replication/cluster/balancer/balancer.h"
+#include "replication/cluster/change_log.h"
 #include "replication/cluster/topic_ids.h"
 
 static void controller_call_end(struct controller_call *call, enum err err);
@@ -14,7 +15,13 @@ static void controller_call_complete(struct controller_call *call, enum err err)
 
 static void controller_call_applied(struct metadata_change *change)
 {
-    controller_call_end(CONTAINER_OF(change, struct controller_call, _change), change->err);
+    struct controller_call *call = CONTAINER_OF(change, struct controller_call, _change);
+    struct io *io = call->active->node->io;
+    if (call->_changed != NULL && change->err == ERR_OK)
+        change_log_write(io, call->_image, call->_changed, call->client != NULL ? call->client : "cause=controller");
+    image_release(io_mem(io), call->_changed);
+    call->_changed = NULL;
+    controller_call_end(call, change->err);
 }
 
 struct metadata_excess controller_check_budget(const struct active_controller *active, const struct image *before,
@@ -108,6 +115,8 @@ void controller_call_start(struct controller_call *call)
     enum err err = metadata_change(metadata, &call->_change);
     if (err != ERR_OK)
         controller_call_end(call, err);
+    else if (change_log_covers(records.items, records.count))
+        call->_changed = image_retain(metadata_latest(metadata));
 }
 
 /* ---- the response ------------------------------------------------------------------------------------------------ */

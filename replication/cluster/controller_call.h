@@ -47,6 +47,7 @@ struct controller_call {
     bool is_own;                                    /* from the broker in this process */
     bool is_forwarded;                              /* by another broker, for its client */
     const struct default_principal_data *principal; /* of the client; NULL if is_own */
+    const char *client;                             /* its name for the log (client_name.h); NULL if is_own */
     struct controller_quota *quota;                 /* of the client; NULL: none */
     const void *request;
     void *response;      /* all zeros; may point into an image that is released after done() */
@@ -56,6 +57,7 @@ struct controller_call {
     bool _is_decided;
     int _validated_count;
     struct image *_image;
+    struct image *_changed; /* the image with its records, if change_log.h has lines for them */
     struct metadata_change _change;
 };
 void controller_call_start(struct controller_call *call);

@@ -2,6 +2,7 @@
  * every shard with the next image. The rules are core/controller's. */
 #include "core/config/cordons.h"
 #include "net/handlers/api.h"
+#include "net/handlers/cluster/loggers.h"
 #include "net/handlers/cluster/security_change.h"
 #include "net/broker/shard.h"
 
@@ -16,7 +17,7 @@ void handle_describe_configs(struct request *request)
     if (!request_decode(request, &asked))
         return;
     enum err err = controller_describe_configs(request->shard->image, &request->arena, &asked, &response);
-    request_respond_or_close(request, &response, err == ERR_OK);
+    request_respond_or_close(request, &response, err == ERR_OK && loggers_describe(request, &asked, &response));
 }
 
 /* A broker's own settings are changed at that broker. */
@@ -118,5 +119,6 @@ void handle_incremental_alter_configs(struct request *request)
     static const struct controller_api api = {.decide = incremental_alter_decide,
                                              .refuse = incremental_alter_refuse,
                                              .is_misplaced = incremental_alter_is_misplaced};
-    security_change_handle(request, &api);
+    if (loggers_alter(request))
+        security_change_handle(request, &api);
 }
