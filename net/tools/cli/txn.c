@@ -1,6 +1,8 @@
-/* ringmain txn list|describe|find-hanging|abort-hanging */
+/* ringmain txn list|describe|find-hanging|abort-hanging|terminate */
 #include "core/wire/error.h"
+#include "io/base/array.h"
 #include "net/tools/cli/cli.h"
+#include "net/tools/cli/confirm.h"
 #include "net/tools/cli/table.h"
 
 #include <stdlib.h>
@@ -12,7 +14,7 @@ struct txn_options {
     const char *states[CLI_REPEAT_MAX], *producers[CLI_REPEAT_MAX];
     int state_count, producer_count;
     const char *longer, *pattern, *partition, *offset;
-    bool dry_run;
+    bool dry_run, is_confirmed;
 };
 
 /* ---- list -------------------------------------------------------------------------------------------------------- */
@@ -99,14 +101,13 @@ static json_t *describe_topics(struct cli *cli, const described *txn)
     return list_of;
 }
 
-static bool describe_one(struct cli *cli, const char *id, json_t *documents)
+/* NULL: the error has been printed. */
+static const described *txn_describe(struct cli *cli, struct slice name, int32_t *node)
 {
     struct describe_transactions_request request;
     struct describe_transactions_response response;
-    struct slice name = slice_from_string(id);
-    int32_t node;
-    if (!cli_find_coordinator(cli, CLIENT_COORDINATOR_TRANSACTION, name, &node))
-        return false;
+    if (!cli_find_coordinator(cli, CLIENT_COORDINATOR_TRANSACTION, name, node))
+        return NULL;
     WIRE_DEFAULTS(describe_transactions_request_schema, &request);
     request.transactional_ids.items = &name;
     request.transactional_ids.count = 1;
@@ -114,13 +115,24 @@ static bool describe_one(struct cli *cli, const char *id, json_t *documents)
     int16_t error;
     int64_t until_ns = 0;
     do {
-        if (!cli_call(cli, node, API_DESCRIBE_TRANSACTIONS, &request, &response))
-            return false;
+        if (!cli_call(cli, *node, API_DESCRIBE_TRANSACTIONS, &request, &response))
+            return NULL;
         txn = response.transaction_states.items;
         error = response.transaction_states.count == 1 ? txn->error_code : KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
     } while (cli_await_coordinator(cli, error, &until_ns));
-    if (error != KAFKA_ERROR_NONE)
-        return cli_refused("Cannot describe transactional id", name, error, SLICE_NULL);
+    if (error == KAFKA_ERROR_NONE)
+        return txn;
+    cli_refused("Cannot describe transactional id", name, error, SLICE_NULL);
+    return NULL;
+}
+
+static bool describe_one(struct cli *cli, const char *id, json_t *documents)
+{
+    struct slice name = slice_from_string(id);
+    int32_t node;
+    const described *txn = txn_describe(cli, name, &node);
+    if (txn == NULL)
+        return false;
     int64_t now_ms = io_wall_ms(cli->client.io), running_ms = -1;
     bool is_open =
         txn->transaction_start_time_ms >= 0 && (slice_equal_string(txn->transaction_state, "Ongoing") ||
@@ -144,6 +156,55 @@ static bool describe_one(struct cli *cli, const char *id, json_t *documents)
     return true;
 }
 
+/* ---- terminate --------------------------------------------------------------------------------------------------- */
+
+/* A new epoch aborts the open transaction. The coordinator responds with CONCURRENT_TRANSACTIONS until the markers have
+ * been written (Kafka's FenceProducersHandler). */
+static bool txn_fence(struct cli *cli, int32_t node, const described *txn)
+{
+    enum { PAUSE_MS = 50 };
+    struct init_producer_id_request request;
+    struct init_producer_id_response response;
+    int64_t until_ns = io_now_ns(cli->client.io) + (int64_t)cli->client.timeout_ms * 1000000;
+    WIRE_DEFAULTS(init_producer_id_request_schema, &request);
+    request.transactional_id = txn->transactional_id;
+    request.transaction_timeout_ms = 1; /* transaction.max.timeout.ms may be lower than the producer's by now */
+    while (cli_call(cli, node, API_INIT_PRODUCER_ID, &request, &response)) {
+        int16_t error = response.error_code;
+        if (error == KAFKA_ERROR_NONE)
+            return true;
+        if ((error != KAFKA_ERROR_CONCURRENT_TRANSACTIONS && error != KAFKA_ERROR_COORDINATOR_LOAD_IN_PROGRESS) ||
+            client_gives_up(&cli->client, until_ns))
+            return cli_refused("Cannot terminate the transaction of", txn->transactional_id, error, SLICE_NULL);
+        client_retry(&cli->client, PAUSE_MS, until_ns, error);
+    }
+    return false;
+}
+
+static bool txn_terminate_one(struct cli *cli, const char *id, json_t *documents)
+{
+    struct slice name = slice_from_string(id);
+    int32_t node;
+    const described *txn = txn_describe(cli, name, &node); /* InitProducerId would create a mistyped id */
+    if (txn == NULL || !txn_fence(cli, node, txn))
+        return false;
+    if (!cli->json)
+        printf("%s  fenced producer %lld epoch %d, whose transaction was in the state %.*s\n",
+               cli_table_text(&cli->arena, name), (long long)txn->producer_id, txn->producer_epoch,
+               SLICE_ARG(txn->transaction_state));
+    json_array_append_new(documents, json_pack("{s:o,s:o,s:I,s:i}", "id", cli_json_word(id), "previous_state",
+                                               cli_json_text(txn->transaction_state), "producer_id",
+                                               (json_int_t)txn->producer_id, "producer_epoch", txn->producer_epoch));
+    return true;
+}
+
+static bool txn_terminate(struct cli *cli, const struct txn_options *options)
+{
+    return (options->is_confirmed ||
+            confirm_ask(cli, "The open transaction will be aborted, and its producer must be restarted. Continue?")) &&
+           cli_for_each_name(cli, txn_terminate_one);
+}
+
 /* ---- hanging ones ------------------------------------------------------------------------------------------------ */
 
 /* One open transaction on a partition; it hangs when no coordinator knows of it. */
@@ -151,8 +212,14 @@ struct open_txn {
     struct slice topic;
     int32_t partition, leader;
     producer state;
-    bool hangs;
+    struct open_txn *next;
 };
+
+struct open_txns {
+    struct open_txn *first, **last;
+};
+
+typedef struct metadata_response_metadata_response_topic topic_metadata;
 
 typedef bool (*on_open)(struct cli *cli, const struct txn_options *options, const struct open_txn *open, json_t *out);
 
@@ -177,65 +244,109 @@ static bool list_live(struct cli *cli, json_t *live)
     return list_all(cli, &request, false, live);
 }
 
-static bool each_open_of(struct cli *cli, const struct txn_options *options, struct open_txn *open, json_t *live,
-                         on_open visit, json_t *out)
+/* Adds those of partitions that have the same leader. The others are added even if one partition fails. */
+static bool txn_find_open(struct cli *cli, struct describe_producers_request_topic_request topic, int32_t leader,
+                          struct open_txns *found)
 {
     struct describe_producers_request request;
     struct describe_producers_response response;
-    struct describe_producers_request_topic_request topic = {.name = open->topic};
     WIRE_DEFAULTS(describe_producers_request_schema, &request);
-    topic.partition_indexes.items = &open->partition;
-    topic.partition_indexes.count = 1;
     request.topics.items = &topic;
     request.topics.count = 1;
-    if (!cli_call(cli, open->leader, API_DESCRIBE_PRODUCERS, &request, &response))
-        return false;
-    if (response.topics.count != 1 || response.topics.items[0].partitions.count != 1)
-        return cli_refused("Cannot describe the producers of topic", open->topic, KAFKA_ERROR_UNKNOWN_SERVER_ERROR,
+    if (leader < 0)
+        return cli_refused("Cannot describe the producers of topic", topic.name, KAFKA_ERROR_LEADER_NOT_AVAILABLE,
                            SLICE_NULL);
-    const struct describe_producers_response_partition_response *partition = response.topics.items[0].partitions.items;
-    if (partition->error_code != KAFKA_ERROR_NONE)
-        return cli_refused("Cannot describe the producers of topic", open->topic, partition->error_code,
-                           partition->error_message);
+    if (!cli_call(cli, leader, API_DESCRIBE_PRODUCERS, &request, &response))
+        return false;
+    if (response.topics.count != 1 || response.topics.items[0].partitions.count != topic.partition_indexes.count)
+        return cli_unfit("DescribeProducers");
     bool ok = true;
-    for (int32_t i = 0; ok && i < partition->active_producers.count; i++) {
-        open->state = partition->active_producers.items[i];
-        open->hangs = !is_known(live, open->state.producer_id);
-        if (open->state.current_txn_start_offset >= 0)
-            ok = visit(cli, options, open, out);
+    for (int32_t i = 0; i < topic.partition_indexes.count; i++) {
+        const struct describe_producers_response_partition_response *partition =
+            &response.topics.items[0].partitions.items[i];
+        if (ok && partition->error_code != KAFKA_ERROR_NONE)
+            ok = cli_refused("Cannot describe the producers of topic", topic.name, partition->error_code,
+                             partition->error_message);
+        for (int32_t k = 0; k < partition->active_producers.count; k++) {
+            struct open_txn open = {topic.name, partition->partition_index, leader,
+                                    partition->active_producers.items[k], NULL};
+            if (open.state.current_txn_start_offset < 0)
+                continue;
+            *found->last = arena_copy(&cli->arena, &open, sizeof open);
+            if (*found->last == NULL)
+                return cli_out_of_memory();
+            found->last = &(*found->last)->next;
+        }
     }
     return ok;
 }
 
-static bool each_open(struct cli *cli, const struct txn_options *options, on_open visit, json_t *out)
+/* One request for each leader. `only`: a partition, or -1. */
+static bool txn_find_open_in_topic(struct cli *cli, const topic_metadata *topic, int64_t only, struct open_txns *found)
 {
-    struct slice name = slice_from_string(cli->words[1]);
-    struct metadata_response metadata;
-    int64_t only = -1;
-    if (!cli_number_in("--partition", options->partition, 0, INT32_MAX, &only))
-        return false;
-    if (!cli_metadata(cli, &name, 1, &metadata))
-        return false;
-    if (metadata.topics.count != 1 || metadata.topics.items[0].error_code != KAFKA_ERROR_NONE)
-        return cli_refused("Cannot describe topic", name,
-                           metadata.topics.count == 1 ? metadata.topics.items[0].error_code
-                                                      : KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION,
-                           SLICE_NULL);
-    json_t *live = json_array();
-    bool ok = list_live(cli, live), is_there = only < 0;
-    for (int32_t i = 0; ok && i < metadata.topics.items[0].partitions.count; i++) {
-        const struct metadata_response_metadata_response_partition *partition =
-            &metadata.topics.items[0].partitions.items[i];
-        struct open_txn open = {.topic = name, .partition = partition->partition_index, .leader = partition->leader_id};
-        if (only >= 0 && only != open.partition)
+    if (topic->error_code != KAFKA_ERROR_NONE)
+        return cli_refused("Cannot describe topic", topic->name, topic->error_code, SLICE_NULL);
+    int32_t *indexes = ARENA_ARRAY(&cli->arena, int32_t, (size_t)topic->partitions.count + 1);
+    int32_t *leaders = ARENA_ARRAY(&cli->arena, int32_t, (size_t)topic->partitions.count + 1), leader_count = 0;
+    if (indexes == NULL || leaders == NULL)
+        return cli_out_of_memory();
+    bool ok = true;
+    for (int32_t i = 0; i < topic->partitions.count; i++) {
+        int32_t leader = topic->partitions.items[i].leader_id, count = 0;
+        if ((only >= 0 && only != topic->partitions.items[i].partition_index) ||
+            ids_contain(leaders, leader_count, leader))
             continue;
-        is_there = true;
-        ok = each_open_of(cli, options, &open, live, visit, out);
+        leaders[leader_count++] = leader;
+        for (int32_t k = i; k < (only >= 0 ? i + 1 : topic->partitions.count); k++)
+            if (topic->partitions.items[k].leader_id == leader)
+                indexes[count++] = topic->partitions.items[k].partition_index;
+        struct describe_producers_request_topic_request wanted = {.name = topic->name,
+                                                                  .partition_indexes = {indexes, count}};
+        ok &= txn_find_open(cli, wanted, leader, found);
     }
+    if (only >= 0 && leader_count == 0)
+        return cli_error("Topic %.*s has no partition %lld.", SLICE_ARG(topic->name), (long long)only);
+    return ok;
+}
+
+/* It may have ended between the first look at its partition and the look at the coordinators. */
+static bool txn_check_still_open(struct cli *cli, struct open_txn *open, bool *is_open)
+{
+    struct open_txns now = {.last = &now.first};
+    struct describe_producers_request_topic_request wanted = {.name = open->topic,
+                                                              .partition_indexes = {&open->partition, 1}};
+    bool ok = txn_find_open(cli, wanted, open->leader, &now);
+    *is_open = false;
+    for (const struct open_txn *other = now.first; other != NULL; other = other->next)
+        *is_open |= other->state.producer_id == open->state.producer_id &&
+                    other->state.current_txn_start_offset == open->state.current_txn_start_offset;
+    return ok;
+}
+
+/* A transaction hangs if it is open both before and after the coordinators have denied knowing it. A topic that cannot
+ * be examined fails the command, but does not hide what the others have. */
+static bool txn_each_hanging(struct cli *cli, const struct txn_options *options, on_open visit, json_t *out)
+{
+    bool has_topic = cli->word_count > 1;
+    struct slice name = has_topic ? slice_from_string(cli->words[1]) : SLICE_NULL;
+    struct metadata_response metadata;
+    struct open_txns found = {.last = &found.first};
+    int64_t only = -1;
+    if (!cli_number_in("--partition", options->partition, 0, INT32_MAX, &only) ||
+        !cli_metadata(cli, &name, has_topic ? 1 : -1, &metadata))
+        return false;
+    if (has_topic && metadata.topics.count != 1)
+        return cli_unfit("Metadata");
+    bool is_complete = true;
+    for (int32_t i = 0; i < metadata.topics.count; i++)
+        is_complete &= txn_find_open_in_topic(cli, &metadata.topics.items[i], only, &found);
+    json_t *live = json_array();
+    bool ok = found.first == NULL || list_live(cli, live), is_open;
+    for (struct open_txn *open = found.first; ok && open != NULL; open = open->next)
+        if (!is_known(live, open->state.producer_id))
+            ok = txn_check_still_open(cli, open, &is_open) && (!is_open || visit(cli, options, open, out));
     json_decref(live);
-    if (ok && !is_there)
-        cli_error("Topic %s has no partition %lld.", cli->words[1], (long long)only);
-    return ok && is_there;
+    return ok && is_complete;
 }
 
 static json_t *json_of(const struct open_txn *open)
@@ -243,13 +354,11 @@ static json_t *json_of(const struct open_txn *open)
     return json_pack("{s:o,s:i,s:I,s:i,s:I,s:I,s:b}", "topic", cli_json_text(open->topic), "partition", open->partition,
                      "producer_id", (json_int_t)open->state.producer_id, "producer_epoch", open->state.producer_epoch,
                      "start_offset", (json_int_t)open->state.current_txn_start_offset, "last_ms",
-                     (json_int_t)open->state.last_timestamp, "hangs", open->hangs);
+                     (json_int_t)open->state.last_timestamp, "hangs", true);
 }
 
 static bool show_open(struct cli *cli, const struct txn_options *options, const struct open_txn *open, json_t *out)
 {
-    if (!open->hangs)
-        return true;
     if (!cli->json)
         printf("%.*s-%d  start offset %lld, producer %lld epoch %d, last record %lld ms ago\n", SLICE_ARG(open->topic),
                open->partition, (long long)open->state.current_txn_start_offset, (long long)open->state.producer_id,
@@ -290,7 +399,7 @@ static bool abort_open(struct cli *cli, const struct txn_options *options, const
     int64_t offset = -1;
     if (!cli_number_in("--start-offset", options->offset, 0, INT64_MAX, &offset))
         return false;
-    if (!open->hangs || (offset >= 0 && offset != open->state.current_txn_start_offset))
+    if (offset >= 0 && offset != open->state.current_txn_start_offset)
         return true;
     if (!options->dry_run && !write_abort(cli, open))
         return false;
@@ -305,7 +414,7 @@ static bool abort_open(struct cli *cli, const struct txn_options *options, const
 static bool hanging(struct cli *cli, const struct txn_options *options, on_open visit)
 {
     json_t *out = json_array();
-    bool ok = each_open(cli, options, visit, out);
+    bool ok = txn_each_hanging(cli, options, visit, out);
     if (ok && options->offset != NULL && json_array_size(out) == 0) { /* it was named, and is not there */
         cli_error("No hanging transaction starts at offset %s of %s-%s.", options->offset, cli->words[1],
                   options->partition);
@@ -325,12 +434,16 @@ static bool is_sensible(const struct cli *cli, const struct txn_options *options
     bool filters =
         options->state_count > 0 || options->producer_count > 0 || options->longer != NULL || options->pattern != NULL;
     bool aborts = options->offset != NULL || options->dry_run;
+    if (strcmp(what, "terminate") == 0)
+        return cli->word_count > 1 && !filters && !aborts && options->partition == NULL;
+    if (options->is_confirmed)
+        return false;
     if (strcmp(what, "list") == 0)
         return cli->word_count == 1 && !aborts && options->partition == NULL;
     if (strcmp(what, "describe") == 0)
         return cli->word_count > 1 && !filters && !aborts && options->partition == NULL;
     if (strcmp(what, "find-hanging") == 0)
-        return cli->word_count == 2 && !filters && !aborts;
+        return cli->word_count <= 2 && !filters && !aborts && (cli->word_count == 2 || options->partition == NULL);
     return strcmp(what, "abort-hanging") == 0 && cli->word_count == 2 && !filters &&
            (options->offset == NULL || options->partition != NULL);
 }
@@ -349,12 +462,15 @@ int txn_command(int argc, char **argv)
         {"--partition", "N", "Find or abort hanging transactions only in partition N.", .texts = &options.partition},
         {"--start-offset", "N", "Abort only the transaction that starts at offset N.", .texts = &options.offset},
         {"--dry-run", NULL, "Show what abort-hanging would abort.", .flag = &options.dry_run},
+        CONFIRM_OPTION(&options.is_confirmed),
     };
-    struct cli cli = {.usage = "ringmain txn list|describe|find-hanging|abort-hanging [ID|TOPIC]... [OPTION]...",
+    struct cli cli = {.usage =
+                          "ringmain txn list|describe|find-hanging|abort-hanging|terminate [ID|TOPIC]... [OPTION]...",
                       .examples = "  ringmain txn list --state Ongoing --running-longer-than 60000\n"
                                   "  ringmain txn describe billing-1 --json\n"
-                                  "  ringmain txn find-hanging orders\n"
-                                  "  ringmain txn abort-hanging orders --partition 3 --start-offset 4711\n",
+                                  "  ringmain txn find-hanging\n"
+                                  "  ringmain txn abort-hanging orders --partition 3 --start-offset 4711\n"
+                                  "  ringmain txn terminate billing-1\n",
                       .options = list_of,
                       .option_count = COUNT_OF(list_of)};
     int code = cli_parse(&cli, argc, argv);
@@ -366,6 +482,7 @@ int txn_command(int argc, char **argv)
         return CLI_FAILED;
     bool ok = strcmp(cli.words[0], "list") == 0           ? list(&cli, &options)
               : strcmp(cli.words[0], "describe") == 0     ? cli_for_each_name(&cli, describe_one)
+              : strcmp(cli.words[0], "terminate") == 0    ? txn_terminate(&cli, &options)
               : strcmp(cli.words[0], "find-hanging") == 0 ? hanging(&cli, &options, show_open)
                                                           : hanging(&cli, &options, abort_open);
     return cli_finish(&cli, ok);
