@@ -1,6 +1,7 @@
 /* The start of the log: moved by DeleteRecords and by retention; whole segments below it go. */
 #include "core/log/follower/log_follow.h"
 #include "core/log/log_internal.h"
+#include "core/log/log_retain.h"
 #include "core/log/log_untimed.h"
 
 /* After a crash a tiered log begins at its saved start. Segments between the remote ones and a newer start must then
@@ -89,17 +90,25 @@ int64_t log_last_written_ms(struct log *log)
     return is_older ? segment->max_timestamp : info.modified_ms;
 }
 
-static bool may_go(struct log *log, struct segment *segment, int64_t now_ms, int64_t excess_bytes)
+static bool log_retain_is_old(struct log *log, struct segment *segment, int64_t now_ms)
 {
-    const struct topic_config *config = log->config;
-    if (config->retention_ms >= 0) {
-        int64_t newest = newest_ms(log, segment);
-        if (newest < now_ms && now_ms - newest > config->retention_ms &&
-            !untimed_may_be_recent(log, segment, now_ms - config->retention_ms))
-            return true;
-        log->deletion.retention_waits |= segment->untimed.scan != NULL;
-    }
-    return config->retention_bytes >= 0 && excess_bytes >= segment->size;
+    int64_t retention_ms = log->config->retention_ms;
+    if (retention_ms < 0)
+        return false;
+    int64_t newest = newest_ms(log, segment);
+    if (newest < now_ms && now_ms - newest > retention_ms &&
+        !untimed_may_be_recent(log, segment, now_ms - retention_ms))
+        return true;
+    log->deletion.retention_waits |= segment->untimed.scan != NULL;
+    return false;
+}
+
+bool log_note_future_timestamp(struct log *log, int64_t segment_offset)
+{
+    if (segment_offset < log->deletion.warned_offset)
+        return false;
+    log->deletion.warned_offset = segment_offset + 1;
+    return true;
 }
 
 bool log_retain_waits(const struct log *log)
@@ -109,23 +118,40 @@ bool log_retain_waits(const struct log *log)
 
 int log_retain(struct log *log, int64_t now_ms, int64_t below)
 {
+    struct log_retention result;
+    log_apply_retention(log, now_ms, below, &result);
+    return result.segment_count;
+}
+
+void log_apply_retention(struct log *log, int64_t now_ms, int64_t below, struct log_retention *result)
+{
     const struct topic_config *config = log->config;
     int64_t start = log->start_offset, excess_bytes = log->size_bytes - config->retention_bytes;
-    int passed = 0;
+    *result = (struct log_retention){.start_offset = start, .end_offset = start};
     log->deletion.retention_waits = log_is_stalled(log);
     if (log->deletion.retention_waits || log->sealed || log->truncation.running != NULL ||
         !(config->cleanup_policy & CONFIG_CLEANUP_DELETE))
-        return 0;
+        return;
     if (log->start_offset < log->local_start_offset) /* the oldest records are remote, and expire first */
-        return 0;
+        return;
     LIST_EACH(link, &log->segments)
     {
         struct segment *segment = SEGMENT_OF(link);
         bool last = segment == log_active(log);
-        if ((last && (segment->size == 0 || log->writing != NULL)) || segment->end_offset > below ||
-            !may_go(log, segment, now_ms, excess_bytes))
+        if ((last && (segment->size == 0 || log->writing != NULL)) || segment->end_offset > below)
             break;
-        passed += segment->end_offset > log->start_offset;
+        bool is_old = log_retain_is_old(log, segment, now_ms);
+        if (!is_old && (config->retention_bytes < 0 || excess_bytes < segment->size)) {
+            result->kept_offset = segment->base_offset;
+            result->kept_timestamp_ms = segment->max_timestamp;
+            break;
+        }
+        if (segment->end_offset > log->start_offset) {
+            result->segment_count++;
+            result->bytes += segment->size;
+            result->is_by_time |= is_old;
+            result->is_by_size |= !is_old;
+        }
         start = segment->end_offset;
         excess_bytes -= segment->size;
     }
@@ -134,5 +160,5 @@ int log_retain(struct log *log, int64_t now_ms, int64_t below)
     if (start == log->end_offset && log_active(log)->size > 0 && log->writing == NULL && log_roll(log) == ERR_OK)
         err = drop_below_start(log);
     MAYBE(err != ERR_OK); /* tried again the next time */
-    return passed;
+    result->end_offset = log->start_offset;
 }

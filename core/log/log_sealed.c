@@ -56,11 +56,16 @@ static int64_t sealed_local_limit(const struct topic_config *config, int64_t loc
     return total;
 }
 
+struct log_local_limits log_local_limits(const struct topic_config *config)
+{
+    return (struct log_local_limits){
+        sealed_local_limit(config, config->local_retention_ms, config->retention_ms),
+        sealed_local_limit(config, config->local_retention_bytes, config->retention_bytes)};
+}
+
 int64_t log_local_retention_end(struct log *log, int64_t now_ms, int64_t below)
 {
-    const struct topic_config *config = log->config;
-    int64_t limit_ms = sealed_local_limit(config, config->local_retention_ms, config->retention_ms);
-    int64_t limit_bytes = sealed_local_limit(config, config->local_retention_bytes, config->retention_bytes);
+    struct log_local_limits limits = log_local_limits(log->config);
     int64_t end_offset = log->local_start_offset, left_bytes = log->size_bytes;
     if (log->sealed || log->retired || log->truncation.running != NULL)
         return end_offset;
@@ -73,8 +78,8 @@ int64_t log_local_retention_end(struct log *log, int64_t now_ms, int64_t below)
             break;
         if (segment_end <= end_offset)
             continue;
-        bool is_due = (limit_bytes >= 0 && left_bytes >= limit_bytes) ||
-                      (limit_ms >= 0 && now_ms - sealed_newest_ms(log, segment, now_ms) > limit_ms);
+        bool is_due = (limits.bytes >= 0 && left_bytes >= limits.bytes) ||
+                      (limits.ms >= 0 && now_ms - sealed_newest_ms(log, segment, now_ms) > limits.ms);
         if (!is_due)
             break;
         end_offset = segment_end;

@@ -20,6 +20,11 @@ struct log_backlog {
 
 bool log_sealed_at(const struct log *log, int64_t offset, struct log_sealed *sealed); /* false: it is the active one */
 struct log_backlog log_backlog_from(const struct log *log, int64_t offset);
+/* The values of local.retention.ms and .bytes that are in effect. */
+struct log_local_limits {
+    int64_t ms, bytes;
+};
+struct log_local_limits log_local_limits(const struct topic_config *config);
 /* The end of the last segment that local.retention.ms and .bytes let go, among those that end at or below `below`. If
  * `below` is the log end offset, that may be the active segment. */
 int64_t log_local_retention_end(struct log *log, int64_t now_ms, int64_t below);

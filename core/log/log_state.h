@@ -54,8 +54,9 @@ struct log_corruption {        /* log_damage.c */
 struct log_deletion_state { /* log_retain.c, log_files.c */
     struct list segments;   /* removed from the log, but their files still exist */
     int32_t jobs;
-    bool is_deferred;     /* a stalled directory has kept segments below the log start offset */
-    bool retention_waits; /* for an index to be loaded, or for a stalled directory */
+    bool is_deferred;      /* a stalled directory has kept segments below the log start offset */
+    bool retention_waits;  /* for an index to be loaded, or for a stalled directory */
+    int64_t warned_offset; /* future timestamps of the segments that begin below it have been reported */
 };
 
 struct log_tiered_state {      /* log_tiered.c */

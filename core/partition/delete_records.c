@@ -65,7 +65,9 @@ void partition_fail_deletions(struct partition *partition, int16_t error)
 static void delete_now(struct partition *partition, struct partition_deletion *deletion)
 {
     struct io *io = partition->_context->io;
+    deletion->old_start = partition->log == NULL ? 0 : partition_log_start(partition);
     int16_t error = partition_delete_records(partition, deletion->offset, &deletion->low_watermark);
+    deletion->new_start = partition->log == NULL ? 0 : partition_log_start(partition);
     if (error != KAFKA_ERROR_NONE) {
         deletion_complete(deletion, error, deletion->low_watermark);
         return;

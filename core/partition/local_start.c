@@ -1,7 +1,9 @@
 #include "core/partition/local_start.h"
 
+#include "core/log/log_sealed.h"
 #include "core/log/log_tiered.h"
 #include "core/partition/internal.h"
+#include "core/partition/retention_log.h"
 #include "io/reactor/diag.h"
 
 /* It counts as the partition's running snapshot, so truncations, moves and the deletion of the topic wait for it. */
@@ -45,7 +47,10 @@ static void local_start_drop(struct partition *partition, int64_t offset)
     if (partition->state != PARTITION_ONLINE || partition->_shard.move != NULL || partition->_context->is_stopping ||
         log_expendable_below(partition->log, offset) != offset)
         return;
+    int64_t before = log_local_start_offset(partition->log),
+            kept_bytes = log_backlog_from(partition->log, offset).bytes;
     log_drop_expendable(partition->log, offset);
+    retention_log_local_copies(partition, before, kept_bytes);
     partition_moved(partition);
 }
 

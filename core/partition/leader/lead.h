@@ -37,7 +37,8 @@ struct partition_deletion {
     void (*done)(struct partition_deletion *deletion); /* perhaps inside the call */
     int64_t offset;                                    /* -1: the high watermark */
     int16_t error;
-    int64_t low_watermark; /* the lowest log start offset of the replicas; -1: unknown after an error */
+    int64_t low_watermark;        /* the lowest log start offset of the replicas; -1: unknown after an error */
+    int64_t old_start, new_start; /* equal unless it has moved the log start offset, which it may despite an error */
     struct partition *_partition;
     struct list _link;
     struct io_timer _timer;

@@ -3,6 +3,9 @@
 #include "core/partition/leader/lead.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
+#include "io/reactor/diag_change.h"
+#include "net/conn/refusals.h"
+#include "net/conn/request_client.h"
 #include "net/handlers/api.h"
 #include "net/broker/on_partitions.h"
 
@@ -60,9 +63,28 @@ static void delete_records_run(struct on_partition *on, struct partition *partit
     partition_delete(partition, &deleting->deletion, message->timeout_ms);
 }
 
+static void delete_records_finish(struct on_partitions *all)
+{
+    struct request *request = all->request;
+    char client[CLIENT_NAME_SIZE];
+    client_name_format(request_client_name(request), client);
+    for (struct on_partition *on = all->parts; on != NULL; on = on->next) {
+        const struct partition_deletion *deletion = &CONTAINER_OF(on, struct deleting, part.on)->deletion;
+        if (deletion->new_start <= deletion->old_start)
+            continue;
+        struct slice topic = refusal_topic(request, request->shard->image, on->topic_id, SLICE_NULL);
+        DIAG_CHANGE(request->io, DIAG_INFO, "records were deleted on request",
+                    "topic=%.*s partition=%d from=%lld to=%lld api=DeleteRecords %s", SLICE_ARG(topic), (int)on->index,
+                    (long long)deletion->old_start, (long long)deletion->new_start, client);
+    }
+    on_partitions_answer(all);
+}
+
 void handle_delete_records(struct request *request)
 {
-    static const struct partitions_api api = {
-        .part_size = sizeof(struct deleting), .admit = delete_records_admit, .run = delete_records_run};
+    static const struct partitions_api api = {.part_size = sizeof(struct deleting),
+                                              .admit = delete_records_admit,
+                                              .run = delete_records_run,
+                                              .done = delete_records_finish};
     on_partitions_handle(request, &api);
 }

@@ -4,6 +4,7 @@
 #include "replication/tier/segments/retention.h"
 
 #include "core/log/log_sealed.h"
+#include "core/partition/retention_log.h"
 #include "replication/tier/segments/internal.h"
 
 /* Rule 2 of tiering.h. A purge marker that arrives late can precede segments that the leader no longer has on its disk.
@@ -81,28 +82,37 @@ static int64_t retention_excess_bytes(const struct partition *partition, const s
     return bytes - limit;
 }
 
-static int64_t retention_new_start(const struct partition *partition, int64_t now_ms)
+/* The remote segments that have expired, up to the offset `below`. */
+static struct log_retention retention_find_expired(const struct partition *partition, int64_t now_ms, int64_t below)
 {
     const struct topic_config *config = partition->config;
     const struct catalog_log *log = remote_log_of(partition);
     int64_t offset = partition_log_start(partition);
+    struct log_retention result = {.start_offset = offset, .end_offset = offset};
     if (log == NULL || !(config->cleanup_policy & CONFIG_CLEANUP_DELETE))
-        return offset;
+        return result;
     for (int64_t excess_bytes = retention_excess_bytes(partition, log);;) {
         struct catalog_span span = remote_log_span_from(partition, offset);
-        if (span.segment == NULL || span.end_offset > partition->high_watermark)
-            return offset;
+        if (span.segment == NULL || offset >= below || span.end_offset > partition->high_watermark)
+            return result;
         /* The records in between are on this disk only, and are not this segment's to expire. */
         if (span.segment->start_offset > offset && span.segment->start_offset > log_local_start_offset(partition->log))
-            return offset;
+            return result;
         int64_t bytes = retention_span_bytes(span, offset);
         int64_t newest_ms =
             span.segment->max_timestamp_ms >= 0 ? span.segment->max_timestamp_ms : span.segment->started_ms;
         bool is_old = config->retention_ms >= 0 && newest_ms < now_ms - config->retention_ms;
-        if (!is_old && excess_bytes < bytes)
-            return offset;
+        if (!is_old && excess_bytes < bytes) {
+            result.kept_offset = span.segment->start_offset;
+            result.kept_timestamp_ms = newest_ms;
+            return result;
+        }
         excess_bytes -= bytes;
-        offset = span.end_offset;
+        offset = result.end_offset = span.end_offset < below ? span.end_offset : below;
+        result.segment_count++;
+        result.bytes += bytes;
+        result.is_by_time |= is_old;
+        result.is_by_size |= !is_old;
     }
 }
 
@@ -110,7 +120,7 @@ int64_t retention_highest_start(const struct partition *partition, int64_t wall_
 {
     if (partition->config->retention_bytes >= 0)
         return INT64_MAX;
-    int64_t offset = retention_new_start(partition, wall_ms);
+    int64_t offset = retention_find_expired(partition, wall_ms, INT64_MAX).end_offset;
     return partition->config->retention_ms >= 0 && offset >= remote_log_pending_offset(partition) ? INT64_MAX : offset;
 }
 
@@ -119,10 +129,13 @@ static void retention_expire(struct tier_partition *owner, struct partition *par
     struct tier_worker *worker = owner->worker;
     int64_t now_ns = io_now_ns(worker->io), start = partition_log_start(partition);
     if (worker_has_confirmed(worker, &owner->new_start)) {
-        int64_t offset = retention_new_start(partition, io_wall_ms(worker->io)); /* the settings may have changed */
-        offset = offset < owner->new_start.offset ? offset : owner->new_start.offset;
+        /* The settings may have changed. */
+        struct log_retention expired =
+            retention_find_expired(partition, io_wall_ms(worker->io), owner->new_start.offset);
+        int64_t offset = expired.end_offset;
         owner->new_start.made_ns = 0;
         ASSERT(offset <= start || offset <= partition->high_watermark);
+        retention_log_deleted(partition, "remote", &expired);
         if (offset > start)
             remote_log_advance_start(partition, offset);
         return;
@@ -136,9 +149,10 @@ static void retention_expire(struct tier_partition *owner, struct partition *par
     interval_ms -= (int64_t)(io_random(worker->io) % (uint64_t)(interval_ms / 4 + 1));
     owner->next_expiry_ns = now_ns + interval_ms * NS_PER_MS;
     owner->needs_full_scan = true;
-    int64_t offset = retention_new_start(partition, io_wall_ms(worker->io));
-    if (offset > start)
-        owner->new_start = (struct tier_proposal){offset, now_ns};
+    struct log_retention expired = retention_find_expired(partition, io_wall_ms(worker->io), INT64_MAX);
+    retention_log_kept(partition, &expired, io_wall_ms(worker->io));
+    if (expired.end_offset > start)
+        owner->new_start = (struct tier_proposal){expired.end_offset, now_ns};
 }
 
 void retention_visit(struct tier_partition *owner, struct partition *partition)
