@@ -105,7 +105,7 @@ static bool config_review(struct cli *cli, const struct config_change *change, i
     request.validate_only = true;
     if ((may_delete || change->is_dry_run) && !config_send(cli, node, &request))
         return false;
-    if (loss->is_lowered)
+    if (may_delete || (loss->is_lowered && change->is_dry_run))
         retention_loss_print(loss);
     return !may_delete || change->is_dry_run || change->is_confirmed || confirm_ask(cli, "Apply the change?");
 }

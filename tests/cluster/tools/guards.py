@@ -10,7 +10,8 @@ import subprocess
 import time
 
 from tests.cluster.tools.admin_commands import Commands
-from tests.harness import frames, groups
+from tests.harness import frames, groups, tiered
+from tests.harness.minio import Minio
 from tests.harness.nodes import STABLE_LEADERS, Cluster, wait_for
 from tests.harness.programs import previous_release
 from tests.harness.scenario import Need, Tier, scenario
@@ -36,7 +37,7 @@ def on_terminal(cluster: Cluster, line: str, answer: str) -> tuple[int, bool]:
     """The exit code, and whether the command has asked."""
     terminal, device = pty.openpty()
     os.write(terminal, answer.encode() + b"\n")
-    done = subprocess.run([cluster.binary, *line.split(), "--bootstrap", cluster.bootstrap], stdin=device, stdout=device, stderr=device, timeout=200)
+    done = subprocess.run([cluster.binary, *line.split(), "--bootstrap", cluster.bootstrap, *cluster.client_options], stdin=device, stdout=device, stderr=device, timeout=200)
     os.close(device)
     shown = b""
     try:
@@ -71,6 +72,7 @@ def check_retention(commands: Commands) -> None:
     def overrides() -> dict[str, str]:
         return dict(cluster.query("topic", "describe", "orders")[0]["settings"])
 
+    cluster.client_options = ["--timeout", "30000"]  # counting gives up after 2.5 s by default
     change(commands, f"topic create orders --partitions 2 --replication-factor {len(cluster.brokers)}")
     produce_aged(cluster, "orders", [100] * 3 + [50] * 4 + [0] * 3)
     alter, two_hours = "config alter topic orders", f"retention.ms={2 * HOUR_MS}"
@@ -154,6 +156,29 @@ def mistakes_are_counted_or_refused(cluster: Cluster) -> list[str]:
     commands = Commands(cluster)
     for check in (check_retention, check_groups, check_refusals):
         check(commands)
+    return commands.problems
+
+
+@scenario(Tier.ALL, nodes="Abc", settings=SETTINGS)
+def records_are_counted_on_apache_kafka(cluster: Cluster) -> list[str]:
+    commands = Commands(cluster)
+    check_retention(commands)
+    return commands.problems
+
+
+@scenario(Tier.ALL, nodes="Rbc", needs=[Need.MINIO], settings=groups.SMALL | tiered.SETTINGS, start=False)
+def remote_records_are_counted(cluster: Cluster) -> list[str]:
+    commands, node = Commands(cluster), cluster.node(1)
+    with Minio(cluster.folder) as store:
+        store.configure(cluster)
+        cluster.start()
+        cluster.create("orders", *tiered.TIERED, "--config", "segment.bytes=1048576", "--config", "local.retention.bytes=1", replicas=1)
+        for _ in range(5):
+            tiered.append(node, "orders", frames.batch(b"x" * 600_000))
+        tiered.wait_for_offset(node, "orders", tiered.EARLIEST_LOCAL, 4)
+        for setting, count in (("retention.bytes=1300000", 3), ("retention.ms=1", 5)):
+            found = commands.run(f"topic alter orders --config {setting} --dry-run --timeout 30000")
+            commands.expect(setting, found["deleted_records"], count)
     return commands.problems
 
 
