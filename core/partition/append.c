@@ -236,6 +236,16 @@ struct partition_write {
     struct write_copy copy;
 };
 
+static bool admit_new_producer(struct partition *partition, struct partition_append *append,
+                               struct producer_entry *entry)
+{
+    append->is_new_producer = true;
+    int16_t error = producer_budget_admit(partition, append, entry);
+    if (error != KAFKA_ERROR_NONE)
+        refuse_producer(partition, append, error);
+    return error == KAFKA_ERROR_NONE;
+}
+
 /* Producer checks, in the order of the batches; what is accepted is remembered at once, so that the next batch of the
  * same producer in this group is judged by it. False: the append is answered. */
 static bool admit_producer(struct partition *partition, struct append_group *group, struct partition_append *append)
@@ -272,9 +282,12 @@ static bool admit_producer(struct partition *partition, struct append_group *gro
     }
     struct producer_entry *entry = producer_txn_prepare(&partition->producers, header);
     if (entry == NULL) {
+        append->lacks_memory = true;
         answer(append, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
         return false;
     }
+    if (UNLIKELY(producer_is_new(entry)) && !admit_new_producer(partition, append, entry))
+        return false;
     group->before[group->count] = *entry;
     piece->ends_aborted = producer_txn_update(&partition->producers, entry, header, &terms, group->next_offset,
                                               group->now_ms, &piece->aborted);
@@ -404,10 +417,12 @@ static void finish_group(struct partition *partition, struct append_group *group
     partition_appended(partition, bytes);
     for (int i = 0; i < group->count; i++) {
         group->appends[i]->log_start_offset = log_start_offset(partition->log);
-        if (i < appended)
+        if (i < appended) {
             acknowledge(partition, group->appends[i]);
-        else
-            answer(group->appends[i], KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+            continue;
+        }
+        group->appends[i]->lacks_memory = err == ERR_NO_MEMORY;
+        answer(group->appends[i], KAFKA_ERROR_KAFKA_STORAGE_ERROR);
     }
     group->count = 0;
     if (UNLIKELY(err != ERR_OK))
@@ -428,15 +443,20 @@ int64_t partition_appended_end(const struct partition *partition)
                                              : log_end_offset(partition->log);
 }
 
-/* A write that fails is undone in the entries of its producers, so those must stay. A follower's count as used at the
- * timestamps of their batches, which may be old. */
+int64_t partition_unwritten_offset(const struct partition *partition)
+{
+    if (partition->log == NULL)
+        return INT64_MAX;
+    int64_t as_leader = partition_appended_end(partition), as_follower = follow_appended_end(partition);
+    return as_leader < as_follower ? as_leader : as_follower;
+}
+
+/* A write that fails is undone in the entries of its producers, so those must stay. */
 void partition_expire_producers(struct partition *partition, int64_t now_ms)
 {
-    if (partition->_follower.operation != NULL && log_is_writing(partition->log))
-        return;
-    producer_state_expire(&partition->producers,
-                          partition->_appends.write != NULL ? partition->_appends.write->group.now_ms : now_ms,
-                          partition->_context->config->producer_id_expiration_ms);
+    bool is_writing = partition->_appends.write != NULL || (partition->log != NULL && log_is_writing(partition->log));
+    producer_state_expire_below(&partition->producers, is_writing ? partition_unwritten_offset(partition) : INT64_MAX,
+                                now_ms, partition->_context->config->producer_id_expiration_ms);
 }
 
 static void thread_write_done(struct log_write *log_write)

@@ -8,6 +8,7 @@
 enum err partition_context_init(struct partition_context *context)
 {
     list_init(&context->appends.queued);
+    list_init(&context->producer_budget.partitions);
     list_init(&context->flush.unflushed);
     list_init(&context->flush.short_interval);
     list_init(&context->flush.flushing);
@@ -49,6 +50,7 @@ struct partition *partition_new(struct partition_context *context, struct slice 
     partition->_checkpoint.truncation_floor = INT64_MAX;
     partition->_role.epoch = -1;
     producer_state_init(&partition->producers, context->mem);
+    list_push_back(&context->producer_budget.partitions, &partition->_producer_budget.link);
     list_init(&partition->_appends.queued);
     list_init(&partition->_appends.link);
     list_init(&partition->_appends.write_link);
@@ -73,6 +75,7 @@ void partition_free(struct partition *partition)
     partition_forget_role(partition);
     repair_free(partition);
     list_remove(&partition->_shard.holes_link);
+    list_remove(&partition->_producer_budget.link);
     producer_state_fini(&partition->producers);
     if (partition->tiered.counts != NULL)
         MEM_DELETE(mem, partition->tiered.counts);

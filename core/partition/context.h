@@ -12,6 +12,7 @@
 #include "core/dirs/log_dirs.h"
 #include "core/partition/node_limits.h"
 #include "core/partition/partition.h"
+#include "core/partition/producer_budget.h"
 #include "core/partition/write_queue.h"
 #include "io/base/hash.h"
 
@@ -117,6 +118,7 @@ struct partition_context {
         int64_t stepped_down_ns;    /* when a partition last stepped down */
     } handover;
     struct throttle leader_throttle, follower_throttle;
+    struct producer_budget producer_budget;
 };
 
 /* The caller has zeroed the context and set io and mem. After ERR_NO_MEMORY it still calls partition_context_fini(). */

@@ -25,6 +25,8 @@ void partition_complete_appends(struct partition *partition); /* completes the a
 void partition_resign(struct partition *partition);           /* fails what waits: this broker is no longer leader */
 bool partition_writes_earlier_epoch(const struct partition *partition); /* a thread does, as leader */
 int64_t partition_appended_end(const struct partition *partition);      /* the log end offset before a running write */
+/* Batches from this offset on are in the producer state, but their write may still fail. */
+int64_t partition_unwritten_offset(const struct partition *partition);
 void partition_expire_producers(struct partition *partition, int64_t now_ms);
 void partition_time_out_write(struct partition *partition); /* responds to the clients of a blocked write */
 void partition_log_moved(struct log_listener *listener);
@@ -89,6 +91,7 @@ bool lead_is_throttled(struct partition *partition, const struct partition_read 
 /* follow.c */
 size_t follow_scratch_bytes(void);
 bool follow_producers_match_log(const struct partition *partition); /* the producer state matches the log */
+int64_t follow_appended_end(const struct partition *partition);     /* before the batches being appended */
 bool follow_restarts(const struct partition *partition); /* the log is being emptied, to start at another offset */
 void follow_log_moved(struct partition *partition);      /* the durable offset has advanced */
 bool follow_resume_append(struct partition *partition);  /* false: no append of a follower waits for a thread */

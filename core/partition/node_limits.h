@@ -61,6 +61,7 @@ struct node_limits {
     struct throttle_rate leader_rate, follower_rate, move_rate;
     struct fair_limit remote_cache[NODE_REMOTE_POOLS], uploads;
     struct cleaner_queue cleaners;
+    _Atomic(int64_t) producer_ids;          /* the sum of the shards' counts (producer_budget.h) */
     _Atomic(uint32_t) descriptor_shortages; /* counts up when a shard cannot open a file, so that all close idle ones */
 };
 

@@ -85,9 +85,13 @@ int16_t partition_begin_verification(struct partition *partition, const struct b
 {
     *guard = 0;
     int16_t error = partition_check_access(partition, -1);
-    return error != KAFKA_ERROR_NONE ? error
-                                     : producer_txn_guard(&partition->producers, header, bumps_epoch,
-                                                          io_wall_ms(partition->_context->io), guard);
+    if (error != KAFKA_ERROR_NONE)
+        return error;
+    size_t known = partition->producers.verifications.count;
+    error = producer_txn_guard(&partition->producers, header, bumps_epoch, io_wall_ms(partition->_context->io), guard);
+    if (partition->producers.verifications.count > known && producer_find(&partition->producers, header->producer_id) == NULL)
+        producer_budget_add(partition, 1);
+    return error;
 }
 
 void partition_taken(struct partition *partition, uint64_t bytes, int32_t replica_id, bool is_remote)
@@ -200,6 +204,7 @@ static void take_over(struct partition_read *read)
     if (found->err == ERR_NO_DESCRIPTOR) /* that hook also closes idle files, so that the client's retry succeeds */
         io_at_turn_end(read->partition->_context->io, &read->partition->_context->appends.hook);
     if (found->err != ERR_OK) {
+        read->lacks_memory = found->err == ERR_NO_MEMORY;
         if (!partition_refuse_missing(read))
             refuse(read, found->err == ERR_CORRUPT ? KAFKA_ERROR_CORRUPT_MESSAGE : KAFKA_ERROR_KAFKA_STORAGE_ERROR);
         return;
@@ -219,6 +224,7 @@ static void take_over(struct partition_read *read)
         return;
     partition_release_read(read); /* without that list no record may be returned */
     read->length = read->first_batch_bytes = 0;
+    read->lacks_memory = err == ERR_NO_MEMORY;
     if (err != ERR_AGAIN) /* else the next fetch finds the records in remote storage, or finds that they are gone */
         refuse(read, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
 }

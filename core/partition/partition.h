@@ -40,6 +40,7 @@
 #ifndef RINGMAIN_CORE_PARTITION_PARTITION_H
 #define RINGMAIN_CORE_PARTITION_PARTITION_H
 
+#include "core/clients/client_name.h"
 #include "core/log/log.h"
 #include "core/producers/producer_state.h"
 #include "core/partition/state.h"
@@ -95,6 +96,7 @@ struct partition {
     struct partition_repair *_repair; /* repair.h; NULL: the log is intact, as far as is known */
     struct partition_checkpoint _checkpoint;
     struct partition_snapshots _snapshots;
+    struct partition_producer_budget _producer_budget;
     struct partition_shard_state _shard;
     struct partition_cleaner _cleaner;
 };
@@ -120,11 +122,15 @@ struct partition_append {
     int16_t transaction_version; /* of markers: of the transaction that they end */
     bool is_conditional;         /* it fails with NOT_ENOUGH_REPLICAS unless it gets the base offset required_offset */
     int64_t required_offset;
+    /* Called on the partition's shard, only for a new producer id (producer_budget.h). NULL: the broker's own batch. */
+    struct client_name (*name_client)(const struct partition_append *append);
 
     /* The answer. error: a Kafka code. */
     int16_t error;
     bool waited_for_replicas;                 /* with waits_ns: a follower came last, not the leader's disk */
     bool is_stranded;                         /* its client had better ask another node (lead.h) */
+    bool is_new_producer;                     /* the partition did not know its producer id */
+    bool lacks_memory;                        /* the cause of KAFKA_STORAGE_ERROR is not the disk */
     int64_t base_offset;                      /* -1 on error */
     int64_t log_append_time_ms;               /* -1 with CreateTime */
     int64_t log_start_offset;                 /* -1 when not known */
@@ -220,6 +226,7 @@ struct partition_read {
     int aborted_count; /* above aborted_capacity: there was no room for all, the read has to be made again */
     int16_t error;
     bool hot;
+    bool lacks_memory; /* the cause of KAFKA_STORAGE_ERROR is not the disk */
     /* A follower is to be answered at once: its next fetch is waited for (partition_check_leadership). */
     bool is_called;
     int64_t high_watermark, last_stable_offset, log_start_offset; /* -1 on error */

@@ -121,7 +121,9 @@ static enum err snapshot_read_into(const struct partition *partition, const char
 
 static enum err read_at(struct partition *partition, const char *directory, int64_t offset)
 {
-    return snapshot_read_into(partition, directory, offset, &partition->producers);
+    enum err err = snapshot_read_into(partition, directory, offset, &partition->producers);
+    producer_budget_add(partition, partition->producers.entries.count);
+    return err;
 }
 
 enum err local_start_read_producers(const struct partition *partition, struct producer_state *state)

@@ -69,6 +69,11 @@ struct partition_snapshots {       /* producer_snapshot.c */
     bool is_running, awaits_write; /* the latter: one is taken when the running write ends */
 };
 
+struct partition_producer_budget { /* producer_budget.c */
+    struct list link;
+    size_t weight; /* during a trim: the ids that count against the partition */
+};
+
 struct partition_shard_state { /* core/shard */
     struct list link;
     struct list holes_link;      /* its log is to be searched for holes */

@@ -32,6 +32,7 @@ static bool plan_convert(const struct topic_config *config, const struct batch_r
     append->convert = ARENA_NEW(arena, struct partition_convert);
     if (append->convert == NULL) {
         append->error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
+        append->lacks_memory = true;
         return false;
     }
     *append->convert = (struct partition_convert){.rules = *rules, .codec = wanted, .level = level_of(config, wanted)};

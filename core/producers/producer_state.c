@@ -1,5 +1,6 @@
 #include "core/producers/producer_state.h"
 
+#include "core/producers/producer_trim.h"
 #include "core/wire/crc32c.h"
 #include "core/wire/error.h"
 
@@ -48,6 +49,12 @@ static const struct producer_batch *batch_at(const struct producer_entry *entry,
 int32_t producer_last_sequence(const struct producer_entry *entry)
 {
     return entry->count == 0 ? -1 : batch_at(entry, entry->count - 1)->last_sequence;
+}
+
+int64_t producer_last_offset(const struct producer_entry *entry)
+{
+    int64_t offset = entry->count == 0 ? -1 : batch_at(entry, entry->count - 1)->last_offset;
+    return offset > entry->control_offset ? offset : entry->control_offset;
 }
 
 int64_t producer_last_timestamp(const struct producer_entry *entry)
@@ -115,8 +122,13 @@ struct producer_entry *producer_state_prepare(struct producer_state *state, int6
         state->lost_beginning = true;
         return NULL;
     }
-    *entry = (struct producer_entry){
-        .id = producer_id, .left_offset = -1, .transaction_offset = -1, .coordinator_epoch = -1, .epoch = NO_EPOCH};
+    *entry = (struct producer_entry){.id = producer_id,
+                                     .left_offset = -1,
+                                     .transaction_offset = -1,
+                                     .control_offset = -1,
+                                     .coordinator_epoch = -1,
+                                     .epoch = NO_EPOCH,
+                                     .crowd = (uint8_t)(2 * producer_crowd_bits(state->entries.count))};
     list_init(&entry->_open);
     if (!map_put(&state->entries, id_hash(producer_id), entry)) {
         MEM_DELETE(state->mem, entry);
@@ -149,7 +161,7 @@ void producer_entry_update(struct producer_entry *entry, const struct batch_head
     entry->used_ms = now_ms;
 }
 
-static void remove_entry(struct producer_state *state, struct producer_entry *entry)
+void producer_remove(struct producer_state *state, struct producer_entry *entry)
 {
     int64_t id = entry->id;
     void *removed = map_remove(&state->entries, id_hash(id), id_equal, &id);
@@ -172,7 +184,7 @@ void producer_state_undo(struct producer_state *state, const struct producer_ent
     if (entry->transaction_offset >= 0)
         producer_open(state, entry, entry->transaction_offset);
     if (entry->epoch == NO_EPOCH) {
-        remove_entry(state, entry);
+        producer_remove(state, entry);
         state->lost_beginning = true;
     }
 }
@@ -210,7 +222,7 @@ static int forget_idle_below(struct producer_state *state, int64_t offset, int64
             i++;
             continue;
         }
-        remove_entry(state, entry); /* as below */
+        producer_remove(state, entry); /* as below */
         forgotten++;
     }
     return forgotten;
@@ -236,19 +248,48 @@ void producer_state_limit_replay(struct producer_state *state, struct producer_r
 
 int producer_state_expire(struct producer_state *state, int64_t now_ms, int64_t expiration_ms)
 {
+    return producer_state_expire_below(state, INT64_MAX, now_ms, expiration_ms);
+}
+
+int producer_state_expire_below(struct producer_state *state, int64_t offset, int64_t now_ms, int64_t expiration_ms)
+{
     int expired = 0;
     state->lost_beginning = false;
     for (size_t i = 0; i < state->entries.capacity;) {
         struct producer_entry *entry = state->entries.entries[i].value;
-        if (entry == NULL || entry->transaction_offset >= 0 || !is_idle(entry, now_ms, expiration_ms)) {
+        if (entry == NULL || entry->transaction_offset >= 0 || !is_idle(entry, now_ms, expiration_ms) ||
+            producer_last_offset(entry) >= offset) {
             i++;
             continue;
         }
-        remove_entry(state, entry); /* may shift a later one into this place: look at it again */
+        producer_remove(state, entry); /* may shift a later one into this place: look at it again */
         expired++;
     }
     producer_txn_expire(state, now_ms, expiration_ms);
+    producer_state_shrink(state);
     return expired;
+}
+
+/* Without memory for a smaller table the larger one stays. */
+static void producer_shrink_map(struct map *map)
+{
+    struct map smaller;
+    map_init(&smaller, map->mem);
+    if (map->count >= map->capacity / 8 || !map_presize(&smaller, map->count))
+        return;
+    MAP_EACH(i, map)
+    {
+        bool has_room = map_put(&smaller, map->entries[i].hash, map->entries[i].value);
+        ASSERT(has_room);
+    }
+    map_fini(map);
+    *map = smaller;
+}
+
+void producer_state_shrink(struct producer_state *state)
+{
+    producer_shrink_map(&state->entries);
+    producer_shrink_map(&state->verifications);
 }
 
 /* ---- the snapshot file
@@ -328,6 +369,7 @@ static enum err read_entries(struct producer_state *state, const uint8_t *at, in
         entry->used_ms = last.timestamp;
         entry->count = last.last_offset >= 0; /* a coordinator's batches have no sequence */
         entry->_first = 0;
+        entry->crowd = PRODUCER_CROWD_UNKNOWN;
         entry->batches[0] = last;
         list_remove(&entry->_open); /* when a file names one twice */
         entry->transaction_offset = -1;

@@ -43,7 +43,9 @@ struct producer_entry {
     int16_t epoch;              /* -1: only prepared, nothing written yet */
     uint8_t count, _first;      /* of the ring */
     struct producer_batch batches[PRODUCER_BATCHES];
-    struct list _open; /* in the state's list, while a transaction is open */
+    struct list _open;      /* in the state's list, while a transaction is open */
+    int64_t control_offset; /* of its last control batch; -1: not known */
+    uint8_t crowd;          /* producer_trim.h */
 };
 
 /* A transaction whose marker is not replicated everywhere yet. */
@@ -59,6 +61,7 @@ struct producer_state {
     struct producer_decided *decided;
     int32_t decided_count, decided_capacity;
     uint64_t last_guard;
+    uint64_t trimmed_guard; /* verifications up to this guard may have been forgotten early */
     bool lost_beginning; /* a producer's first batch was refused for want of memory or space: until the next expiry one
                             that is not known may begin only at 0, or the batches in flight behind it would get in */
 };
@@ -67,6 +70,7 @@ void producer_state_init(struct producer_state *state, struct mem *mem);
 void producer_state_fini(struct producer_state *state);
 
 int32_t producer_last_sequence(const struct producer_entry *entry); /* -1: none */
+int64_t producer_last_offset(const struct producer_entry *entry);   /* also of a marker; -1: not known */
 /* Of the last batch, as its producer has set it, or of the marker behind it: the same on each replica. */
 int64_t producer_last_timestamp(const struct producer_entry *entry);
 /* NONE, and *duplicate is the batch it repeats or NULL; or Kafka's code. header has a producer id. */
@@ -74,6 +78,12 @@ int16_t producer_state_check(const struct producer_state *state, const struct ba
                              const struct producer_batch **duplicate);
 /* The entry to update, made when there is none. NULL: no memory. */
 struct producer_entry *producer_state_prepare(struct producer_state *state, int64_t producer_id) MUST_CHECK;
+/* Prepared, and nothing is written yet. */
+static inline bool producer_is_new(const struct producer_entry *entry)
+{
+    return entry->epoch < 0 && entry->count == 0 && entry->control_offset < 0;
+}
+void producer_remove(struct producer_state *state, struct producer_entry *entry);
 /* The batch got base_offset. */
 void producer_entry_update(struct producer_entry *entry, const struct batch_header *header, int64_t base_offset,
                            int64_t timestamp, int64_t now_ms);
@@ -97,6 +107,8 @@ void producer_state_limit_replay(struct producer_state *state, struct producer_r
                                  int64_t now_ms, int64_t expiration_ms);
 /* Forgets producers that have not written for expiration_ms and have no open transaction. How many. */
 int producer_state_expire(struct producer_state *state, int64_t now_ms, int64_t expiration_ms);
+/* The same for those whose last write is below `offset`. */
+int producer_state_expire_below(struct producer_state *state, int64_t offset, int64_t now_ms, int64_t expiration_ms);
 
 /* Last offsets of the batches that must stay in the log for its window to be rebuilt, whatever a power cut takes of it.
  * How many; 0: only markers, or nothing. */
@@ -137,12 +149,14 @@ int64_t producer_first_unstable(const struct producer_state *state);
 /* Markers below the high watermark count from now on. */
 void producer_state_replicated(struct producer_state *state, int64_t high_watermark);
 
-/* Inside of producer_state.c and producer_txn.c. */
+/* Inside of core/producers. */
 struct producer_entry *producer_find(const struct producer_state *state, int64_t id);
 const struct producer_batch *producer_find_duplicate(const struct producer_entry *entry,
                                                      const struct batch_header *header);
 void producer_open(struct producer_state *state, struct producer_entry *entry, int64_t first_offset);
 void producer_txn_expire(struct producer_state *state, int64_t now_ms, int64_t expiration_ms);
+void producer_txn_trim(struct producer_state *state, size_t count); /* forgets up to so many older verifications */
+void producer_state_shrink(struct producer_state *state);           /* tables that have become mostly empty */
 void producer_txn_fini(struct producer_state *state);
 
 /* The producer snapshot file: 2 version, 4 crc (of what follows), 4 count, then 46 bytes an entry. Kafka ends there and

@@ -9,6 +9,7 @@ struct verification {
     int64_t id;
     int64_t used_ms;
     uint64_t guard;
+    uint64_t asked; /* last_guard when a batch last came for it */
     int32_t lowest_sequence; /* seen since: a higher one must not get in before it */
     int16_t epoch;
     bool bumps_epoch;
@@ -58,6 +59,24 @@ void producer_txn_expire(struct producer_state *state, int64_t now_ms, int64_t e
     }
 }
 
+/* Those that the coordinator has refused stay behind. The newer half may still wait for its response. */
+void producer_txn_trim(struct producer_state *state, size_t count)
+{
+    enum { SPARED_MIN = 16 };
+    if (state->verifications.count <= SPARED_MIN)
+        return;
+    size_t spared = size_max(state->verifications.count / 2, SPARED_MIN);
+    spared = size_max(spared, state->verifications.count - size_min(count, state->verifications.count));
+    state->trimmed_guard = state->last_guard - spared;
+    for (size_t i = 0; i < state->verifications.capacity;) {
+        struct verification *verification = state->verifications.entries[i].value;
+        if (verification == NULL || verification->asked > state->trimmed_guard)
+            i++;
+        else
+            forget_verification(state, verification->id); /* as above */
+    }
+}
+
 /* ---- verification ------------------------------------------------------------------------------------------------ */
 
 static bool is_open_in(const struct producer_entry *entry, int16_t epoch)
@@ -95,6 +114,7 @@ int16_t producer_txn_guard(struct producer_state *state, const struct batch_head
         verification->epoch = header->producer_epoch;
         verification->lowest_sequence = header->base_sequence;
     }
+    verification->asked = state->last_guard;
     *guard = verification->guard;
     return KAFKA_ERROR_NONE;
 }
@@ -147,8 +167,10 @@ int16_t producer_txn_check(const struct producer_state *state, const struct batc
         return KAFKA_ERROR_INVALID_PRODUCER_EPOCH;
     if (is_transactional && terms->needs_guard && !is_open_in(entry, header->producer_epoch)) {
         const struct verification *verification = find_verification(state, header->producer_id);
+        /* After a trim the client sends the batch again, as it does while its coordinator is loading. */
+        bool may_be_trimmed = terms->guard != 0 && terms->guard <= state->trimmed_guard;
         if (verification == NULL || verification->guard != terms->guard)
-            return KAFKA_ERROR_INVALID_TXN_STATE;
+            return may_be_trimmed ? KAFKA_ERROR_NOT_ENOUGH_REPLICAS : KAFKA_ERROR_INVALID_TXN_STATE;
     }
     int16_t error = terms->by_client ? check_sequence(state, entry, header, duplicate) : KAFKA_ERROR_NONE;
     if (error == KAFKA_ERROR_NONE && entry != NULL && entry->transaction_offset >= 0 && !is_transactional)
@@ -211,6 +233,7 @@ static bool end_transaction(struct producer_state *state, struct producer_entry 
         entry->count = 0;
     }
     entry->coordinator_epoch = marker->coordinator_epoch;
+    entry->control_offset = offset;
     entry->transaction_offset = -1;
     list_remove(&entry->_open);
     return was_open && !marker->commit;
@@ -257,6 +280,7 @@ static enum err replay_empty_marker(struct producer_state *state, const struct b
     }
     entry->transaction_offset = -1;
     list_remove(&entry->_open);
+    entry->control_offset = header->base_offset;
     entry->used_ms = replayed_ms(header, now_ms);
     return ERR_OK;
 }
@@ -279,8 +303,12 @@ enum err producer_txn_replay(struct producer_state *state, const struct batch_he
     if (header->record_count == 0)
         return replay_empty_marker(state, header, now_ms);
     struct marker marker;
-    if (marker_read(bytes, header, &marker) != ERR_OK)
-        return ERR_OK; /* a control batch that ends nothing */
+    if (marker_read(bytes, header, &marker) != ERR_OK) { /* a control batch that ends nothing */
+        struct producer_entry *known = producer_find(state, header->producer_id);
+        if (known != NULL)
+            known->control_offset = header->base_offset;
+        return ERR_OK;
+    }
     struct producer_entry *entry = producer_state_prepare(state, header->producer_id);
     if (entry == NULL)
         return ERR_NO_MEMORY;

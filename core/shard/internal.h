@@ -100,6 +100,7 @@ struct shard_data {
     struct io_hook apply_hook;
     struct io_timer retention_timer, checkpoint_timer, producer_timer, tick_timer, deleting_timer, stop_timer;
     struct io_timer watermark_timer; /* for checkpoints ahead of their interval: high watermarks, full segments */
+    int32_t producer_expiration_ms;  /* of the previous settings */
     int64_t short_of_space_until_ns; /* a log directory is full, or was a moment ago */
     struct io_check check;
     struct shard_data_stop *stop;

@@ -69,9 +69,11 @@ static bool replay_batch(struct log_observer *observer, const struct batch_heade
                                     bytes);
     producer_state_limit_replay(producers, &replay->limit, header->base_offset, now_ms,
                                 replay->data->context.config->producer_id_expiration_ms);
+    size_t known = producers->entries.count;
     enum err err = producer_txn_replay(producers, header, bytes, now_ms, &is_aborted, aborted);
     if (err != ERR_OK)
         replay->err = err;
+    producer_budget_add(replay->partition, producers->entries.count - known);
     return is_aborted;
 }
 

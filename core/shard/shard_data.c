@@ -546,13 +546,23 @@ void shard_data_checkpoint_at_leisure(struct shard_data *data)
     hurry_checkpoint(data, &data->watermark_timer, LEAST_MS + (int64_t)data->partitions.count / 2, LEAST_MS / 2);
 }
 
+/* With a short expiration time, ids must not stay many times as long. */
+static int64_t producer_check_ms(const struct broker_config *config)
+{
+    enum { LEAST_MS = 1000 };
+    int64_t most_ms = config->producer_id_expiration_ms > LEAST_MS ? config->producer_id_expiration_ms : LEAST_MS;
+    int64_t interval_ms = config->producer_id_expiration_check_interval_ms;
+    return interval_ms < most_ms ? interval_ms : most_ms;
+}
+
 static void producer_fire(struct io_timer *timer)
 {
     struct shard_data *data = CONTAINER_OF(timer, struct shard_data, producer_timer);
     int64_t now_ms = io_wall_ms(data->io);
     LIST_EACH(link, &data->in_order)
     partition_expire_producers(PARTITION_OF(link), now_ms);
-    start_timer(data, timer, data->context.config->producer_id_expiration_check_interval_ms);
+    producer_budget_enforce(&data->context);
+    start_timer(data, timer, producer_check_ms(data->context.config));
 }
 
 /* This stays true for a minute, so that the first segment whose deletion restores the reserve is not also the last. */
@@ -584,6 +594,7 @@ static void tick_fire(struct io_timer *timer)
         if (partition->state == PARTITION_ONLINE && log_dirs_is_offline(data->context.dirs, partition->_dir))
             partition_offline(partition);
     }
+    producer_budget_enforce(&data->context);
     moves_tick(data, now_ms);
     spare_descriptors(data);
     repair(data);
@@ -615,6 +626,9 @@ void shard_data_configure(struct shard_data *data, const struct broker_config *c
     dirty_limit_adjust(data);
     hurry_timer(data, &data->retention_timer, config->log_retention_check_interval_ms);
     hurry_checkpoint(data, &data->checkpoint_timer, checkpoint_ms(config), checkpoint_ms(config));
+    bool is_expiration_lowered = config->producer_id_expiration_ms < data->producer_expiration_ms;
+    data->producer_expiration_ms = config->producer_id_expiration_ms;
+    hurry_timer(data, &data->producer_timer, is_expiration_lowered ? 0 : producer_check_ms(config));
     cleaner_configured(data);
 }
 
@@ -704,7 +718,6 @@ enum err shard_data_open(struct io *io, const struct shard_data_options *options
     data->check.run = shard_data_check;
     io_check_start(io, &data->check);
     shard_data_configure(data, options->config);
-    start_timer(data, &data->producer_timer, options->config->producer_id_expiration_check_interval_ms);
     start_timer(data, &data->tick_timer, 5000);
     *opened = data;
     return ERR_OK;

@@ -259,6 +259,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="ringmain-aged-") as folder:
         directories = ",".join(f"{folder}/data-{number}" for number in range(options.directories))
         settings = [f"log.dirs={directories}", f"ringmain.shards={options.shards}", f"ringmain.memory.bytes={1 << 30}"]
+        settings.append(f"ringmain.producer.ids.max={2 * options.partitions * options.producers}")
         broker = Broker(options.binary, folder, *settings, "ringmain.metrics.partitions=false")
         with timed("generated"):
             generate(broker, history, options)

@@ -222,6 +222,14 @@ bool follow_producers_match_log(const struct partition *partition)
            (partition->_follower.operation == NULL || partition->_follower.operation->_stage == FOLLOW_FLUSH);
 }
 
+int64_t follow_appended_end(const struct partition *partition)
+{
+    const struct partition_follow *follow = partition->_follower.operation;
+    return follow != NULL && follow->_scratch != NULL && log_is_writing(partition->log)
+               ? follow->_scratch->batches.headers[0].base_offset
+               : log_end_offset(partition->log);
+}
+
 bool follow_restarts(const struct partition *partition)
 {
     return partition->_follower.operation != NULL && partition->_follower.operation->_restarts;
@@ -329,6 +337,8 @@ static int follow_update_producers(struct partition_follow *follow)
             follow->error = entry == NULL ? KAFKA_ERROR_KAFKA_STORAGE_ERROR : KAFKA_ERROR_INVALID_TXN_STATE;
             return i;
         }
+        if (UNLIKELY(producer_is_new(entry)))
+            producer_budget_add(follow->_partition, 1);
         follow->_scratch->before[i] = *entry;
         enum err err = producer_txn_replay(producers, header, slice_of(piece->data, header->size), now_ms,
                                            &piece->ends_aborted, &piece->aborted);
@@ -548,8 +558,10 @@ static bool follow_replay_batch(struct log_observer *observer, const struct batc
     bool is_aborted;
     producer_state_limit_replay(&partition->producers, &follow->_replay_limit, header->base_offset, now_ms,
                                 partition->_context->config->producer_id_expiration_ms);
+    size_t known = partition->producers.entries.count;
     if (producer_txn_replay(&partition->producers, header, bytes, now_ms, &is_aborted, aborted) != ERR_OK)
         follow->_memory_failed = true;
+    producer_budget_add(partition, partition->producers.entries.count - known);
     return is_aborted;
 }
 

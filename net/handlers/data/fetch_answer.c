@@ -53,9 +53,17 @@ static bool fill_records(struct fetch *fetch, struct fetch_part *part, struct wi
     return true;
 }
 
+/* Kafka has no code for a lack of memory. Consumers and followers retry this one as they do a storage error. */
+static void fetch_map_memory_error(struct partition_read *read)
+{
+    if (UNLIKELY(read->error == KAFKA_ERROR_KAFKA_STORAGE_ERROR) && read->lacks_memory)
+        read->error = KAFKA_ERROR_REPLICA_NOT_AVAILABLE;
+}
+
 static bool fill_part(struct fetch *fetch, struct fetch_part *part, partition_answer *out)
 {
     const struct partition_read *read = &part->read;
+    fetch_map_memory_error(&part->read);
     *out = (partition_answer){
         .partition_index = part->position.partition,
         .error_code = read->error,
@@ -180,6 +188,10 @@ static void tell_refusals(const struct fetch *fetch)
         struct uuid id = uuid_is_zero(part->topic_id) ? part->position.topic_id : part->topic_id;
         refusal->what = refusal_topic(request, request->shard->image, id, part->position.topic);
         refusal->partition = part->position.partition;
+        if (part->read.lacks_memory && refusal->error == KAFKA_ERROR_REPLICA_NOT_AVAILABLE) {
+            refusal->reason = SLICE_LITERAL("the broker has no memory left to read the records");
+            refusal->setting = "ringmain.memory.bytes";
+        }
         /* A follower may learn of a topic before its leader does, and resets its offset by itself. */
         refusal->is_transient = fetch->replica_id >= 0 && (refusal->error == KAFKA_ERROR_UNKNOWN_TOPIC_ID ||
                                                            refusal->error == KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION ||

@@ -16,11 +16,13 @@
  * until it comes back. Rules: Kafka's KafkaApis.handleProduceRequest; KIP-98, KIP-467, KIP-516, KIP-951.
  */
 #include "core/partition/leader/lead.h"
+#include "core/partition/producer_budget.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "core/wire/produce_codec.h"
 #include "io/reactor/scatter.h"
 #include "net/conn/refusals.h"
+#include "net/conn/request_client.h"
 #include "net/conn/slow_requests.h"
 #include "net/handlers/api.h"
 #include "net/handlers/authorize.h"
@@ -77,6 +79,7 @@ static bool produce_ask_coordinator(struct produce *produce);
 static void produce_send(struct produce *produce);
 static void produce_slice_run(struct io_call *call);
 static void produce_slice_timeout(struct io_timer *timer);
+static struct client_name produce_name_client(const struct partition_append *append);
 static void produce_appended(struct partition_append *append);
 static void produce_finish(struct io_scatter *scatter);
 static void produce_answer(struct produce *produce);
@@ -223,6 +226,7 @@ static void produce_admit_topic(struct produce *produce, const struct produce_re
         part->topic = data->name;
         part->topic_id = data->topic_id;
         part->append.done = produce_appended;
+        part->append.name_client = produce_name_client;
         part->append.records = (uint8_t *)(uintptr_t)wanted->records.data.data; /* the frame is ours to write */
         part->append.length = wanted->records.data.length;
         part->append.acks = produce->message.acks;
@@ -436,6 +440,11 @@ static void produce_slice_run(struct io_call *call)
     produce_slice_release(slice);
 }
 
+static struct client_name produce_name_client(const struct partition_append *append)
+{
+    return request_client_name(CONTAINER_OF(append, const struct produce_part, append)->slice->produce->request);
+}
+
 static void produce_appended(struct partition_append *append)
 {
     produce_part_done(CONTAINER_OF(append, struct produce_part, append));
@@ -493,6 +502,10 @@ static void produce_note_refusal(struct produce *produce, struct refusals *refus
     refusal->reason = slice_from_string(why);
     refusal->what = refusal_topic(produce->request, produce->request->shard->image, part->topic_id, part->topic);
     refusal->partition = part->index;
+    if (part->append.lacks_memory)
+        refusal->setting = "ringmain.memory.bytes";
+    else if (refusal->error == KAFKA_ERROR_THROTTLING_QUOTA_EXCEEDED)
+        refusal->setting = PRODUCER_BUDGET_SETTING;
     /* This is how a producer is told that the transaction coordinator has moved or is loading. */
     refusal->is_transient = part->unverified && refusal->error == KAFKA_ERROR_NOT_ENOUGH_REPLICAS;
 }
@@ -521,6 +534,9 @@ static void produce_count(struct produce *produce)
     metrics_add(metrics, METRIC_PRODUCE_PARTS, (uint64_t)produce->part_count);
     for (int32_t i = 0; i < produce->part_count; i++) {
         const struct partition_append *append = &produce->parts[i].append;
+        if (UNLIKELY(append->lacks_memory)) /* Kafka has no code for this, and every client retries that one */
+            produce_refuse(&produce->parts[i], KAFKA_ERROR_REQUEST_TIMED_OUT,
+                           "The broker has no memory left for the batch.");
         metrics_error(metrics, API_PRODUCE, append->error, 1);
         produce_count_refused(metrics, append);
         if (append->error != KAFKA_ERROR_NONE)

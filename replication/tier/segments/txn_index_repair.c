@@ -5,6 +5,7 @@
 #include "core/log/log_export.h"
 #include "core/log/log_sealed.h"
 #include "core/partition/local_start.h"
+#include "core/producers/producer_trim.h"
 #include "replication/tier/segments/internal.h"
 
 enum { REPAIR_ARENA_BYTES = 1 << 30, REPAIR_RETRY_MS = 5000, REPAIR_CORRUPT_PAUSE_MS = 600000 };
@@ -17,6 +18,7 @@ struct txn_index_repair {
     struct log_export export;
     struct log_observer observer;
     struct producer_state producers;
+    size_t producer_limit;
     enum err replay_err;
     struct arena arena;
 };
@@ -47,6 +49,7 @@ void txn_index_repair_visit(struct tier_worker *worker, struct partition *partit
     *repair = (struct txn_index_repair){.worker = worker,
                                         .key = {partition->topic_id, partition->index},
                                         .log = log,
+                                        .producer_limit = producer_budget_copy_limit(partition),
                                         .observer.batch = txn_index_repair_replay};
     arena_init(&repair->arena, mem, REPAIR_ARENA_BYTES);
     producer_state_init(&repair->producers, mem);
@@ -77,6 +80,7 @@ static bool txn_index_repair_replay(struct log_observer *observer, const struct 
 {
     struct txn_index_repair *repair = CONTAINER_OF(observer, struct txn_index_repair, observer);
     bool is_aborted = false;
+    producer_state_keep_at_most(&repair->producers, &repair->producer_limit);
     if (repair->replay_err == ERR_OK)
         repair->replay_err = producer_txn_replay(&repair->producers, header, bytes, io_wall_ms(repair->worker->io),
                                                  &is_aborted, aborted);

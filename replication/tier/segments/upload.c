@@ -10,6 +10,7 @@
 #include "core/log/log_export.h"
 #include "core/log/log_sealed.h"
 #include "core/log/log_tiered.h"
+#include "core/producers/producer_trim.h"
 #include "io/base/backoff.h"
 #include "replication/tier/segments/internal.h"
 
@@ -51,6 +52,7 @@ struct upload {
     struct log_export export;
     struct log_observer observer;
     struct producer_state producers;
+    size_t producer_limit;
     int64_t replay_from;
     enum err replay_err;
 
@@ -162,6 +164,7 @@ static bool upload_replay(struct log_observer *observer, const struct batch_head
     if (header->producer_id == BATCH_NO_PRODUCER_ID || batch_last_offset(header) < upload->replay_from ||
         upload->replay_err != ERR_OK)
         return false;
+    producer_state_keep_at_most(&upload->producers, &upload->producer_limit);
     upload->replay_err = producer_txn_replay(&upload->producers, header, bytes, io_wall_ms(upload->owner->worker->io),
                                              &is_aborted, aborted);
     if (header->attributes & BATCH_CONTROL)
@@ -182,6 +185,7 @@ static enum err upload_start(struct tier_partition *owner, struct partition *par
         .retry.fire = upload_retry,
         .export = {.done = upload_read_done, .observer = &upload->observer, .arena = &upload->arena},
         .observer.batch = upload_replay,
+        .producer_limit = producer_budget_copy_limit(partition),
         .replay_from = owner->producers.offset,
         .write = {.done = upload_write_done, .record = &upload->record},
         .request = {.done = upload_put_done, .priority = S3_PRIORITY_UPLOAD, .retry_ms = UPLOAD_RETRY_MS}};

@@ -1,0 +1,273 @@
+#include "core/partition/producer_budget.h"
+
+#include "core/partition/internal.h"
+#include "core/producers/producer_trim.h"
+#include "core/wire/error.h"
+#include "io/base/duration.h"
+#include "io/reactor/diag.h"
+
+#include <stdio.h>
+
+enum {
+    BUDGET_BYTES_PER_ID = 768, /* of the data shards' three quarters of the memory; an id takes about 230 */
+    BUDGET_FEW_IDS = 16,       /* a partition with no more neither refuses nor forgets any */
+    BUDGET_FLOOD_MIN = 64,     /* fewer new ids of one client are never a flood */
+    BUDGET_STUCK_MIN = 65536,  /* with fewer ids, a trim that finds nothing is cheap enough to repeat */
+    BUDGET_HALF_LIFE_MS = 60000,
+};
+
+#define BUDGET_PARTITION_OF(link) CONTAINER_OF(link, struct partition, _producer_budget.link)
+
+static int64_t producer_budget_limit(const struct partition_context *context)
+{
+    int64_t limit = context->config->ringmain_producer_ids_max;
+    return limit > 0 ? limit : (int64_t)(context->mem->limit / BUDGET_BYTES_PER_ID);
+}
+
+static int64_t producer_budget_share(const struct partition_context *context)
+{
+    return producer_budget_limit(context) / context->data_shards;
+}
+
+/* ---- counting and forgetting ------------------------------------------------------------------------------------- */
+
+static void producer_budget_count(struct partition_context *context)
+{
+    struct producer_budget *budget = &context->producer_budget;
+    int64_t count = 0;
+    LIST_EACH(link, &budget->partitions)
+    count += (int64_t)producer_state_count(&BUDGET_PARTITION_OF(link)->producers);
+    int64_t change = count - budget->count;
+    budget->node_count =
+        atomic_fetch_add_explicit(&context->limits->producer_ids, change, memory_order_relaxed) + change;
+    budget->count = count;
+    budget->added_count = 0;
+}
+
+/* A partition with many long-lived producers must not pay for a flood that is spread over others. So only short-lived
+ * ids count, if they are enough. Returns the greatest weight. */
+static size_t producer_budget_weigh(struct producer_budget *budget, size_t excess)
+{
+    size_t short_lived = 0, greatest = 0;
+    LIST_EACH(link, &budget->partitions)
+    {
+        struct partition *partition = BUDGET_PARTITION_OF(link);
+        partition->_producer_budget.weight = producer_state_count_short_lived(&partition->producers);
+        short_lived += partition->_producer_budget.weight;
+    }
+    LIST_EACH(link, &budget->partitions)
+    {
+        struct partition *partition = BUDGET_PARTITION_OF(link);
+        if (short_lived < excess)
+            partition->_producer_budget.weight = producer_state_count(&partition->producers);
+        greatest = size_max(greatest, partition->_producer_budget.weight);
+    }
+    return greatest;
+}
+
+/* The highest level for which the weights above it add up to `excess`. */
+static size_t producer_budget_level(struct producer_budget *budget, size_t excess)
+{
+    size_t low = BUDGET_FEW_IDS, high = producer_budget_weigh(budget, excess);
+    while (low < high) {
+        size_t level = (low + high + 1) / 2, above = 0;
+        LIST_EACH(link, &budget->partitions)
+        above += size_max(BUDGET_PARTITION_OF(link)->_producer_budget.weight, level) - level;
+        if (above >= excess)
+            low = level;
+        else
+            high = level - 1;
+    }
+    return low;
+}
+
+static void producer_budget_forget(struct partition_context *context, size_t excess)
+{
+    size_t level = producer_budget_level(&context->producer_budget, excess), total = 0, most = 0;
+    const struct partition *largest = NULL;
+    LIST_EACH(link, &context->producer_budget.partitions)
+    {
+        struct partition *partition = BUDGET_PARTITION_OF(link);
+        if (partition->_producer_budget.weight <= level)
+            continue;
+        size_t forgotten = producer_state_trim(&partition->producers, partition->_producer_budget.weight - level,
+                                               partition_unwritten_offset(partition));
+        total += forgotten;
+        largest = forgotten > most ? partition : largest;
+        most = size_max(most, forgotten);
+    }
+    if (largest == NULL)
+        return;
+    metrics_add(context->metrics, METRIC_PRODUCER_IDS_FORGOTTEN, total);
+    DIAG(context->io, DIAG_WARN, "forgetting short-lived producer ids because the broker holds too many",
+         "setting=" PRODUCER_BUDGET_SETTING " value=%lld forgotten=%zu topic=%s partition=%d role=%s",
+         (long long)producer_budget_limit(context), total, largest->topic, largest->index,
+         largest->leads ? "leader" : "follower");
+}
+
+/* Each shard that is above its share goes down to it at most, so the sum ends within the limit. A trim visits all of
+ * the shard's ids, so it takes an eighth of them at least. */
+void producer_budget_enforce(struct partition_context *context)
+{
+    struct producer_budget *budget = &context->producer_budget;
+    producer_budget_count(context);
+    int64_t above_limit = budget->node_count - producer_budget_limit(context);
+    int64_t above_share = budget->count - producer_budget_share(context);
+    if (above_limit <= 0 || above_share <= 0 || budget->count == budget->stuck_count)
+        return;
+    int64_t excess = above_limit < above_share ? above_limit : above_share;
+    int64_t before = budget->count;
+    producer_budget_forget(context, (size_t)(excess + (before - excess) / 8));
+    producer_budget_count(context);
+    budget->stuck_count = budget->count == before && budget->count > BUDGET_STUCK_MIN ? before : 0;
+}
+
+/* A shard that cannot forget, because its transactions are open, must not try it more often as it grows. */
+static bool producer_budget_is_due(const struct partition_context *context)
+{
+    const struct producer_budget *budget = &context->producer_budget;
+    return budget->added_count > producer_budget_share(context) / 32 && budget->added_count > budget->count / 64;
+}
+
+void producer_budget_add(struct partition *partition, size_t count)
+{
+    partition->_context->producer_budget.added_count += (int64_t)count;
+    if (producer_budget_is_due(partition->_context))
+        producer_budget_enforce(partition->_context);
+}
+
+size_t producer_budget_copy_limit(const struct partition *partition)
+{
+    enum { SPARE_IDS = 1024 };
+    return partition->producers.entries.count / 3 * 4 + SPARE_IDS;
+}
+
+/* ---- a leader's new producers ------------------------------------------------------------------------------------ */
+
+static void producer_sources_halve(struct producer_budget *budget, int64_t now_ns)
+{
+    int64_t halvings = (now_ns - budget->halved_ns) / (BUDGET_HALF_LIFE_MS * NS_PER_MS);
+    if (halvings == 0)
+        return;
+    budget->halved_ns = now_ns;
+    for (int i = 0; i < PRODUCER_SOURCES; i++) {
+        budget->clients[i].count = halvings < 32 ? budget->clients[i].count >> halvings : 0;
+        budget->connections[i].count = halvings < 32 ? budget->connections[i].count >> halvings : 0;
+        budget->hosts[i].count = halvings < 32 ? budget->hosts[i].count >> halvings : 0;
+    }
+}
+
+/* NULL: another source has the slot. */
+static struct producer_source *producer_source_find(struct producer_source *sources, uint64_t key)
+{
+    struct producer_source *source = &sources[key % PRODUCER_SOURCES];
+    return source->key == key && source->count > 0 ? source : NULL;
+}
+
+/* Returns its count, or 0 if it has no slot. */
+static uint32_t producer_source_add(struct producer_source *sources, uint64_t key, int64_t producer_id)
+{
+    struct producer_source *source = &sources[key % PRODUCER_SOURCES];
+    if (source->count == 0)
+        *source = (struct producer_source){.key = key, .last_id = BATCH_NO_PRODUCER_ID};
+    if (source->key != key) {
+        source->count--;
+        return 0;
+    }
+    source->count += source->last_id != producer_id && source->count < UINT32_MAX;
+    source->last_id = producer_id;
+    return source->count;
+}
+
+static uint64_t producer_host_key(const struct partition *partition, struct client_name name)
+{
+    uint64_t key = hash_bytes(&partition->topic_id, sizeof partition->topic_id, 0);
+    key = hash_bytes(name.address->bytes, sizeof name.address->bytes, key);
+    return hash_bytes(name.user.data, name.user.length, key);
+}
+
+/* With the half-life, a client can add an eighth of the limit in a minute. */
+static bool producer_budget_is_flood(const struct partition *partition, uint32_t count)
+{
+    const struct partition_context *context = partition->_context;
+    return count >= BUDGET_FLOOD_MIN && count >= producer_budget_share(context) / 4 &&
+           context->producer_budget.node_count > producer_budget_limit(context) / 2 &&
+           partition->producers.entries.count > BUDGET_FEW_IDS;
+}
+
+static bool producer_budget_refuses_transaction(const struct partition *partition, const struct batch_header *header)
+{
+    const struct partition_context *context = partition->_context;
+    return (header->attributes & BATCH_TRANSACTIONAL) && partition->producers.entries.count > BUDGET_FEW_IDS &&
+           context->producer_budget.count / 2 > producer_budget_share(context) &&
+           context->producer_budget.node_count / 2 > producer_budget_limit(context);
+}
+
+static void producer_budget_log(const struct partition *partition, struct client_name name, const char *what,
+                                const char *action)
+{
+    char text[320];
+    snprintf(text, sizeof text, "%s in topic %s", action, partition->topic);
+    struct client_limit limit = {.what = what,
+                                 .setting = PRODUCER_BUDGET_SETTING,
+                                 .value = producer_budget_limit(partition->_context),
+                                 .action = text};
+    client_limit_log(partition->_context->io, &limit, name);
+}
+
+/* source: the client id or the connection, whichever has created more ids; NULL: neither has any. */
+static int16_t producer_budget_check(struct partition *partition, struct partition_append *append,
+                                     struct producer_source *source)
+{
+    if (!(source != NULL && producer_budget_is_flood(partition, source->count)) &&
+        !producer_budget_refuses_transaction(partition, &append->header)) {
+        /* The batches behind a refused one must not get in before it. Other clients may still begin anywhere. */
+        bool may_have_gap = source != NULL && source->was_refused && append->header.base_sequence > 0;
+        return may_have_gap ? KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER : KAFKA_ERROR_NONE;
+    }
+    if (source != NULL)
+        source->was_refused = true;
+    append->error_message = "The broker holds too many producer ids (" PRODUCER_BUDGET_SETTING "), and this client "
+                            "keeps creating new ones. Reuse producers instead of creating one for each record.";
+    metrics_add(partition->_context->metrics, METRIC_PRODUCER_IDS_REFUSED, 1);
+    producer_budget_log(partition, append->name_client(append), "new producer ids of one client",
+                        "refused a new producer id");
+    return KAFKA_ERROR_THROTTLING_QUOTA_EXCEEDED;
+}
+
+int16_t producer_budget_admit(struct partition *partition, struct partition_append *append,
+                              struct producer_entry *entry)
+{
+    struct partition_context *context = partition->_context;
+    struct producer_budget *budget = &context->producer_budget;
+    if (append->name_client == NULL) {
+        producer_budget_add(partition, 1);
+        return KAFKA_ERROR_NONE;
+    }
+    struct client_name name = append->name_client(append);
+    uint64_t host_key = producer_host_key(partition, name);
+    uint64_t client_key = hash_bytes(name.client_id.data, name.client_id.length, host_key);
+    uint64_t connection_key = hash_u64(name.address->port, host_key);
+    producer_sources_halve(budget, io_recent_ns(context->io));
+    struct producer_source *source = producer_source_find(budget->clients, client_key);
+    struct producer_source *connection = producer_source_find(budget->connections, connection_key);
+    if (source == NULL || (connection != NULL && connection->count > source->count))
+        source = connection;
+    int16_t error = producer_budget_check(partition, append, source);
+    if (error != KAFKA_ERROR_NONE) {
+        producer_remove(&partition->producers, entry);
+        return error;
+    }
+    uint32_t of_client = producer_source_add(budget->clients, client_key, entry->id);
+    uint32_t of_connection = producer_source_add(budget->connections, connection_key, entry->id);
+    uint32_t of_host = producer_source_add(budget->hosts, host_key, entry->id);
+    entry->crowd = (uint8_t)(producer_crowd_bits(partition->producers.entries.count) + producer_crowd_bits(of_host) +
+                             producer_crowd_bits(size_max(of_client, of_connection)));
+    size_t before = producer_state_count(&partition->producers);
+    producer_budget_add(partition, 1);
+    /* A flood with changing client ids and connections is not refused. The batch that causes a trim is almost always
+     * one of its own. */
+    if (producer_state_count(&partition->producers) < before && of_host >= BUDGET_FLOOD_MIN)
+        producer_budget_log(partition, name, "producer ids", "forgot short-lived producer ids");
+    return KAFKA_ERROR_NONE;
+}

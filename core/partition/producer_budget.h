@@ -1,0 +1,53 @@
+/* core/partition/producer_budget.h -- keeps the producer ids of a broker within ringmain.producer.ids.max.
+ *
+ *   below half of the limit   every new id is accepted
+ *   above half                a leader refuses the new ids of a client that has recently created many
+ *   above the limit           shards with more than an equal share forget ids in their largest partitions, on leaders,
+ *                             on followers and during recovery (core/producers/producer_trim.h)
+ *   above twice the limit     that is possible only with open transactions, so their partitions refuse further ones
+ *
+ * Only a batch with a new producer id gets here. A shard counts its ids whenever it has added a thirty-second of its
+ * share, and every five seconds.
+ *
+ * Threads: the shard of the context. Shards share only the sum of their counts.
+ * Memory:  embedded in the context. docs/decisions/producer-ids.md gives the reasons.
+ */
+#ifndef RINGMAIN_CORE_PARTITION_PRODUCER_BUDGET_H
+#define RINGMAIN_CORE_PARTITION_PRODUCER_BUDGET_H
+
+#include "core/partition/partition.h"
+
+#define PRODUCER_BUDGET_SETTING "ringmain.producer.ids.max"
+
+enum { PRODUCER_SOURCES = 256 };
+
+/* A host (user and address), or one of its client ids or connections, and the ids that it has created in one topic.
+ * Another source with the same slot counts down, and takes the slot at 0. So a count is never too high, and a flood
+ * keeps its slot. */
+struct producer_source {
+    uint64_t key;
+    int64_t last_id; /* one producer that writes to many partitions counts once */
+    uint32_t count;  /* halved every minute */
+    bool was_refused;
+};
+
+struct producer_budget {
+    struct list partitions;    /* all that have producer state, also those that are being opened or moved */
+    int64_t count, node_count; /* of this shard and of all, as last counted */
+    int64_t added_count;       /* since then */
+    int64_t stuck_count;       /* at this count, the last trim found nothing to forget */
+    int64_t halved_ns;
+    struct producer_source clients[PRODUCER_SOURCES], connections[PRODUCER_SOURCES], hosts[PRODUCER_SOURCES];
+};
+
+/* A leader has prepared `entry` for a new producer. NONE, or the error for the client; the entry is then removed. */
+int16_t producer_budget_admit(struct partition *partition, struct partition_append *append,
+                              struct producer_entry *entry) MUST_CHECK;
+/* The partition has gained so many ids that cannot be refused. Any partition of the shard may forget others. */
+void producer_budget_add(struct partition *partition, size_t count);
+/* Counts the shard's ids, and forgets some if there are too many. */
+void producer_budget_enforce(struct partition_context *context);
+/* The most ids that a state needs which is rebuilt from the partition's log. */
+size_t producer_budget_copy_limit(const struct partition *partition);
+
+#endif

@@ -1,0 +1,63 @@
+"""A follower stays within ringmain.producer.ids.max whatever its leader accepts, and still recognizes retries when it leads."""
+
+from __future__ import annotations
+
+import socket
+
+from tests.harness import frames
+from tests.harness.checks import PATIENCE, require, require_equal
+from tests.harness.monitoring import metrics, open_metrics_ports
+from tests.harness.nodes import Cluster, Node, wait_for
+from tests.harness.scenario import Tier, scenario
+
+LIMIT = 500
+SETTING = "ringmain.producer.ids.max"
+
+
+def connect(node: Node) -> socket.socket:
+    return socket.create_connection((node.host, node.port), PATIENCE)
+
+
+def write(connection: socket.socket, producer: int, sequence: int, acks: int = -1) -> int:
+    return frames.produce(connection, "t", [0], frames.batch(producer=(producer, 0, sequence)), acks)[0]
+
+
+def total(node: Node, name: str) -> float:
+    return sum(value for series, value in metrics(node).items() if series.split("{")[0] == name)
+
+
+def flood_and_fail_over(cluster: Cluster) -> list[str]:
+    leader, follower = cluster.brokers
+    open_metrics_ports(cluster)
+    follower.settings[SETTING] = str(LIMIT)
+    cluster.start()
+    cluster.assign("t", [leader.id, follower.id])
+    cluster.wait_for_isr("t", 2)
+    with connect(leader) as connection:
+        require(wait_for(lambda: write(connection, 1, 0) == 0, PATIENCE), "the first batch")
+        for number in range(10 * LIMIT):
+            require_equal("a batch of the flood", write(connection, 10**6 + number, 0, acks=1), 0)
+            if number == 3 * LIMIT:
+                require_equal("a producer that starts late", [write(connection, 2, 0), write(connection, 2, 1)], [0, 0])
+        require_equal("the last batch", write(connection, 3, 0), 0)
+        end = frames.latest(connection, "t", [0])
+    require(0 < total(follower, "ringmain_producer_ids") <= LIMIT * 1.1, "the follower is within its limit")
+    require(total(follower, "ringmain_producer_ids_forgotten_total") >= 8 * LIMIT, "the forgotten ids are counted")
+    require(f"setting={SETTING} value={LIMIT}" in follower.log(), "the follower logs the limit")
+    leader.stop()
+    cluster.wait_for_leader("t", other_than=leader)
+    with connect(follower) as connection:
+        require(wait_for(lambda: write(connection, 1, 0) == 0, PATIENCE), "the retry of the first batch")
+        require_equal("the other retries", [write(connection, 2, 1), write(connection, 3, 0)], [0, 0])
+        require_equal("the log end offset after the retries", frames.latest(connection, "t", [0]), end)
+    return []
+
+
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", start=False)
+def a_follower_forgets_the_producer_ids_of_a_flood(cluster: Cluster) -> list[str]:
+    return flood_and_fail_over(cluster)
+
+
+@scenario(Tier.ALL, nodes="Rc,Ab,Rb", start=False)
+def a_follower_of_apache_kafka_forgets_the_producer_ids_of_a_flood(cluster: Cluster) -> list[str]:
+    return flood_and_fail_over(cluster)
