@@ -190,11 +190,13 @@ enum err controller_alter_client_quotas(struct controller *controller, struct co
             continue;
         if (!is_bad(change->verdict))
             change->verdict = quotas_alter_entity(controller, hosts, change);
-        if (is_bad(change->verdict) || request->validate_only)
+        if (is_bad(change->verdict))
             controller->records.count = kept;
         if (!quotas_add_result(arena, change, response))
             return ERR_NO_MEMORY;
     }
+    if (request->validate_only)
+        controller_withhold_records(controller);
     return ERR_OK;
 }
 

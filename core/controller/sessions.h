@@ -63,7 +63,7 @@ enum err sessions_begin(struct sessions *sessions, const struct image *image, in
 bool sessions_is_alive(const struct sessions *sessions, int32_t id, int64_t now_ms);
 bool sessions_is_cordoned(const struct sessions *sessions, int32_t id);
 int64_t sessions_memory_bytes(const struct sessions *sessions, int32_t id); /* 0: not known */
-int64_t sessions_contact_ms(const struct sessions *sessions, int32_t id); /* -1: never */
+int64_t sessions_contact_ms(const struct sessions *sessions, int32_t id);   /* -1: never */
 /* A broker that is not fenced and has no session is fenced next. */
 void sessions_forget(struct sessions *sessions, int32_t id);
 /* The same for a broker that has failed a probe, and may still be alive. */

@@ -444,7 +444,7 @@ int16_t modern_begin_or_create(struct group_machine *machine, enum group_type ty
         return KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
     if (group != NULL && (group->modern != NULL || group->state != GROUP_EMPTY || type == GROUP_TYPE_SHARE))
         return modern_begin(machine, type, group_id, modern);
-    if (group == NULL && group_may_grow(machine))
+    if (group == NULL && group_may_add(machine))
         group = group_find_or_make(machine, group_id);
     if (group == NULL || !modern_begin_new(group, type) ||
         (is_classic && !modern_put_stored(group, modern_store_classic_tombstone)))

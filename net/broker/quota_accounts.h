@@ -11,7 +11,8 @@
  * Threads: a cache belongs to its shard, the registry to the control shard. Messages start only during a request or the
  * publication of an image, so they are back before a stop has ended the shards.
  * Memory: the handles of a shard take at most QUOTA_CACHE_BYTES, and those of all shards a 32nd of the node's memory,
- * which also bounds the accounts. If the control shard has no memory for an account, the handle keeps counting by itself.
+ * which also bounds the accounts. If the control shard has no memory for an account, the handle keeps counting
+ * by itself.
  */
 #ifndef RINGMAIN_NET_BROKER_QUOTA_ACCOUNTS_H
 #define RINGMAIN_NET_BROKER_QUOTA_ACCOUNTS_H

@@ -9,8 +9,8 @@
  *
  * Invariants: one round at a time; who asks during a round gets the next one's text. Core: control shard.
  * Memory: the control shard's for monitoring (io/base/mem.h); texts are released before scrape_close. Series of topics,
- * groups and quotas that do not fit are omitted and counted. Errors: a request whose text is NULL had no memory even for
- * the node's own metrics. Runs on the simulated machine too.
+ * groups and quotas that do not fit are omitted and counted. Errors: a request whose text is NULL had no memory even
+ * for the node's own metrics. Runs on the simulated machine too.
  */
 #ifndef RINGMAIN_NET_HTTP_SCRAPE_H
 #define RINGMAIN_NET_HTTP_SCRAPE_H

@@ -90,7 +90,7 @@ struct registry_request {
     /* From registry_request_run: */
     enum registry_outcome outcome;
     int status;
-    bool is_full; /* it was refused because the store has no room */
+    bool is_full;                   /* it was refused because the store has no room */
     struct registry_access decided; /* a further right that allowed or denied it, for the audit log */
 
     const struct registry_route *_route;

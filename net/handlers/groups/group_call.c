@@ -47,7 +47,8 @@ static struct client_limit group_size_limit(const struct request *request, const
                                             struct slice group_id)
 {
     const struct broker_config *config = request->shard->image->config;
-    struct client_limit limit = {"members of one group", "group.max.size", config->group_max_size, "refused the member"};
+    struct client_limit limit = {"members of one group", "group.max.size", config->group_max_size,
+                                 "refused the member"};
     if (request->header.api_key == API_SHARE_GROUP_HEARTBEAT) {
         limit.setting = "group.share.max.size";
         limit.value = config->group_share_max_size;

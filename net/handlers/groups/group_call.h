@@ -3,7 +3,8 @@
  *
  * The handler embeds a struct group_request in its state, begins with GROUP_REQUEST_BEGIN (or
  * group_request_init for each of many), and calls the machine between
- * groups_enter and groups_leave, or group_request_leave if it can add something. Core: control shard. Memory: the request's arena, also for the answer. */
+ * groups_enter and groups_leave, or group_request_leave if it can add something.
+ * Core: control shard. Memory: the request's arena, also for the answer. */
 #ifndef RINGMAIN_NET_HANDLERS_GROUPS_GROUP_CALL_H
 #define RINGMAIN_NET_HANDLERS_GROUPS_GROUP_CALL_H
 

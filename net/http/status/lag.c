@@ -279,7 +279,8 @@ bool lag_refresh(struct lag_tracker *tracker, struct lag_waiter *waiter)
     const struct image *image = lag_image(tracker);
     ASSERT(tracker->_waiter == NULL);
     tracker->_round++;
-    tracker->_query_count = share_progress_refresh(&tracker->_shares, tracker->_client->control) ? 1 : 0;
+    tracker->_query_count =
+        share_progress_refresh(&tracker->_shares, tracker->_client->control, &tracker->_memory.mem) ? 1 : 0;
     lag_want_all(tracker, image);
     lag_forget_unwanted(tracker);
     for (int32_t i = 0; i < image->broker_count; i++)

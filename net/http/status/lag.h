@@ -8,8 +8,8 @@
  * All of this happens only when somebody scrapes or looks at the console. core/metrics/offset_times.h explains the
  * estimate of the seconds.
  *
- * Threads: control shard. Memory: 500 bytes for each partition with a committed offset, and at most half of that for
- * monitoring. The lag of further partitions is unknown.
+ * Threads: control shard. Memory: 500 bytes for each partition with a committed offset, and at most half of
+ * the memory for monitoring. The lag of further partitions is unknown.
  * Errors: the lag is unknown while a leader does not respond or memory is short.
  */
 #ifndef RINGMAIN_NET_HTTP_STATUS_LAG_H

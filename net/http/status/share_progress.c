@@ -120,9 +120,8 @@ static struct share_refresh *share_refresh_new(struct mem *mem, const struct sha
     return NULL;
 }
 
-bool share_progress_refresh(struct share_progress *progress, struct control *control)
+bool share_progress_refresh(struct share_progress *progress, struct control *control, struct mem *mem)
 {
-    struct mem *mem = io_mem(control->shard->io);
     struct arena scratch;
     share_progress_forget(progress);
     arena_init(&scratch, mem, ARENA_BYTES);

@@ -4,7 +4,7 @@
  * The share coordinators store that, so a refresh asks them for the summary of each share partition. It replaces the
  * results of the one before it, whose requests may still be on their way; those are freed when the last has returned.
  *
- * Threads: control shard. Memory: io_mem of that shard, 200 bytes for each share partition and refresh.
+ * Threads: control shard. Memory: the mem given, 200 bytes for each share partition and refresh.
  * Errors: a start offset is unknown while its coordinator does not respond. Without memory there are no summaries.
  */
 #ifndef RINGMAIN_NET_HTTP_STATUS_SHARE_PROGRESS_H
@@ -27,7 +27,8 @@ struct share_progress {
     int64_t _request_count; /* of all refreshes */
 };
 
-bool share_progress_refresh(struct share_progress *progress, struct control *control) MUST_CHECK; /* false: no done() */
+/* False: no done() follows. */
+bool share_progress_refresh(struct share_progress *progress, struct control *control, struct mem *mem) MUST_CHECK;
 /* Sorted by group, topic id and partition, and valid until the next refresh. */
 const struct share_summary *share_progress_all(const struct share_progress *progress, int *count);
 const struct share_summary *share_progress_of(const struct share_progress *progress, struct slice group_id, int *count);

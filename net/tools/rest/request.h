@@ -165,7 +165,8 @@ bool rest_fail_call(struct rest_request *request, const struct network_call *cal
 bool rest_fail_reader(struct rest_request *request, const struct reader_failure *failure);
 bool rest_fail_memory(struct rest_request *request);
 /* Fails the request because the gateway has too many of `what`, and logs that with the client's address. */
-bool rest_fail_limit(struct rest_request *request, enum rest_error error, const char *what, const char *flag, int limit);
+bool rest_fail_limit(struct rest_request *request, enum rest_error error, const char *what, const char *flag,
+                     int limit);
 void rest_fail_http(struct rest_request *request); /* with the exchange's problem */
 
 enum rest_error rest_error_of_kafka(int16_t code);

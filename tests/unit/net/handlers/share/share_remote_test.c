@@ -187,7 +187,7 @@ static void start_offsets_are_unknown_until_the_latest_refresh_has_them(void **s
     struct share_progress progress = {.done = progress_done};
     int count;
     for (int i = 0; i < 3; i++) {
-        assert_true(share_progress_refresh(&progress, control()));
+        assert_true(share_progress_refresh(&progress, control(), io_mem(control()->shard->io)));
         pass(100);
     }
     const struct share_summary *summaries = share_progress_of(&progress, SLICE_LITERAL("g"), &count);
