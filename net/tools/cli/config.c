@@ -107,7 +107,7 @@ static bool config_review(struct cli *cli, const struct config_change *change, i
         return false;
     if (may_delete || (loss->is_lowered && change->is_dry_run))
         retention_loss_print(loss);
-    return !may_delete || change->is_dry_run || change->is_confirmed || confirm_ask(cli, "Apply the change?");
+    return !may_delete || change->is_dry_run || change->is_confirmed || confirm_prompt(cli, "Apply the change?");
 }
 
 static void config_print_change(const struct cli *cli, const struct config_change *change,

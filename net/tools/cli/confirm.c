@@ -2,7 +2,7 @@
 
 #include <strings.h>
 
-bool confirm_ask(const struct cli *cli, const char *question)
+bool confirm_prompt(const struct cli *cli, const char *text)
 {
     char line[64];
     const char *why;
@@ -10,7 +10,7 @@ bool confirm_ask(const struct cli *cli, const char *question)
     if (cli->json || !console_input_is_terminal() || !console_is_terminal())
         return true;
     fflush(stdout);
-    fprintf(stderr, "%s [y/N] ", question);
+    fprintf(stderr, "%s [y/N] ", text);
     if (!console_read(stdin, line, sizeof line - 1, &length, &why)) /* a terminal returns one line per read */
         return cli_error("No answer: %s. Nothing was changed.", why);
     line[length] = '\0';

@@ -13,6 +13,6 @@
 
 /* Asks if standard input and standard error are terminals and --json was not given, and otherwise returns true.
  * False: the answer was not yes, and "Nothing was changed." has been printed. */
-bool confirm_ask(const struct cli *cli, const char *question);
+bool confirm_prompt(const struct cli *cli, const char *text);
 
 #endif

@@ -176,7 +176,7 @@ static bool group_confirm(const struct group_choices *choices)
     char prompt[80];
     snprintf(prompt, sizeof prompt, "Delete %d group%s and the offsets? --dry-run lists them.", choices->count,
              choices->count == 1 ? "" : "s");
-    return choices->selection->is_confirmed || choices->count == 0 || confirm_ask(choices->cli, prompt);
+    return choices->selection->is_confirmed || choices->count == 0 || confirm_prompt(choices->cli, prompt);
 }
 
 bool group_delete_selected(struct cli *cli, const struct group_selection *selection)
