@@ -2,6 +2,7 @@
  * retention and producer id expiration. */
 #include "core/log/log_tiered.h"
 #include "core/partition/follower/follow.h"
+#include "core/partition/retention_log.h"
 #include "core/partition/shard_map.h"
 #include "core/shard/internal.h"
 #include "io/base/interval.h"
@@ -455,7 +456,11 @@ static void hurry_checkpoint(struct shard_data *data, struct io_timer *timer, in
 
 static void shard_data_retain(struct partition *partition, int64_t now_ms)
 {
-    if (log_retain(partition->log, now_ms, partition->high_watermark) > 0) {
+    struct log_retention result;
+    log_apply_retention(partition->log, now_ms, partition->high_watermark, &result);
+    retention_log_deleted(partition, "local", &result);
+    retention_log_kept(partition, &result, now_ms);
+    if (result.segment_count > 0) {
         partition_moved(partition);
         partition_take_role(partition); /* a follower tells its leader where it begins */
     }

@@ -146,6 +146,12 @@ static int change_log_compare_resources(const struct image_resource *a, const st
     return a->type != b->type ? a->type - b->type : strcmp(a->name, b->name);
 }
 
+/* The controller keeps state of its own in broker resources whose name is no node's id. */
+static bool change_log_is_internal(const struct image_resource *resource)
+{
+    return resource->type == CONFIG_RESOURCE_BROKER && resource->name[strspn(resource->name, "0123456789")] != '\0';
+}
+
 static void change_log_resources(const struct change_log *log, const struct image *before, const struct image *after)
 {
     for (int32_t i = 0, k = 0; i < before->resource_count || k < after->resource_count;) {
@@ -156,7 +162,9 @@ static void change_log_resources(const struct change_log *log, const struct imag
         struct image_resource empty = order <= 0 ? before->resources[i] : after->resources[k];
         empty.settings.count = 0;
         const struct image_resource *old = order <= 0 ? &before->resources[i++] : &empty;
-        change_log_settings(log, old, order >= 0 ? &after->resources[k++] : &empty);
+        const struct image_resource *new = order >= 0 ? &after->resources[k++] : &empty;
+        if (!change_log_is_internal(new))
+            change_log_settings(log, old, new);
     }
 }
 

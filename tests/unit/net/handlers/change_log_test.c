@@ -149,6 +149,33 @@ static void deleted_records_are_logged_with_their_offsets_and_the_client(void **
     assert_one_line("topic=t partition=0 from=0 to=2", CLIENT);
 }
 
+static void produce_at(const struct topic *topic, int64_t ahead_ms)
+{
+    uint8_t bytes[256];
+    struct batch_builder builder;
+    struct batch_header header = {.producer_id = BATCH_NO_PRODUCER_ID, .producer_epoch = -1, .base_sequence = -1};
+    batch_builder_init(&builder, bytes, sizeof bytes);
+    assert_true(batch_builder_add(&builder, io_wall_ms(handler.client.io) + ahead_ms, SLICE_NULL, SLICE_LITERAL("v"),
+                                  SLICE_NULL, 0));
+    assert_int_equal(handler_produce(topic, 0, batch_builder_finish(&builder, &header), -1)->error_code, 0);
+}
+
+static void retention_names_its_setting_and_a_timestamp_that_stops_it(void **state)
+{
+    struct topic old = handler_topic("old", 1, "retention.ms=1000"), big = handler_topic("big", 1, "retention.bytes=0");
+    struct topic future = handler_topic("future", 1, "retention.ms=1000"), skewed = handler_topic("skewed", 1, NULL);
+    produce_at(&old, 0);
+    produce_at(&big, 0);
+    produce_at(&future, 3000000);
+    produce_at(&skewed, 3000000);
+    forget_lines();
+    client_pause(&handler.client, 700000);
+    assert_one_line("topic=old partition=0 from=0 to=1 segments=1", "cause=retention.ms retention.ms=1000");
+    assert_one_line("topic=big partition=0 from=0 to=1 segments=1", "cause=retention.bytes");
+    assert_one_line("a timestamp in the future", "");
+    assert_one_line("level=warn", "topic=future partition=0 segment=0");
+}
+
 static void assert_level(enum diag_level level, const char *name)
 {
     struct describe_configs_request_describe_configs_resource logger = {.resource_type = CONFIG_RESOURCE_BROKER_LOGGER,
@@ -211,6 +238,7 @@ int main(void)
         HANDLER_TEST(a_quota_is_logged_with_both_values),
         HANDLER_TEST(each_of_many_deleted_topics_is_logged),
         HANDLER_TEST(deleted_records_are_logged_with_their_offsets_and_the_client),
+        HANDLER_TEST(retention_names_its_setting_and_a_timestamp_that_stops_it),
         HANDLER_TEST(the_log_level_follows_the_setting_and_the_root_logger),
         HANDLER_TEST(a_request_may_change_a_logger_and_a_topic),
     };

@@ -19,6 +19,7 @@ enum { OF_TOPIC = 2, OF_BROKER = 4, SETTLE_MS = 8000, SETTINGS_MAX = 8 };
 #define TIERING_TEST(test) cmocka_unit_test_setup_teardown(test, fixture_open, handler_close)
 
 static struct topic topic;
+static void (*fixture_listener)(const struct sim *sim, int node, const char *line, size_t length); /* optional */
 
 static inline void fixture_print(const struct sim *sim, int node, const char *line, size_t length)
 {
@@ -37,7 +38,7 @@ static inline int fixture_open(void **state)
                                            "transaction.state.log.num.partitions=1",
                                            "ringmain.journal.bytes=0",
                                            "ringmain.tier.abandoned.upload.ms=1200000"};
-    sim_broker_print = getenv("RINGMAIN_TEST") != NULL ? fixture_print : NULL;
+    sim_broker_print = fixture_listener == NULL && getenv("RINGMAIN_TEST") != NULL ? fixture_print : fixture_listener;
     sim_broker_open(&handler.host, 1, settings, COUNT_OF(settings));
     handler_connect();
     arena_init(&handler.arena, test_mem(), 64 << 20);

@@ -1,0 +1,102 @@
+"""What the nodes' logs say about changes and rebalances, the dynamic log level, and the commands that end transactions."""
+
+from __future__ import annotations
+
+import signal
+import socket
+
+from tests.harness import frames, wire
+from tests.harness.checks import difference, must, wait_until
+from tests.harness.monitoring import PATIENCE_S, SMALL
+from tests.harness.nodes import Cluster, Node, wait_for
+from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.secure import secure
+
+
+def missing(node: Node, *parts: str) -> list[str]:
+    """A problem unless one line of the node's log has all the parts."""
+    is_logged = wait_for(lambda: any(all(part in line for part in parts) for line in node.log().splitlines()), PATIENCE_S)
+    return [] if is_logged else [f"node {node.id} has no line with {parts}"]
+
+
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", start=False)
+def forwarded_changes_name_their_user(cluster: Cluster) -> list[str]:
+    security = secure(cluster, "SASL_PLAINTEXT/PLAIN", "PLAINTEXT")
+    cluster.start()
+    controller, broker, other = cluster.nodes
+    cluster.create("orders", replicas=2)
+    must(cluster, "config", "alter", "topic", "orders", "--set", "retention.ms=168")
+    must(cluster, "topic", "delete", "orders")
+    setting = 'resource=topic name=orders key=retention.ms old=default new="168"'
+    problems = missing(controller, setting, 'user="admin"') + missing(controller, "a topic was deleted", 'user="admin"')
+    problems += missing(broker, setting, "cause=metadata") + missing(broker, "a topic was deleted", "topic=orders")
+    problems += difference("the controller's lines about the setting", controller.log().count(setting), 1)
+
+    must(cluster, "config", "alter", "broker", str(broker.id), "--set", "ringmain.log.level=error")
+    problems += missing(broker, 'key=ringmain.log.level old=default new="error"')
+    cluster.create("later", replicas=2)
+    problems += missing(other, "a topic was created", "topic=later")
+    problems += difference("a broker at level error logs a new topic", "topic=later" in broker.log(), False)
+
+    other.settings |= {"ringmain.log.level": "debug", "num.partitions": "7", "ssl.key.password": "swordfish"}
+    other.write_properties()
+    other.signal(signal.SIGHUP)
+    problems += missing(other, 'resource=file key=ringmain.log.level old="info" new="debug" cause=SIGHUP')
+    problems += missing(other, "resource=file key=num.partitions", 'new="7"') + missing(other, "key=ssl.key.password", "new=hidden")
+    return problems + security.leaks() + difference("the password is logged", "swordfish" in other.log(), False)
+
+
+@scenario(Tier.ALL, needs=[Need.KAFKA], nodes="Rc,Rb,Rb")
+def kafka_configs_sets_the_root_logger(cluster: Cluster) -> list[str]:
+    def configs(node: int, *words: str) -> str:
+        return cluster.kafka("ConfigCommand", "--broker-logger", str(node), *words).stdout
+
+    configs(2, "--alter", "--add-config", "root=DEBUG")
+    problems = difference("the changed broker", "root=DEBUG" in configs(2, "--describe"), True)
+    problems += difference("the other broker", "root=INFO" in configs(3, "--describe"), True)
+    return problems + missing(cluster.node(2), "resource=broker-logger", 'old="info" new="debug"', "adminclient")
+
+
+@scenario(Tier.CI, needs=[Need.KAFKA], settings={**SMALL, "transaction.partition.verification.enable": "false"})
+def transactions_are_found_in_all_topics_and_terminated(cluster: Cluster) -> list[str]:
+    def write(topic: str, partition: int, producer: int, epoch: int) -> None:
+        def is_written() -> bool:
+            leader = cluster.wait_for_leader(topic, partition)
+            with socket.create_connection((leader.host, leader.port), PATIENCE_S) as connection:
+                return frames.produce(connection, topic, [partition], frames.batch(b"v", (producer, epoch, 0), 0x10), -1, "job") == [0]
+
+        wait_until(is_written, "a transactional batch is written")
+
+    def call(api: str, body: wire.Fields, version: int) -> wire.Fields:
+        responses: list[wire.Fields] = []
+
+        def is_accepted() -> bool:
+            cluster.run("txn", "describe", "job")  # creates the coordinator's topic
+            for node in cluster.brokers:
+                responses.append(wire.call((node.host, node.port), api, body, version))
+                if responses[-1]["ErrorCode"] == 0:
+                    return True
+            return False
+
+        wait_until(is_accepted, f"{api} succeeds")
+        return responses[-1]
+
+    def hanging() -> list[tuple[str, int, int]]:
+        return sorted((one["topic"], one["partition"], one["producer_id"]) for one in cluster.query("txn", "find-hanging"))
+
+    for topic in ("a", "b"):
+        cluster.create(topic, partitions=4)
+    job = call("InitProducerId", {"TransactionalId": "job", "TransactionTimeoutMs": 600000}, 4)
+    names = {"V3AndBelowTransactionalId": "job", "V3AndBelowProducerId": job["ProducerId"], "V3AndBelowProducerEpoch": job["ProducerEpoch"]}
+    call("AddPartitionsToTxn", names | {"V3AndBelowTopics": [{"Name": "a", "Partitions": [0]}]}, 3)
+    write("a", 0, job["ProducerId"], job["ProducerEpoch"])
+    write("a", 3, 4711, 0)
+    write("b", 2, 4712, 0)
+    problems = difference("hanging transactions", hanging(), [("a", 3, 4711), ("b", 2, 4712)])
+    problems += difference("the terminated transaction", cluster.query("txn", "terminate", "job")[0]["previous_state"], "Ongoing")
+    after = cluster.query("txn", "describe", "job")[0]
+    problems += difference("it is over and fenced", (after["running_ms"], after["producer_epoch"] > job["ProducerEpoch"]), (None, True))
+    problems += difference("a mistyped id fails", cluster.run("txn", "terminate", "jbo").returncode, 1)
+    problems += difference("the ids", [one["id"] for one in cluster.query("txn", "list")], ["job"])
+    must(cluster, "txn", "abort-hanging", "b")
+    return problems + difference("what still hangs", hanging(), [("a", 3, 4711)])
