@@ -1,4 +1,4 @@
-/* core/clients/client_name.h -- how a log line names a client, and the line that says that a client has reached a limit.
+/* core/clients/client_name.h -- how a log line names a client, and the line for a limit that it has reached.
  *
  *   level=warn msg="a limit was reached" limit="connections of one address" setting=max.connections.per.ip value=100
  *       action="refused the connection" peer=10.1.2.3 port=51312 client="app-7" user="alice"

@@ -8,8 +8,8 @@
  *
  * A connection holds its client's entry, so counting a request needs no look-up.
  *
- * Invariants: there is at most one entry for each open connection, and twice CLIENT_TABLE_CLOSED_MAX others. No count of
- * the last minute is lost when an entry is removed.
+ * Invariants: there is at most one entry for each open connection, and twice CLIENT_TABLE_CLOSED_MAX others. No
+ * count of the last minute is lost when an entry is removed.
  * Threads: one shard. Memory: `mem`. Errors: without memory the oldest closed entry is reused, or else the client is
  * counted with all other clients.
  */

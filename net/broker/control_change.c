@@ -1,5 +1,6 @@
 #include "net/broker/control_change.h"
 
+#include "core/wire/messages.h"
 #include "net/broker/control.h"
 #include "net/broker/forward.h"
 #include "net/conn/request_client.h"
@@ -62,6 +63,29 @@ static void control_change_refuse(struct control_change *change, struct slice wh
         request_close(change->request);
 }
 
+/* For the table of clients: the partitions that a request asks for and that do not exist yet. */
+static uint32_t control_change_count_partitions(const struct request *request, const void *asked)
+{
+    enum { COUNT_MAX = 10000 }; /* one mistyped number must not outweigh a flood */
+    const struct image *image = request->shard->image;
+    const struct create_topics_request *creation = asked;
+    const struct create_partitions_request *growth = asked;
+    int64_t count = 0;
+    for (int32_t i = 0; request->header.api_key == API_CREATE_TOPICS && i < creation->topics.count; i++) {
+        const struct create_topics_request_creatable_topic *topic = &creation->topics.items[i];
+        if (!creation->validate_only && image_topic_by_name(image, topic->name) == NULL)
+            count += topic->num_partitions > 0      ? topic->num_partitions
+                     : topic->assignments.count > 0 ? topic->assignments.count
+                                                    : image->config->num_partitions;
+    }
+    for (int32_t i = 0; request->header.api_key == API_CREATE_PARTITIONS && i < growth->topics.count; i++) {
+        const struct image_topic *topic = image_topic_by_name(image, growth->topics.items[i].name);
+        if (!growth->validate_only && topic != NULL && growth->topics.items[i].count > topic->partition_count)
+            count += growth->topics.items[i].count - topic->partition_count;
+    }
+    return count < COUNT_MAX ? (uint32_t)count : COUNT_MAX;
+}
+
 /* NULL: the request has been finished. */
 static struct control_change *control_change_new(struct request *request, const struct controller_api *api)
 {
@@ -76,6 +100,7 @@ static struct control_change *control_change_new(struct request *request, const 
     }
     if (!request_decode(request, asked))
         return NULL;
+    request->created_count = control_change_count_partitions(request, asked);
     *change = (struct control_change){.request = request,
                                       .call = {.done = control_change_done,
                                                .api = api,

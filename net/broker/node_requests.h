@@ -1,8 +1,8 @@
 /* net/broker/node_requests.h -- recognizes the requests of other nodes, Apache Kafka's and Ringmain's.
  *
- * The protocol does not mark them. They come through the inter-broker listener or a controller listener, have one of the
- * client ids that nodes use, and their principal has ClusterAction. Without an authorizer a client can imitate that, so
- * the result is only used to mark rows of the table of clients.
+ * The protocol does not mark them. They come through the inter-broker listener or a controller listener, have one of
+ * the client ids that nodes use, and their principal has ClusterAction. Without an authorizer a client can imitate
+ * that, so the result is only used to mark rows of the table of clients.
  *
  * Threads: the request's shard. Memory: none.
  */

@@ -1,4 +1,4 @@
-/* net/handlers/cluster/disconnect_clients.h -- closes clients' connections to this node, for `ringmain client disconnect`.
+/* net/handlers/cluster/disconnect_clients.h -- one node's part of `ringmain client disconnect`.
  *
  * Kafka has no such request, so it is a DescribeCluster with Ringmain's tagged fields (net/http/status/report.h):
  *

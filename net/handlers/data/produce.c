@@ -21,6 +21,7 @@
 #include "core/wire/messages.h"
 #include "core/wire/produce_codec.h"
 #include "io/reactor/scatter.h"
+#include "net/conn/conn_clients.h"
 #include "net/conn/refusals.h"
 #include "net/conn/request_client.h"
 #include "net/conn/slow_requests.h"
@@ -203,6 +204,8 @@ static bool produce_admit(struct produce *produce, const struct image_topic *top
         produce_refuse(part, KAFKA_ERROR_UNSUPPORTED_COMPRESSION_TYPE, NULL);
         return false;
     }
+    if (UNLIKELY(part->append.header.base_sequence == 0) && part->append.header.producer_id >= 0)
+        conn_clients_note_first_batch(request, part->append.header.producer_id);
     if (UNLIKELY(verdicts_are_needed(&topic->config)))
         produce_schemas_add(&produce->schemas, request, topic, &part->append);
     return true;

@@ -1,5 +1,6 @@
 #include "net/handlers/groups/group_call.h"
 
+#include "core/group/lookup.h"
 #include "core/group/modern.h"
 #include "net/conn/request_client.h"
 
@@ -41,6 +42,13 @@ int16_t group_request_enter_typed(const struct request *request, enum group_type
         return KAFKA_ERROR_UNSUPPORTED_VERSION;
     return group_id.length == 0 ? KAFKA_ERROR_INVALID_GROUP_ID
                                 : groups_enter(request_groups(request), group_id, machine);
+}
+
+int16_t group_request_enter(struct request *request, struct slice group_id, struct group_machine **machine)
+{
+    int16_t error = groups_enter(request_groups(request), group_id, machine);
+    request->created_count = error == KAFKA_ERROR_NONE && !group_exists(*machine, group_id);
+    return error;
 }
 
 static struct client_limit group_size_limit(const struct request *request, const struct group_machine *machine,

@@ -3,7 +3,7 @@
  *
  * The handler embeds a struct group_request in its state, begins with GROUP_REQUEST_BEGIN (or
  * group_request_init for each of many), and calls the machine between
- * groups_enter and groups_leave, or group_request_leave if it can add something.
+ * groups_enter and groups_leave, or group_request_enter and group_request_leave if it can add something.
  * Core: control shard. Memory: the request's arena, also for the answer. */
 #ifndef RINGMAIN_NET_HANDLERS_GROUPS_GROUP_CALL_H
 #define RINGMAIN_NET_HANDLERS_GROUPS_GROUP_CALL_H
@@ -32,6 +32,8 @@ bool group_request_refuse(struct request *request) MUST_CHECK; /* false */
 /* groups_enter for an API of one type of group: also UNSUPPORTED_VERSION if that type is off, and INVALID_GROUP_ID. */
 int16_t group_request_enter_typed(const struct request *request, enum group_type type, struct slice group_id,
                                   struct group_machine **machine) MUST_CHECK;
+/* groups_enter, which counts a group that does not exist as one that the client creates. */
+int16_t group_request_enter(struct request *request, struct slice group_id, struct group_machine **machine) MUST_CHECK;
 /* groups_leave, which first logs the limit at which the call was refused, if any, with the client's name. */
 void group_request_leave(const struct group_request *group_request, struct group_machine *machine,
                          struct slice group_id);

@@ -135,7 +135,7 @@ void handle_offset_commit(struct request *request)
         finish(state, KAFKA_ERROR_NONE);
         return;
     }
-    int16_t error = groups_enter(request_groups(request), state->asked.group_id, &machine);
+    int16_t error = group_request_enter(request, state->asked.group_id, &machine);
     if (error != KAFKA_ERROR_NONE) {
         finish(state, error);
         return;
