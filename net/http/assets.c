@@ -23,6 +23,7 @@
     X(commands, "/commands.js", "commands.js", SCRIPT)              \
     X(schemas, "/schemas.js",  "schemas.js",  SCRIPT)               \
     X(acls,    "/acls.js",     "acls.js",     SCRIPT)               \
+    X(clients, "/clients.js",  "clients.js",  SCRIPT)               \
     X(balancer, "/balancer.js", "balancer.js", SCRIPT)              \
     X(groups,  "/groups.js",   "groups.js",   SCRIPT)
 

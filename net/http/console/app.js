@@ -4,6 +4,7 @@
 // called once per poll, but not while its isWaiting(snapshot) is true. close() is called, if it exists, when the page is left.
 import {aclsPage} from "./acls.js";
 import {balancerPage} from "./balancer.js";
+import {clientsPage} from "./clients.js";
 import {count} from "./format.js";
 import {groupPage, groupsPage} from "./groups.js";
 import {Model} from "./model.js";
@@ -22,6 +23,7 @@ const SECTIONS = [
     size: snapshot => snapshot.topics.filter(topic => !topic.isInternal).length},
   {path: "groups", label: "Groups", list: groupsPage, item: groupPage, size: snapshot => snapshot.groups.length,
     icon: "M8 9a3 3 0 100-6 3 3 0 000 6zM2 17c0-7 12-7 12 0M14 3.5a3 3 0 010 5M16 12.5c1.3.9 2 2.4 2 4.5"},
+  {path: "clients", label: "Clients", list: clientsPage, icon: "M3 4h14v9H3zM7 17h6M10 13v4"},
   {path: "schemas", label: "Schemas", list: schemasPage, item: subjectPage,
     icon: "M7.5 3C3 3 7 10 3 10c4 0 0 7 4.5 7M12.5 3C17 3 13 10 17 10c-4 0 0 7-4.5 7"},
   {path: "acls", label: "ACLs", list: aclsPage, icon: "M4 9h12v8H4zM7 9V6a3 3 0 016 0v3"},

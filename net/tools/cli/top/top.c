@@ -3,6 +3,7 @@
 #include "io/real/console.h"
 #include "net/tools/cli/cli.h"
 #include "net/tools/cli/table.h"
+#include "net/tools/cli/top/clients.h"
 #include "net/tools/cli/top/top_health.h"
 #include "net/tools/cli/top/top_node.h"
 
@@ -10,6 +11,7 @@
 #include <stdlib.h>
 
 enum { APIS_SHOWN = 10, HOTTEST_MAX = 100, SAMPLE_BYTES = 512 << 20, SHARDS_MAX = 1024 };
+enum { CLIENTS_TIMEOUT_MS = 1000, CLIENTS_TIMEOUT_WITH_PROBLEM_MS = 250 };
 
 static const struct cli_table shard_table = {.gap = 1, .widths = {-7, 5, 6, 8, 8, 5, 7, 7, 6, 4, 6}};
 static const struct cli_table request_table = {.gap = 1, .widths = {-21, 7, 6, 6, 6, 6, 6, 6, 6}};
@@ -18,12 +20,13 @@ static const struct cli_table partition_table = {.gap = 1, .widths = {-30, 8, 7,
 struct top {
     struct cli *cli;
     const char *place;
-    int64_t hottest, interval_ms, count;
+    int64_t hottest, client_rows, interval_ms, count;
     struct arena text[2]; /* of the samples, in turn */
     struct top_sample samples[2];
     struct top_pair pair;
     struct top_node node; /* of --bootstrap */
     struct top_health health;
+    struct arena clients_arena;
 };
 
 /* ---- how numbers look -------------------------------------------------------------------------------------------- */
@@ -267,7 +270,7 @@ static json_t *real_or_null(double value)
 }
 
 /* Every number, and how much the counters have grown a second. */
-static void show_json(const struct top_pair *pair, const char *problem)
+static json_t *top_json(const struct top_pair *pair, const char *problem)
 {
     json_t *values = json_object(), *rates = json_object();
     for (size_t i = 0; i < pair->now->count; i++) {
@@ -278,8 +281,27 @@ static void show_json(const struct top_pair *pair, const char *problem)
         if (memmem(key, length, "_total", 6) != NULL || memmem(key, length, "_count", 6) != NULL)
             json_object_setn_new(rates, key, length, real_or_null(rate(pair, top_line_growth(pair, line))));
     }
-    cli_print_json(json_pack("{s:f,s:o,s:o,s:s?}", "seconds", pair->seconds, "values", values, "rates", rates,
-                             "problem", problem));
+    return json_pack("{s:f,s:o,s:o,s:s?}", "seconds", pair->seconds, "values", values, "rates", rates, "problem",
+                     problem);
+}
+
+/* Those of the whole cluster. A broker that hangs must not hold up the screen for long. False: see client->why. */
+static bool top_read_clients(struct top *top, bool has_problem, struct clients *clients)
+{
+    struct client *client = &top->cli->client;
+    int timeout_ms = client->timeout_ms;
+    if (top->cli->timeout == NULL)
+        client->timeout_ms = has_problem ? CLIENTS_TIMEOUT_WITH_PROBLEM_MS : CLIENTS_TIMEOUT_MS;
+    arena_reset(&top->clients_arena);
+    *clients = (struct clients){
+        .client = client, .arena = &top->clients_arena, .http = top->node.is_direct ? NULL : top->place};
+    bool is_open = clients_open(clients);
+    if (is_open) {
+        clients_read(clients);
+        clients_leave_out_nodes(clients);
+    }
+    client->timeout_ms = timeout_ms;
+    return is_open;
 }
 
 /* ---- the loop ---------------------------------------------------------------------------------------------------- */
@@ -313,8 +335,13 @@ static enum err take(struct top *top, int which)
 static bool show(struct top *top, bool live)
 {
     const char *problem = top_health_problem(&top->health, top->pair.now);
+    struct clients clients;
+    bool has_clients = top->client_rows > 0 && top_read_clients(top, problem != NULL, &clients);
     if (top->cli->json) {
-        show_json(&top->pair, problem);
+        json_t *document = top_json(&top->pair, problem);
+        if (has_clients)
+            clients_to_json(&clients, (int)top->client_rows, document);
+        cli_print_json(document);
         return cli_flush();
     }
     if (live)
@@ -325,6 +352,12 @@ static bool show(struct top *top, bool live)
     show_replication(&top->pair);
     show_shards(&top->pair);
     show_requests(&top->pair);
+    if (has_clients)
+        clients_print_narrow(&clients, (int)top->client_rows);
+    else if (top->client_rows > 0)
+        printf("The clients cannot be read here; try `ringmain client list`.\n");
+    if (top->client_rows > 0)
+        printf("\n");
     if (top->hottest > 0)
         show_partitions(&top->pair, (size_t)top->hottest);
     return cli_flush();
@@ -375,8 +408,8 @@ static bool options_are_good(struct top *top, const char *interval, const char *
 
 int top_command(int argc, char **argv)
 {
-    const char *interval = "1000", *count = "0", *hottest = "10";
-    struct top top = {0};
+    const char *interval = "1000", *count = "0", *hottest = "10", *client_rows = NULL;
+    struct top top = {.client_rows = 5};
     const struct cli_option options[] = {
         {"--metrics", "HOST:PORT",
          "Read the metrics at this address (default: those of the --bootstrap broker,\nor 127.0.0.1:9404). If "
@@ -385,13 +418,16 @@ int top_command(int argc, char **argv)
         {"--interval", "MS", "Refresh every MS milliseconds (default 1000).", .texts = &interval},
         {"--count", "N", "Exit after N screens (default: run until interrupted).", .texts = &count},
         {"--partitions", "N", "Show the N busiest partitions, at most 100 (default 10).", .texts = &hottest},
+        {"--clients", "N", "Show the first N rows of `ringmain client list`, at most 100 (default 5).",
+         .texts = &client_rows},
     };
     struct cli cli = {
         .usage = "ringmain top [OPTION]...\n\n"
                  "Shows the activity of one broker. The columns of each shard (event loop thread) are:\n"
                  "BUSY% CPU time, LOOP99 99th percentile of an event loop iteration, IN and OUT bytes produced\n"
                  "and fetched, CONN connections, SQE io_uring submissions, X-SHARD messages from other shards,\n"
-                 "DIRTY bytes awaiting writeback, JOBS queued blocking I/O jobs, and MEMORY in use.",
+                 "DIRTY bytes awaiting writeback, JOBS queued blocking I/O jobs, and MEMORY in use.\n"
+                 "The clients are those of the whole cluster.",
         .timeout_help = "Wait at most MS milliseconds for each response (default 2500).",
         .examples = "  ringmain top\n"
                     "  ringmain top --metrics broker1:9404 --interval 5000\n"
@@ -403,12 +439,14 @@ int top_command(int argc, char **argv)
     if (code >= 0)
         return code;
     top.cli = &cli;
-    if (cli.word_count != 0 || !options_are_good(&top, interval, count, hottest))
+    if (cli.word_count != 0 || !options_are_good(&top, interval, count, hottest) ||
+        !cli_number_in("--clients", client_rows, 0, HOTTEST_MAX, &top.client_rows))
         return cli_misused(&cli);
     if (!cli_connect(&cli))
         return CLI_FAILED;
     for (int i = 0; i < 2; i++)
         arena_init(&top.text[i], cli.client.mem, SAMPLE_BYTES);
+    arena_init(&top.clients_arena, cli.client.mem, SAMPLE_BYTES);
     cli.client.timeout_ms = cli_status_timeout_ms(&cli);
     cli.client.on_slow = NULL;
     top.place = top_node_find(&top.node, &cli, top.place);
@@ -417,6 +455,7 @@ int top_command(int argc, char **argv)
         top_sample_fini(&top.samples[i]);
         arena_fini(&top.text[i]);
     }
+    arena_fini(&top.clients_arena);
     cli_disconnect(&cli);
     return code;
 }
