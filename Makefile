@@ -7,6 +7,7 @@
 #   make check FULL_CHECK=1   also quick lint, all unit tests and simulations, and the clients in other languages
 #   make check-all  that, what CI adds to it, and everything else (hours); PARTS="chaos fuzz" runs only these parts
 #   make METRICS=off   the same without counters and histograms in build-nometrics/
+#   make CLIENTS=off   the same without the table of clients in build-noclients/
 #   make CROSS=arm64   the same for another architecture in build-arm64/ (tuning/cross.mk)
 #   make install, make uninstall, make deb   see docs/install.md
 #   make fuzz       every libFuzzer target for FUZZ_SECONDS (default 60) each
@@ -16,8 +17,9 @@ SHELL := /bin/bash
 SAN     ?=
 DEBUG   ?=
 METRICS ?=
+CLIENTS ?=
 CROSS   ?=
-BUILD   := build$(if $(CROSS),-$(CROSS))$(if $(SAN),-$(SAN))$(if $(DEBUG),-debug)$(if $(filter off,$(METRICS)),-nometrics)
+BUILD   := build$(if $(CROSS),-$(CROSS))$(if $(SAN),-$(SAN))$(if $(DEBUG),-debug)$(if $(filter off,$(METRICS)),-nometrics)$(if $(filter off,$(CLIENTS)),-noclients)
 CC      ?= gcc
 PREFIX  ?= /usr/local
 VERSION := 0.1.0
@@ -39,6 +41,10 @@ endif
 
 ifeq ($(METRICS),off)
 CPPFLAGS += -DRINGMAIN_METRICS=0
+endif
+
+ifeq ($(CLIENTS),off)
+CPPFLAGS += -DRINGMAIN_CLIENTS=0
 endif
 
 ifneq ($(DEBUG),)
@@ -92,7 +98,7 @@ endif
 
 Q := $(if $(V),,@)
 
-.PHONY: all deps run check check-all test unit unit-programs sim interop conformance fuzz lint lint-quick format clean tests bench bench-io bench-metrics bench-micro bench-groups bench-cleaning docs
+.PHONY: all deps run check check-all test unit unit-programs sim interop conformance fuzz lint lint-quick format clean tests bench bench-io bench-metrics bench-clients bench-micro bench-groups bench-cleaning docs
 all: $(if $(wildcard $(MAIN)),$(BUILD)/ringmain,$(LIBRARY))
 
 $(BUILD)/%.o: %.c | $(if $(CROSS),$(SYSROOT)/.packages)
@@ -252,6 +258,11 @@ bench-metrics: all
 	$(MAKE) METRICS=off all
 	python3 bench/run/compare.py build-nometrics/ringmain $(BUILD)/ringmain $(COMPARE)
 
+# The same for the table of clients.
+bench-clients: all
+	$(MAKE) CLIENTS=off all
+	python3 bench/run/compare.py build-noclients/ringmain $(BUILD)/ringmain --only write-path $(COMPARE)
+
 bench-io: $(BUILD)/bench/limits/io_limits
 	$<
 
@@ -269,7 +280,7 @@ bench-micro: $(BUILD)/bench/micro/micro
 include tuning/install.mk
 
 clean:
-	rm -rf build build-nometrics build-address build-thread build-undefined build-debug build-fuzz build-arm64* build-amd64*
+	rm -rf build build-nometrics build-noclients build-address build-thread build-undefined build-debug build-fuzz build-arm64* build-amd64*
 
 # Other folders of build/ hold unpacked packages, with names such as ld.so.conf.d.
 -include $(shell find $(addprefix $(BUILD)/,io core replication net tests bench) -name '*.d' 2>/dev/null)
