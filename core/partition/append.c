@@ -239,7 +239,6 @@ struct partition_write {
 static bool admit_new_producer(struct partition *partition, struct partition_append *append,
                                struct producer_entry *entry)
 {
-    append->is_new_producer = true;
     int16_t error = producer_budget_admit(partition, append, entry);
     if (error != KAFKA_ERROR_NONE)
         refuse_producer(partition, append, error);

@@ -129,7 +129,6 @@ struct partition_append {
     int16_t error;
     bool waited_for_replicas;                 /* with waits_ns: a follower came last, not the leader's disk */
     bool is_stranded;                         /* its client had better ask another node (lead.h) */
-    bool is_new_producer;                     /* the partition did not know its producer id */
     bool lacks_memory;                        /* the cause of KAFKA_STORAGE_ERROR is not the disk */
     int64_t base_offset;                      /* -1 on error */
     int64_t log_append_time_ms;               /* -1 with CreateTime */

@@ -3,7 +3,6 @@
 #include "core/partition/internal.h"
 #include "core/producers/producer_trim.h"
 #include "core/wire/error.h"
-#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 
 #include <stdio.h>
@@ -11,9 +10,7 @@
 enum {
     BUDGET_BYTES_PER_ID = 768, /* of the data shards' three quarters of the memory; an id takes about 230 */
     BUDGET_FEW_IDS = 16,       /* a partition with no more neither refuses nor forgets any */
-    BUDGET_FLOOD_MIN = 64,     /* fewer new ids of one client are never a flood */
     BUDGET_STUCK_MIN = 65536,  /* with fewer ids, a trim that finds nothing is cheap enough to repeat */
-    BUDGET_HALF_LIFE_MS = 60000,
 };
 
 #define BUDGET_PARTITION_OF(link) CONTAINER_OF(link, struct partition, _producer_budget.link)
@@ -144,53 +141,11 @@ size_t producer_budget_copy_limit(const struct partition *partition)
 
 /* ---- a leader's new producers ------------------------------------------------------------------------------------ */
 
-static void producer_sources_halve(struct producer_budget *budget, int64_t now_ns)
-{
-    int64_t halvings = (now_ns - budget->halved_ns) / (BUDGET_HALF_LIFE_MS * NS_PER_MS);
-    if (halvings == 0)
-        return;
-    budget->halved_ns = now_ns;
-    for (int i = 0; i < PRODUCER_SOURCES; i++) {
-        budget->clients[i].count = halvings < 32 ? budget->clients[i].count >> halvings : 0;
-        budget->connections[i].count = halvings < 32 ? budget->connections[i].count >> halvings : 0;
-        budget->hosts[i].count = halvings < 32 ? budget->hosts[i].count >> halvings : 0;
-    }
-}
-
-/* NULL: another source has the slot. */
-static struct producer_source *producer_source_find(struct producer_source *sources, uint64_t key)
-{
-    struct producer_source *source = &sources[key % PRODUCER_SOURCES];
-    return source->key == key && source->count > 0 ? source : NULL;
-}
-
-/* Returns its count, or 0 if it has no slot. */
-static uint32_t producer_source_add(struct producer_source *sources, uint64_t key, int64_t producer_id)
-{
-    struct producer_source *source = &sources[key % PRODUCER_SOURCES];
-    if (source->count == 0)
-        *source = (struct producer_source){.key = key, .last_id = BATCH_NO_PRODUCER_ID};
-    if (source->key != key) {
-        source->count--;
-        return 0;
-    }
-    source->count += source->last_id != producer_id && source->count < UINT32_MAX;
-    source->last_id = producer_id;
-    return source->count;
-}
-
-static uint64_t producer_host_key(const struct partition *partition, struct client_name name)
-{
-    uint64_t key = hash_bytes(&partition->topic_id, sizeof partition->topic_id, 0);
-    key = hash_bytes(name.address->bytes, sizeof name.address->bytes, key);
-    return hash_bytes(name.user.data, name.user.length, key);
-}
-
-/* With the half-life, a client can add an eighth of the limit in a minute. */
+/* Counts are halved every minute, so a client can add an eighth of the limit in a minute. */
 static bool producer_budget_is_flood(const struct partition *partition, uint32_t count)
 {
     const struct partition_context *context = partition->_context;
-    return count >= BUDGET_FLOOD_MIN && count >= producer_budget_share(context) / 4 &&
+    return count >= ID_SOURCE_FLOOD_MIN && count >= producer_budget_share(context) / 4 &&
            context->producer_budget.node_count > producer_budget_limit(context) / 2 &&
            partition->producers.entries.count > BUDGET_FEW_IDS;
 }
@@ -215,18 +170,17 @@ static void producer_budget_log(const struct partition *partition, struct client
     client_limit_log(partition->_context->io, &limit, name);
 }
 
-/* source: the client id or the connection, whichever has created more ids; NULL: neither has any. */
 static int16_t producer_budget_check(struct partition *partition, struct partition_append *append,
-                                     struct producer_source *source)
+                                     const struct id_origin *origin)
 {
-    if (!(source != NULL && producer_budget_is_flood(partition, source->count)) &&
+    if (!producer_budget_is_flood(partition, origin->client_count) &&
         !producer_budget_refuses_transaction(partition, &append->header)) {
         /* The batches behind a refused one must not get in before it. Other clients may still begin anywhere. */
-        bool may_have_gap = source != NULL && source->was_refused && append->header.base_sequence > 0;
+        bool may_have_gap = origin->client != NULL && origin->client->was_refused && append->header.base_sequence > 0;
         return may_have_gap ? KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER : KAFKA_ERROR_NONE;
     }
-    if (source != NULL)
-        source->was_refused = true;
+    if (origin->client != NULL)
+        origin->client->was_refused = true;
     append->error_message = "The broker holds too many producer ids (" PRODUCER_BUDGET_SETTING "), and this client "
                             "keeps creating new ones. Reuse producers instead of creating one for each record.";
     metrics_add(partition->_context->metrics, METRIC_PRODUCER_IDS_REFUSED, 1);
@@ -245,29 +199,21 @@ int16_t producer_budget_admit(struct partition *partition, struct partition_appe
         return KAFKA_ERROR_NONE;
     }
     struct client_name name = append->name_client(append);
-    uint64_t host_key = producer_host_key(partition, name);
-    uint64_t client_key = hash_bytes(name.client_id.data, name.client_id.length, host_key);
-    uint64_t connection_key = hash_u64(name.address->port, host_key);
-    producer_sources_halve(budget, io_recent_ns(context->io));
-    struct producer_source *source = producer_source_find(budget->clients, client_key);
-    struct producer_source *connection = producer_source_find(budget->connections, connection_key);
-    if (source == NULL || (connection != NULL && connection->count > source->count))
-        source = connection;
-    int16_t error = producer_budget_check(partition, append, source);
+    uint64_t topic = hash_bytes(&partition->topic_id, sizeof partition->topic_id, 0);
+    struct id_origin origin = id_sources_find(&budget->sources, name, topic, io_recent_ns(context->io));
+    int16_t error = producer_budget_check(partition, append, &origin);
     if (error != KAFKA_ERROR_NONE) {
         producer_remove(&partition->producers, entry);
         return error;
     }
-    uint32_t of_client = producer_source_add(budget->clients, client_key, entry->id);
-    uint32_t of_connection = producer_source_add(budget->connections, connection_key, entry->id);
-    uint32_t of_host = producer_source_add(budget->hosts, host_key, entry->id);
-    entry->crowd = (uint8_t)(producer_crowd_bits(partition->producers.entries.count) + producer_crowd_bits(of_host) +
-                             producer_crowd_bits(size_max(of_client, of_connection)));
+    id_sources_add(&budget->sources, &origin, (uint64_t)entry->id);
+    entry->crowd = (uint8_t)(producer_crowd_bits(partition->producers.entries.count) +
+                             producer_crowd_bits(origin.host_count) + producer_crowd_bits(origin.client_count));
     size_t before = producer_state_count(&partition->producers);
     producer_budget_add(partition, 1);
     /* A flood with changing client ids and connections is not refused. The batch that causes a trim is almost always
      * one of its own. */
-    if (producer_state_count(&partition->producers) < before && of_host >= BUDGET_FLOOD_MIN)
+    if (producer_state_count(&partition->producers) < before && origin.host_count >= ID_SOURCE_FLOOD_MIN)
         producer_budget_log(partition, name, "producer ids", "forgot short-lived producer ids");
     return KAFKA_ERROR_NONE;
 }

@@ -15,29 +15,17 @@
 #ifndef RINGMAIN_CORE_PARTITION_PRODUCER_BUDGET_H
 #define RINGMAIN_CORE_PARTITION_PRODUCER_BUDGET_H
 
+#include "core/clients/id_sources.h"
 #include "core/partition/partition.h"
 
 #define PRODUCER_BUDGET_SETTING "ringmain.producer.ids.max"
-
-enum { PRODUCER_SOURCES = 256 };
-
-/* A host (user and address), or one of its client ids or connections, and the ids that it has created in one topic.
- * Another source with the same slot counts down, and takes the slot at 0. So a count is never too high, and a flood
- * keeps its slot. */
-struct producer_source {
-    uint64_t key;
-    int64_t last_id; /* one producer that writes to many partitions counts once */
-    uint32_t count;  /* halved every minute */
-    bool was_refused;
-};
 
 struct producer_budget {
     struct list partitions;    /* all that have producer state, also those that are being opened or moved */
     int64_t count, node_count; /* of this shard and of all, as last counted */
     int64_t added_count;       /* since then */
     int64_t stuck_count;       /* at this count, the last trim found nothing to forget */
-    int64_t halved_ns;
-    struct producer_source clients[PRODUCER_SOURCES], connections[PRODUCER_SOURCES], hosts[PRODUCER_SOURCES];
+    struct id_sources sources;
 };
 
 /* A leader has prepared `entry` for a new producer. NONE, or the error for the client; the entry is then removed. */

@@ -9,6 +9,7 @@
 #ifndef RINGMAIN_NET_BROKER_CONTROL_H
 #define RINGMAIN_NET_BROKER_CONTROL_H
 
+#include "core/clients/id_sources.h"
 #include "io/reactor/scatter.h"
 #include "replication/cluster/member.h"
 #include "net/broker/log_level.h"
@@ -36,6 +37,7 @@ struct control {
     struct metadata *metadata;
     struct groups *groups;
     struct txns *txns;
+    struct id_sources transactional_id_sources;
     struct shares *shares;               /* the share coordinator */
     struct share_service *share_service; /* owns it; net/broker/share/service.h */
     struct metadata_publisher publisher;

@@ -296,6 +296,7 @@ bool remote_fetch_read(struct partition_remote_reader *base, struct partition *p
     read->awaits_remote = err == ERR_AGAIN;
     if (err != ERR_OK && err != ERR_AGAIN) {
         read->error = err == ERR_CORRUPT ? KAFKA_ERROR_CORRUPT_MESSAGE : KAFKA_ERROR_KAFKA_STORAGE_ERROR;
+        read->lacks_memory = err == ERR_NO_MEMORY;
         return true;
     }
     if (err == ERR_AGAIN && fetch.stream != NULL)

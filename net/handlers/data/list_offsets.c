@@ -150,6 +150,8 @@ static int16_t list_offsets_error(enum err err)
         return KAFKA_ERROR_CORRUPT_MESSAGE;
     case ERR_TIMEOUT:
         return KAFKA_ERROR_REQUEST_TIMED_OUT;
+    case ERR_NO_MEMORY: /* as in a fetch */
+        return KAFKA_ERROR_REPLICA_NOT_AVAILABLE;
     case ERR_CANCELED:
         return KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
     default:

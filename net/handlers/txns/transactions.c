@@ -2,6 +2,7 @@
  * AddOffsetsToTxn, EndTxn (KIP-98, 360, 588, 890). */
 #include "core/controller/controller.h"
 #include "core/wire/messages.h"
+#include "net/broker/control.h"
 #include "net/conn/request_client.h"
 #include "net/handlers/api.h"
 #include "net/handlers/txns/txn_call.h"
@@ -48,6 +49,32 @@ static void init_answered(struct txn_call *call)
     answer_init(txn_request_of(call)->request, call->error, call->producer_id, call->epoch);
 }
 
+/* Transactional ids share their memory with groups, and stay for days. A client that keeps creating them leaves the
+ * last eighth to the others. If it also changes its client id and connection, its whole host has to wait. */
+static int16_t init_admit_new_id(const struct init *init, const struct txn_machine *machine)
+{
+    /* A host counts only the first ids of each client, so that one client cannot stop it. */
+    enum { ALL_IDS, FIRST_IDS, FIRST_COUNT = 8 };
+    const struct request *request = init->base.request;
+    struct id_sources *sources = &request->shard->control->transactional_id_sources;
+    struct client_name name = request_client_name(request);
+    struct id_origin origin = id_sources_find(sources, name, ALL_IDS, io_now_ns(request->io));
+    struct id_origin host = id_sources_find(sources, name, FIRST_IDS, io_now_ns(request->io));
+    size_t used = machine->mem->used - machine->mem->monitoring, allowed = machine->mem->limit / 2 / 8 * 7;
+    bool is_one_client = origin.client_count >= ID_SOURCE_FLOOD_MIN;
+    if (used <= allowed || (!is_one_client && host.host_count < ID_SOURCE_FLOOD_MIN)) {
+        uint64_t id = hash_bytes(init->asked.transactional_id.data, init->asked.transactional_id.length, 0);
+        if (origin.client_count < FIRST_COUNT)
+            id_sources_add(sources, &host, id);
+        id_sources_add(sources, &origin, id);
+        return KAFKA_ERROR_NONE;
+    }
+    struct client_limit limit = {"memory for the new transactional ids of one client", "ringmain.memory.bytes",
+                                 (int64_t)allowed, "refused the transactional id"};
+    client_limit_log(request->io, &limit, name);
+    return is_one_client ? KAFKA_ERROR_THROTTLING_QUOTA_EXCEEDED : KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
+}
+
 static void init_go(struct txns_wait *wait, bool has_ids)
 {
     struct init *init = CONTAINER_OF(wait, struct init, base.wait);
@@ -62,6 +89,13 @@ static void init_go(struct txns_wait *wait, bool has_ids)
     struct txn_producer producer = {.id = init->asked.transactional_id,
                                     .producer_id = init->asked.producer_id,
                                     .epoch = init->asked.producer_epoch};
+    if (txn_find(machine, producer.id) == NULL)
+        error = init_admit_new_id(init, machine);
+    if (error != KAFKA_ERROR_NONE) {
+        txns_leave(machine);
+        answer_init(request, error, -1, -1);
+        return;
+    }
     txn_init_producer_id(machine, &producer, init->asked.transaction_timeout_ms, &init->base.call);
     transactions_leave(request, machine);
 }

@@ -258,6 +258,52 @@ static void a_lack_of_memory_is_not_reported_as_a_storage_error(void **state)
     assert_null(strstr(lines, "KAFKA_STORAGE_ERROR"));
 }
 
+static int16_t init_transactional(struct client *client, const char *id)
+{
+    struct slice key = slice_from_string(id);
+    struct find_coordinator_request find = {.key_type = 1, .coordinator_keys = {&key, 1}};
+    struct find_coordinator_response found;
+    struct init_producer_id_request request;
+    struct init_producer_id_response response;
+    WIRE_DEFAULTS(init_producer_id_request_schema, &request);
+    request.transactional_id = key;
+    request.transaction_timeout_ms = 60000;
+    assert_int_equal(client_call(client, CLIENT_ANY_BROKER, API_FIND_COORDINATOR, &find, &found, &handler.arena), 0);
+    assert_int_equal(client_call(client, CLIENT_ANY_BROKER, API_INIT_PRODUCER_ID, &request, &response, &handler.arena),
+                     ERR_OK);
+    return response.error_code;
+}
+
+static int set_up_small(void **state)
+{
+    struct sim_node_options usual = sim_broker_machine;
+    sim_broker_machine.memory_bytes = 32 << 20;
+    set_up(state);
+    sim_broker_machine = usual;
+    return 0;
+}
+
+static void a_flood_of_transactional_ids_leaves_room_for_other_clients(void **state)
+{
+    static char id[4000];
+    for (int tries = 0; init_transactional(&handler.client, "first") != KAFKA_ERROR_NONE; tries++) {
+        assert_true(tries < 100);
+        client_pause(&handler.client, 100);
+    }
+    client_pause(&handler.client, 5000); /* all of the coordinator's partitions are loaded */
+    flooder._blocking.client_id = SLICE_LITERAL("leaky");
+    for (int refused_count = 0; refused_count < 500;) {
+        snprintf(id, sizeof id, "%03999lld", (long long)++next_id);
+        int16_t error = init_transactional(&flooder, id);
+        assert_true(error == KAFKA_ERROR_NONE || error == KAFKA_ERROR_THROTTLING_QUOTA_EXCEEDED);
+        refused_count += error != KAFKA_ERROR_NONE;
+    }
+    assert_int_equal(init_transactional(&handler.client, "second"), KAFKA_ERROR_NONE);
+    snprintf(id, sizeof id, "%03999d", FLOOD_FIRST_ID + 1);
+    assert_int_equal(init_transactional(&flooder, id), KAFKA_ERROR_NONE);
+    assert_non_null(strstr(lines, "action=\"refused the transactional id\""));
+}
+
 #define FLOOD_TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -271,6 +317,8 @@ int main(void)
         FLOOD_TEST(a_restart_recovers_the_other_producers_within_the_limit),
         FLOOD_TEST(a_lowered_limit_and_a_lowered_expiration_apply_at_once),
         FLOOD_TEST(a_lack_of_memory_is_not_reported_as_a_storage_error),
+        cmocka_unit_test_setup_teardown(a_flood_of_transactional_ids_leaves_room_for_other_clients, set_up_small,
+                                        tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

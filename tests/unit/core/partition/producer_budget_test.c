@@ -1,0 +1,106 @@
+/* The budget of producer ids as one shard applies it: who is refused, and which partition forgets. */
+#include "core/partition/internal.h"
+#include "tests/unit/core/partition/replicated.h"
+
+enum { LIMIT = 400, FLOOD_FIRST_ID = 1000000 };
+
+static struct io_address address;
+static char client_id[32];
+
+static struct client_name name_client(const struct partition_append *append)
+{
+    return (struct client_name){.client_id = slice_from_string(client_id), .address = &address};
+}
+
+/* Connection and client id are numbers. */
+static int16_t write_as(int connection, int client, int32_t index, struct batch_header header, int64_t timestamp)
+{
+    static struct sent sent;
+    struct batch_builder builder;
+    address.port = (uint16_t)connection;
+    snprintf(client_id, sizeof client_id, "client-%d", client);
+    sent = (struct sent){0};
+    batch_builder_init(&builder, sent.bytes, sizeof sent.bytes);
+    assert_true(batch_builder_add(&builder, timestamp, SLICE_NULL, SLICE_LITERAL("v"), SLICE_NULL, 0));
+    partition_prepare(&sent.append, sent.bytes, batch_builder_finish(&builder, &header).length);
+    sent.append.done = sent_done;
+    sent.append.acks = 1;
+    sent.append.by_coordinator = false;
+    sent.append.name_client = name_client;
+    partition_append(shard_data_find(data, topic.id, index), &sent.append);
+    await(&sent);
+    return sent.append.error;
+}
+
+static struct batch_header new_id(int number, int16_t attributes)
+{
+    return (struct batch_header){.producer_id = FLOOD_FIRST_ID + number, .attributes = attributes};
+}
+
+static void one_connection_with_changing_client_ids_is_refused(void **state)
+{
+    int refused_count = 0;
+    broker.ringmain_producer_ids_max = LIMIT;
+    for (int i = 0; i < 2 * LIMIT; i++)
+        refused_count += write_as(1, i, 0, new_id(i, 0), 1000) == KAFKA_ERROR_THROTTLING_QUOTA_EXCEEDED;
+    assert_in_range(refused_count, LIMIT, 2 * LIMIT - LIMIT / 2);
+    assert_int_equal(write_as(2, -1, 0, (struct batch_header){.producer_id = 1}, 1000), KAFKA_ERROR_NONE);
+}
+
+static void a_partition_of_long_lived_producers_does_not_pay_for_a_flood_in_another(void **state)
+{
+    enum { FLEET = LIMIT / 4 * 3 };
+    broker.ringmain_producer_ids_max = LIMIT;
+    for (int32_t sequence = 0; sequence < 2; sequence++)
+        for (int i = 0; i < FLEET; i++) {
+            struct batch_header header = {.producer_id = i, .base_sequence = sequence};
+            assert_int_equal(write_as(i, i, 0, header, 1000 + sequence * 60000), KAFKA_ERROR_NONE);
+        }
+    for (int i = FLEET; i < FLEET + 3 * LIMIT; i++)
+        assert_int_equal(write_as(i, i, 1, new_id(i, 0), 1000), KAFKA_ERROR_NONE);
+    assert_int_equal(first()->producers.entries.count, FLEET);
+    assert_in_range(shard_data_find(data, topic.id, 1)->producers.entries.count, 1, LIMIT / 3);
+}
+
+static void open_transactions_are_refused_at_twice_the_limit_and_never_forgotten(void **state)
+{
+    int count = 0;
+    broker.ringmain_producer_ids_max = LIMIT;
+    for (; write_as(count, count, 0, new_id(count, BATCH_TRANSACTIONAL), 1000) == KAFKA_ERROR_NONE; count++)
+        assert_true(count < 2 * LIMIT + LIMIT / 8);
+    assert_true(count >= 2 * LIMIT);
+    assert_int_equal(first()->producers.entries.count, count);
+    assert_int_equal(write_as(60000, -1, 0, (struct batch_header){.producer_id = 1}, 1000), KAFKA_ERROR_NONE);
+    assert_int_equal(write_as(60000, -1, 1, new_id(count, BATCH_TRANSACTIONAL), 1000), KAFKA_ERROR_NONE);
+}
+
+static void a_follower_stays_within_the_limit_also_after_a_truncation(void **state)
+{
+    broker.ringmain_producer_ids_max = LIMIT;
+    led_by(2, 5, 3, 3);
+    for (int64_t offset = 0; offset < 5 * LIMIT;) {
+        struct sent_batches sent = {.length = 0};
+        for (int i = 0; i < 50; i++, offset++)
+            add_batch(&sent, offset, 5, FLOOD_FIRST_ID + offset, 0, 0);
+        assert_int_equal(take_over(sent_slice(&sent), 5, 0, 0), KAFKA_ERROR_NONE);
+        assert_true(first()->producers.entries.count <= LIMIT + LIMIT / 8);
+    }
+    static struct partition_follow follow = {.done = follow_done, .leader_epoch = 5, .offset = 4 * LIMIT};
+    follow_answers = 0;
+    partition_follow_truncate(first(), &follow);
+    assert_int_equal(await_follow(&follow), KAFKA_ERROR_NONE);
+    assert_in_range(first()->producers.entries.count, LIMIT / 2, LIMIT + LIMIT / 8);
+    assert_non_null(producer_find(&first()->producers, FLOOD_FIRST_ID));
+    assert_non_null(producer_find(&first()->producers, FLOOD_FIRST_ID + 4 * LIMIT - 1));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ON_DISK(one_connection_with_changing_client_ids_is_refused),
+        ON_DISK(a_partition_of_long_lived_producers_does_not_pay_for_a_flood_in_another),
+        ON_DISK(open_transactions_are_refused_at_twice_the_limit_and_never_forgotten),
+        ON_DISK(a_follower_stays_within_the_limit_also_after_a_truncation),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
