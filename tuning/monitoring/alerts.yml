@@ -166,6 +166,14 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has {{ $value }} transactions past their timeout.'
           runbook: docs/monitoring.md#clients
+      - alert: RingmainTooManyProducerIds
+        expr: >-
+          sum without (shard) (increase(ringmain_producer_ids_refused_total[10m])) > 0
+          or sum without (shard) (increase(ringmain_producer_ids_forgotten_total[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} refuses or forgets producer ids because it holds too many.'
+          runbook: docs/monitoring.md#clients
       - alert: RingmainSlowRequests
         expr: >-
           sum by (job, instance) (rate(ringmain_slow_requests_total[5m]))

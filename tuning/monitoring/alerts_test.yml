@@ -45,6 +45,10 @@ tests:
       - {series: 'ringmain_group_lag_records{job="bad",instance="n1",group="g",topic="t",partition="0"}', values: '9000+100x60'}
       - {series: 'ringmain_late_transactions{job="good",instance="n1"}', values: '0+0x60'}
       - {series: 'ringmain_late_transactions{job="bad",instance="n1"}', values: '1+0x60'}
+      - {series: 'ringmain_producer_ids_refused_total{job="good",instance="n1",shard="0"}', values: '5+0x60'}
+      - {series: 'ringmain_producer_ids_forgotten_total{job="good",instance="n1",shard="0"}', values: '5+0x60'}
+      - {series: 'ringmain_producer_ids_refused_total{job="bad",instance="n1",shard="0"}', values: '0+0x60'}
+      - {series: 'ringmain_producer_ids_forgotten_total{job="bad",instance="n1",shard="0"}', values: '0+100x60'}
       - {series: 'ringmain_slow_requests_total{job="good",instance="n1",api="Produce",stage="wait"}', values: '0+4x60'}
       - {series: 'ringmain_slow_requests_total{job="bad",instance="n1",api="Produce",stage="wait"}', values: '0+6x60'}
       - {series: 'ringmain_request_seconds_count{job="good",instance="n1",api="Produce",stage="total"}', values: '0+100x60'}
@@ -140,6 +144,7 @@ tests:
           - {labels: '{job="bad",alertname="RingmainDirectoryLowOnSpace"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainGroupFallingBehind"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainHangingTransaction"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainTooManyProducerIds"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainSlowRequests"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainCertificateExpiring"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainAuditLogStalled"}', value: 1}
