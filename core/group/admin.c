@@ -1,4 +1,6 @@
 /* What administrators see of groups. */
+#include "core/group/admin.h"
+
 #include "core/group/internal.h"
 
 typedef struct describe_groups_response_described_group described;
@@ -98,4 +100,19 @@ struct group *group_list_next(const struct group_machine *machine, struct group 
             listing->state = found->modern->type->state(found->modern);
     }
     return found;
+}
+
+bool group_has_had_members(const struct group_machine *machine, struct slice group_id)
+{
+    const struct group *group = group_find(machine, group_id);
+    return group != NULL && (group->modern != NULL || group->protocol_type.length > 0);
+}
+
+int64_t group_committed_offset(const struct group_machine *machine, struct slice group_id, struct slice topic,
+                               int32_t partition)
+{
+    const struct group *group = group_find(machine, group_id);
+    const struct group_stored_offset *stored =
+        group == NULL ? NULL : group_topics_get(&group->topics, topic, partition);
+    return stored == NULL ? -1 : stored->offset;
 }

@@ -2,6 +2,7 @@
 #include "core/coordinator/share_groups.h"
 #include "net/handlers/api.h"
 #include "net/handlers/groups/group_call.h"
+#include "net/handlers/groups/group_log.h"
 
 typedef struct delete_groups_response_deletable_group_result result;
 
@@ -31,6 +32,8 @@ static void deleted(struct share_group_change *change)
 {
     struct one_group *group = CONTAINER_OF(change, struct one_group, change);
     group->result->error_code = change->error;
+    if (change->error == KAFKA_ERROR_NONE)
+        group_log_deleted(group->all->request, group->result->group_id);
     one_is_done(group->all);
 }
 

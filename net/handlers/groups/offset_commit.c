@@ -1,6 +1,9 @@
 /* OffsetCommit: what does not exist is answered here, the rest by the group (KIP-211, 320, 848: topic ids). */
+#include "core/group/admin.h"
+#include "net/conn/refusals.h"
 #include "net/handlers/api.h"
 #include "net/handlers/groups/group_call.h"
+#include "net/handlers/groups/group_log.h"
 
 enum { FIRST_WITH_TOPIC_IDS = 10 };
 
@@ -14,6 +17,8 @@ struct offset_commit {
     struct offset_commit_response response;
     struct group_commit commit;
     partition_answer **places; /* by item of the commit */
+    int64_t *old_offsets;      /* likewise; NULL for a member's commit */
+    bool is_from_outside;      /* it probably comes from an administrator */
 };
 
 static void finish(struct offset_commit *state, int16_t error)
@@ -23,9 +28,44 @@ static void finish(struct offset_commit *state, int16_t error)
     request_answer(state->base.request, &state->response);
 }
 
+/* A consumer that assigns its own partitions sends the same request as an administrator, and its progress must not fill
+ * the log. These are the default client ids of Java's admin client and of our command line. */
+static bool offset_commit_is_from_tool(struct slice client_id)
+{
+    const struct slice admin = SLICE_LITERAL("adminclient-");
+    return slice_equal_string(client_id, "ringmain") ||
+           slice_equal(slice_of(client_id.data, size_min(client_id.length, admin.length)), admin);
+}
+
+static void offset_commit_keep_old(struct offset_commit *state, const struct group_machine *machine)
+{
+    const struct group_commit *commit = &state->commit;
+    state->is_from_outside = offset_commit_is_from_tool(state->base.request->header.client_id) ||
+                             group_has_had_members(machine, commit->group_id);
+    for (int32_t i = 0; i < commit->count; i++)
+        state->old_offsets[i] =
+            group_committed_offset(machine, commit->group_id, commit->items[i].topic, commit->items[i].partition);
+}
+
+static void offset_commit_log_resets(struct offset_commit *state)
+{
+    struct request *request = state->base.request;
+    for (int32_t i = 0; i < state->commit.count; i++) {
+        struct group_offset item = state->commit.items[i];
+        if (item.error != KAFKA_ERROR_NONE || item.offset == state->old_offsets[i] ||
+            (item.offset > state->old_offsets[i] && !state->is_from_outside))
+            continue;
+        item.topic = refusal_topic(request, request->shard->image, item.topic_id, SLICE_NULL);
+        group_log_offset_reset(request, state->commit.group_id, &item, state->old_offsets[i]);
+    }
+}
+
 static void answered(struct group_call *call)
 {
-    finish(CONTAINER_OF(call, struct offset_commit, base.call), call->error);
+    struct offset_commit *state = CONTAINER_OF(call, struct offset_commit, base.call);
+    if (call->error == KAFKA_ERROR_NONE && state->old_offsets != NULL)
+        offset_commit_log_resets(state);
+    finish(state, call->error);
 }
 
 struct found_topic {
@@ -101,6 +141,8 @@ static bool prepare(struct offset_commit *state)
     state->response.topics.items = ARENA_ARRAY(arena, topic_answer, topics + 1);
     state->commit.items = ARENA_ARRAY(arena, struct group_offset, partitions + 1);
     state->places = ARENA_ARRAY(arena, partition_answer *, partitions + 1);
+    if (state->asked.generation_id_or_member_epoch < 0)
+        state->old_offsets = ARENA_ARRAY(arena, int64_t, partitions + 1);
     if (arena->failed)
         return false;
     bool made = true;
@@ -140,6 +182,8 @@ void handle_offset_commit(struct request *request)
         finish(state, error);
         return;
     }
+    if (state->old_offsets != NULL)
+        offset_commit_keep_old(state, machine);
     group_commit(machine, &state->commit, &state->base.call);
     group_request_leave(&state->base, machine, state->asked.group_id);
 }

@@ -1,6 +1,7 @@
 /* OffsetDelete (KIP-496): what does not exist is answered here, the rest by the group. */
 #include "net/handlers/api.h"
 #include "net/handlers/groups/group_call.h"
+#include "net/handlers/groups/group_log.h"
 
 typedef struct offset_delete_request_offset_delete_request_topic asked_topic;
 typedef struct offset_delete_response_offset_delete_response_topic topic_answer;
@@ -59,9 +60,20 @@ static void finish(struct offset_delete *state, int16_t error)
     }
 }
 
+static void offset_delete_log(const struct offset_delete *state, const topic_answer *topic)
+{
+    for (int32_t i = 0; i < topic->partitions.count; i++)
+        if (topic->partitions.items[i].error_code == KAFKA_ERROR_NONE)
+            group_log_offset_deleted(state->base.request, state->asked.group_id, topic->name,
+                                     topic->partitions.items[i].partition_index);
+}
+
 static void answered(struct group_call *call)
 {
-    finish(CONTAINER_OF(call, struct offset_delete, base.call), call->error);
+    struct offset_delete *state = CONTAINER_OF(call, struct offset_delete, base.call);
+    for (int32_t i = 0; call->error == KAFKA_ERROR_NONE && i < call->offset_delete.topics.count; i++)
+        offset_delete_log(state, &call->offset_delete.topics.items[i]);
+    finish(state, call->error);
 }
 
 /* Leaves in `asked` what exists; answers the rest. */

@@ -6,6 +6,7 @@
 #include "core/wire/schema/share/delete_share_group_offsets.h"
 #include "net/broker/share/service.h"
 #include "net/handlers/api.h"
+#include "net/handlers/groups/group_log.h"
 
 struct offsets_call {
     struct share_group_change change;
@@ -69,6 +70,12 @@ static void alter_done(struct share_group_change *change)
                 &response->responses.items[t].partitions.items[p];
             if (out->error_code == KAFKA_ERROR_NONE)
                 out->error_code = item++->error;
+            if (out->error_code == KAFKA_ERROR_NONE)
+                group_log_offset_reset(call->request, change->group_id,
+                                       &(struct group_offset){.topic = item[-1].topic_name,
+                                                              .partition = item[-1].partition,
+                                                              .offset = item[-1].start_offset},
+                                       -1);
             out->error_message = offsets_text(out->error_code);
         }
     }
@@ -143,6 +150,8 @@ static void delete_done(struct share_group_change *change)
         bool exists = out->error_code == KAFKA_ERROR_NONE;
         if (exists)
             out->error_code = item++->error;
+        if (out->error_code == KAFKA_ERROR_NONE)
+            group_log_offset_deleted(call->request, change->group_id, out->topic_name, -1);
         out->error_message = exists && out->error_code == KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION
                                  ? SLICE_LITERAL("There is no offset information to delete.")
                                  : offsets_text(out->error_code);
