@@ -257,7 +257,8 @@ struct fetch_session_partition *fetch_session_put(struct fetch_session *session,
     }
     struct mem *mem = session->_cache->mem;
     size_t size = sizeof(*partition) + position->topic.length;
-    partition = mem_alloc(mem, size);
+    enum { NAME_BYTES_MAX = 249 }; /* no topic has a longer name, and the limit of sessions counts only partitions */
+    partition = position->topic.length > NAME_BYTES_MAX ? NULL : mem_alloc(mem, size);
     if (partition == NULL)
         return NULL;
     *partition = (struct fetch_session_partition){

@@ -161,6 +161,10 @@ static void controller_call_fail(struct controller_call *call, enum err err)
     if (err == ERR_SEALED || err == ERR_IO || err == ERR_NO_SPACE)
         controller_call_refuse(call, KAFKA_ERROR_KAFKA_STORAGE_ERROR,
                                SLICE_LITERAL("The metadata log cannot be written."));
+    else if (err == ERR_NO_MEMORY)
+        controller_call_refuse(call, KAFKA_ERROR_KAFKA_STORAGE_ERROR,
+                               SLICE_LITERAL("The controller lacks the memory for this request; see "
+                                             "ringmain.memory.bytes."));
     else if (err_is_shortage(err)) /* clients retry this error */
         controller_call_refuse(call, KAFKA_ERROR_KAFKA_STORAGE_ERROR, slice_from_string(err_text(err)));
     else if (call->excess.what != NULL)

@@ -2,6 +2,7 @@
 #include "core/wire/error.h"
 #include "core/wire/fetch_codec.h"
 #include "net/conn/refusals.h"
+#include "net/conn/request_client.h"
 #include "net/broker/endpoints.h"
 #include "net/broker/quotas.h"
 #include "net/handlers/data/fetch.h"
@@ -167,6 +168,27 @@ static void create_session(struct fetch *fetch)
     }
 }
 
+/* A session may name any number of partitions, also ones that do not exist. All sessions get an eighth of the node's
+ * memory. Beyond that a consumer's is dropped, unless it is small or below the average. */
+static bool keep_session(struct fetch *fetch)
+{
+    enum { SMALL_COUNT = 64, MEMORY_PER_PARTITION = 8 * 256 };
+    struct shard *shard = fetch->request->shard;
+    const struct fetch_session_cache *cache = &shard->fetch_sessions;
+    size_t count = fetch->session->partitions.count;
+    if (fetch->session->privileged || count <= SMALL_COUNT ||
+        (int64_t)(count * cache->sessions.count) < cache->partition_count)
+        return true;
+    int64_t most = (int64_t)mem_node_bytes(cache->mem) / MEMORY_PER_PARTITION / shard->broker->data_shards;
+    if (cache->partition_count <= most)
+        return true;
+    struct client_limit limit = {"partitions in the fetch sessions of one shard", "ringmain.memory.bytes", most,
+                                 "ended the session"};
+    client_limit_log(shard->io, &limit, request_client_name(fetch->request));
+    fetch_session_drop(fetch->session);
+    return false;
+}
+
 static void fetch_sent(struct request *request)
 {
     fetch_release_all(request->handler_state);
@@ -254,7 +276,8 @@ void fetch_answer(struct fetch *fetch)
     bool filled = fetch->error != KAFKA_ERROR_NONE || is_throttled || fill_topics(fetch, &response);
     tell_refusals(fetch);
     if (fetch->session != NULL) {
-        response.session_id = fetch->session->id;
+        bool is_kept = keep_session(fetch);
+        response.session_id = is_kept || fetch->incremental ? fetch->session->id : FETCH_SESSION_NONE;
         fetch_session_release(fetch->session);
         fetch->session = NULL;
     }

@@ -384,6 +384,29 @@ static void a_scrape_omits_idle_topics_first(void **state)
 
 /* ---- the data shards --------------------------------------------------------------------------------------------- */
 
+static void a_fetch_session_cannot_grow_without_end(void **state)
+{
+    enum { STEP_COUNT = 1000 };
+    struct fetch_request request;
+    struct fetch_response response = {0};
+    struct topic orders = handler_topic("orders", 1, NULL);
+    handler_fetch_request(&orders, 0, 0, 0, &request);
+    struct fetch_request_fetch_partition *parts =
+        ARENA_ARRAY(&handler.arena, struct fetch_request_fetch_partition, STEP_COUNT);
+    request.topics.items[0].partitions.items = parts;
+    request.topics.items[0].partitions.count = STEP_COUNT;
+    for (request.session_epoch = 0; response.error_code == KAFKA_ERROR_NONE; request.session_epoch++) {
+        assert_true(request.session_epoch < 12);
+        for (int i = 0; i < STEP_COUNT; i++)
+            parts[i].partition = request.session_epoch * STEP_COUNT + i;
+        request.session_id = response.session_id;
+        handler_ask(API_FETCH, &request, &response);
+    }
+    assert_int_equal(response.error_code, KAFKA_ERROR_FETCH_SESSION_ID_NOT_FOUND);
+    assert_limit_is_logged("partitions in the fetch sessions of one shard", "ringmain.memory.bytes");
+    assert_int_equal(handler_fetch(&orders, 0, 0, 0)->error_code, KAFKA_ERROR_NONE);
+}
+
 static void produce_batches(const struct topic *topic, int count)
 {
     for (int i = 0; i < count; i++) {
@@ -424,6 +447,7 @@ int main(void)
                                                  no_snapshots),
         BUDGET_TEST(abandoned_groups_take_neither_the_metrics_nor_the_members_of_others),
         BUDGET_TEST(a_scrape_omits_idle_topics_first),
+        BUDGET_TEST(a_fetch_session_cannot_grow_without_end),
         BUDGET_TEST(tiny_segments_stop_multiplying_while_memory_is_short),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
