@@ -34,8 +34,8 @@ function commandsFor(row) {
   const commands = {"List the clients": ["client", "list"]};
   if (!row?.address) return commands;
   const id = row.client_id ? ["--client-id", idOf(row)] : [], entity = user.length || row.is_merged ? user : id;
-  if (entity.length) commands["Limit the client with the highest score"] = ["quota", "alter", ...entity, "--set", "request_percentage=10"];
-  return {...commands, "Disconnect the client with the highest score": ["client", "disconnect", ...user, ...id, "--ip", row.address]};
+  if (entity.length) commands["Limit the top client"] = ["quota", "alter", ...entity, "--set", "request_percentage=10"];
+  return {...commands, "Disconnect the top client": ["client", "disconnect", ...user, ...id, "--ip", row.address]};
 }
 
 export function clientsPage() {
@@ -45,12 +45,12 @@ export function clientsPage() {
     emptyText: "No client is connected.", tools: h("label", showsNodes, "Show nodes"),
     search: row => `${idOf(row)} ${sourceOf(row)} ${softwareOf(row)}`, columns: [
       {title: "Client id", value: idOf, kind: "text",
-        show: (id, row) => [styled(h(".pair", h("span.mono", id || "–"), row.is_node && badge("Node")), {minWidth: "190px"}), h(".muted", softwareOf(row))]},
-      {title: "Address", value: sourceOf, kind: "text", show: (_, row) => [styled(h("span", row.address ?? "All others"), {whiteSpace: "nowrap"}), h(".muted", row.user)]},
+        show: (id, row) => [styled(h(".pair", h("span.mono", id || "–"), row.is_node && badge("Node")), {minWidth: "150px"}), h(".muted", softwareOf(row))]},
+      {title: "Address", value: sourceOf, kind: "text", show: (_, row) => [styled(h("span", row.address ?? "All others"), {whiteSpace: "nowrap"}), styled(h(".muted", row.user), {minWidth: "90px"})]},
       numberColumn("Score", "score", short),
       numberColumn("Connections", "connections", withDetail(count, row => row.new_connections > 0 && `${short(row.new_connections)} new`)),
-      numberColumn("In", "bytes_in_per_second", byteRate, "optional"),
-      numberColumn("Out", "bytes_out_per_second", byteRate, "optional"),
+      {title: "Throughput", value: row => row.bytes_in_per_second + row.bytes_out_per_second, kind: "number.optional",
+        show: (_, row) => [h("div", `${byteRate(row.bytes_in_per_second)} in`), h("div", `${byteRate(row.bytes_out_per_second)} out`)]},
       numberColumn("Requests", "requests_per_second", rate, "optional"),
       numberColumn("Errors", "errors", short, "optional"),
       numberColumn("Producer ids", "new_producer_ids", short, "optional"),

@@ -308,7 +308,7 @@ def troubleshooting_leads_to_the_client_and_its_quota(cluster: Cluster) -> list[
     return []
 
 
-@scenario(Tier.CI, needs=[Need.CHROMIUM], nodes="Rbc,Rb", settings=SETTINGS, start=False)
+@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc,Rb", settings=SETTINGS, start=False)
 def the_console_adds_up_the_clients_of_all_brokers(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
     cluster.start()

@@ -48,6 +48,8 @@ def visit_pages(browser: Browser) -> None:
     browser.wait_for_text("Log directories", "/3/data", "Online")
     browser.click("td a", "Node 3")
     browser.wait_for_text("Uptime", "Iteration p99", "/3/data")
+    browser.click("nav a", "Clients")
+    browser.wait_for_text("All clients", "Producer ids", "ANONYMOUS")
     browser.click("nav a", "Balancer")
     browser.wait_for_text("The balancer is off.")
     browser.click("button", "Plan now")
