@@ -128,6 +128,7 @@ struct journal {
     struct journal_write *sealed;             /* journal_unlock submits these */
     int submitted_count;                      /* its writes whose done() has not run */
     struct io_check check;
+    bool has_used_ring; /* since the last check */
     struct io_hook begin_hook, send_hook, report_hook;
     struct io_timer begin, lazy, pause, reclaim;
     int64_t report_delay_ns;

@@ -221,14 +221,16 @@ static void ring_check_marks(const struct journal *journal)
 
 static void journal_check(const struct io_check *check)
 {
-    const struct journal *journal = CONTAINER_OF(check, const struct journal, check);
+    struct journal *journal = CONTAINER_OF(check, struct journal, check);
     const struct journal_ring *ring = journal->ring;
     const struct journal_member *member = journal->member;
     int source_count = 0;
     if (journal->is_finished)
         return;
     journal_lock(journal);
-    ring_check(ring);
+    if (journal->has_used_ring) /* otherwise the shard that changed it has checked it */
+        ring_check(ring);
+    journal->has_used_ring = false;
     uint64_t since = member->needed.number;
     LIST_EACH(link, &journal->sources)
     {

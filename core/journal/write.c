@@ -215,6 +215,7 @@ static void ring_seal(struct journal *journal)
 void journal_unlock(struct journal *journal)
 {
     lock_release(&journal->ring->lock);
+    journal->has_used_ring = true;
     for (struct journal_write *write; (write = journal->sealed) != NULL;) {
         journal->sealed = write->next_sealed;
         journal->submitted_count++;
