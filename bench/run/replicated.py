@@ -26,6 +26,7 @@ from tests.harness import monitoring, nodes
 
 SERVER_JAVA = ["java", "-Xms1g", "-Xmx1g", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-cp", f"{nodes.KAFKA}/*"]
 SETTINGS = {"log.segment.delete.delay.ms": "100", "socket.send.buffer.bytes": "-1", "socket.receive.buffer.bytes": "-1"}
+NO_DELAY = {"log.segment.delete.delay.ms": "0"}  # otherwise a deleted topic's files go up to a second later, during the next run
 SEGMENT_WAIT_S = 2
 
 
@@ -65,7 +66,7 @@ def start_cluster(bench: Any, stack: contextlib.ExitStack, name: str, binary: st
                   own_settings: dict[str, str] | None = None) -> LocalTarget:
     """Without a binary it is Apache Kafka's, which does not get `own_settings`."""
     cache = bench.caches.of(f"{name}-cluster") if binary else bench.caches.of_java(f"{name}-cluster")
-    settings = SETTINGS | (cache.settings() | nodes.STABLE_LEADERS | (own_settings or {}) if binary else {})
+    settings = SETTINGS | (cache.settings() | nodes.STABLE_LEADERS | NO_DELAY | (own_settings or {}) if binary else {})
     cluster = nodes.Cluster(binary or RINGMAIN, nodes.Plan.read("R,R,R" if binary else "A,A,A"), settings)
     if binary:
         monitoring.open_metrics_ports(cluster)

@@ -96,7 +96,7 @@ class Ringmain:
         # Brokers that take turns on the same cores must all be pinned, which by default only the first one is.
         common = ["ringmain.pin.threads=true"] + [f"{key}={value}" for key, value in self.cache.settings().items()]
         for setting in [f"listeners={listeners}", f"log.dirs={self.directory}/data",
-                        "log.segment.delete.delay.ms=500"] + common + self.settings:
+                        "log.segment.delete.delay.ms=0"] + common + self.settings:
             command += ["--override", setting]
         began = time.monotonic()
         with open(f"{self.directory}/broker.log", "a") as log:

@@ -4,6 +4,7 @@
 
 #include "core/controller/internal.h"
 #include "core/controller/registry_topic.h"
+#include "core/controller/undelete.h"
 #include "io/base/array.h"
 
 /* Selects the affected partitions, and describes what has happened to the broker. */
@@ -43,15 +44,16 @@ static bool is_concerned(const struct broker_move *move, const struct image_part
 
 /* What the topic says, else the cluster's setting or this controller's own. The list of remote segments is the only
  * reference to records that no replica has, so only an operator's explicit election may truncate it. The same goes
- * for the schema registry, which would assign lost ids again. */
+ * for the schema registry, which would assign lost ids again, and for a topic that is being undeleted. */
 bool controller_allows_unclean(const struct controller *controller, const struct image_topic *topic)
 {
     if (strcmp(topic->name, CATALOG_TOPIC) == 0 || registry_topic_is_protected(controller->image, topic))
         return false;
+    bool allows = controller->image->config->unclean_leader_election_enable;
     for (int32_t i = 0; i < topic->override_count; i++)
         if (strcmp(topic->overrides[i].name, "unclean.leader.election.enable") == 0)
-            return strcmp(topic->overrides[i].value, "true") == 0;
-    return controller->image->config->unclean_leader_election_enable;
+            allows = strcmp(topic->overrides[i].value, "true") == 0;
+    return allows && !controller_is_undeleting(controller->image, topic);
 }
 
 static enum err move_partitions(struct controller *controller, const struct broker_move *move)

@@ -38,6 +38,11 @@ struct verdict refuse(struct arena *arena, int16_t code, const char *format, ...
 /* Of the first record that this decision writes. */
 int64_t controller_next_offset(const struct controller *controller);
 
+/* topics.c: as for a topic that is to be created. */
+struct verdict controller_check_new_name(const struct controller *controller, struct slice name);
+struct verdict controller_check_new_settings(struct controller *controller,
+                                             const struct create_topics_request_creatable_topic *topic);
+
 /* Checks one value against its key and, for topics, the whole set against each other. */
 struct verdict check_topic_settings(struct arena *arena, const struct broker_config *broker,
                                     const struct config_setting *settings, int count);

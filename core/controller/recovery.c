@@ -3,6 +3,7 @@
 
 #include "core/controller/internal.h"
 #include "core/controller/partition_change.h"
+#include "core/controller/undelete.h"
 #include "io/base/array.h"
 
 enum {
@@ -21,6 +22,7 @@ struct recovery_tally {
     int32_t missing;   /* replicas without a report that may have a log */
     int32_t discarded; /* replicas whose log is known to be gone */
     int32_t online, pending, responded;
+    bool is_undeleted; /* a replica that is online and has not reported is recovering its log, or has no files */
 };
 
 /* Above 0: a is more complete than b. A log without epochs is compared by its end offset alone: it is empty, perhaps
@@ -218,6 +220,7 @@ static enum recovery_outcome recovery_judge(struct recovery_partition *partition
 {
     bool has_members =
         tally->missing_members == 0 ? tally->reported_members > 0 : tally->durable_members > 0 && tally->reported >= 2;
+    has_members |= tally->is_undeleted && tally->reported_members > 0 && tally->online == partition->replica_count;
     if (!has_members || (!tally->best_is_member && !tally->is_undecided))
         partition->_waiting_ms = -1;
     else if (partition->_waiting_ms < 0)
@@ -225,7 +228,8 @@ static enum recovery_outcome recovery_judge(struct recovery_partition *partition
     bool has_waited = partition->_waiting_ms >= 0 && wait_ms >= 0 && now_ms - partition->_waiting_ms >= wait_ms;
     if (tally->is_undecided)
         return has_waited ? RECOVERY_UNDECIDED : RECOVERY_WAIT;
-    if (tally->durable_members >= 2 || (tally->missing == 0 && tally->reported_members > 0))
+    bool awaits_others = tally->is_undeleted && tally->pending > 0 && now_ms - partition->_changed_ms < wait_ms;
+    if ((tally->durable_members >= 2 && !awaits_others) || (tally->missing == 0 && tally->reported_members > 0))
         return RECOVERY_COMPLETE;
     /* Every member came back with another disk: what the others lack is lost, and waiting cannot bring it back. That
      * is not so for a deleted partition directory or an unregistered broker, which an operator can restore. */
@@ -277,12 +281,13 @@ static const struct recovery_replica *recovery_choose(const struct controller *c
         return NULL;
     struct recovery_tally tally = recovery_count(partition, controller->image, topic);
     int64_t wait_ms = controller->image->config->ringmain_recovery_wait_ms;
+    tally.is_undeleted = controller_is_undeleting(controller->image, topic);
     *outcome = recovery_judge(partition, &tally, wait_ms, now_ms);
     if (*outcome != RECOVERY_WAIT || tally.online == 0)
         return tally.best;
     *outcome = RECOVERY_UNCLEAN;
     if (!controller_allows_unclean(controller, topic))
-        return wait_ms < 0
+        return wait_ms < 0 || tally.is_undeleted
                    ? NULL
                    : recovery_unreachable_leader(partition, &topic->partitions[partition->index], &tally, now_ms);
     if (tally.pending > 0 && now_ms - partition->_changed_ms < RECOVERY_UNCLEAN_WAIT_MS)

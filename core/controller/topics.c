@@ -73,7 +73,7 @@ static bool collides(struct slice a, struct slice b)
     return marked_a && marked_b;
 }
 
-static struct verdict check_new_name(const struct controller *controller, struct slice name)
+struct verdict controller_check_new_name(const struct controller *controller, struct slice name)
 {
     const char *problem = controller_topic_name_problem(name, controller->arena);
     if (problem != NULL)
@@ -290,6 +290,14 @@ static struct verdict read_settings(struct controller *controller,
     return check_topic_settings(controller->arena, controller->image->config, *settings, *count);
 }
 
+struct verdict controller_check_new_settings(struct controller *controller,
+                                             const struct create_topics_request_creatable_topic *topic)
+{
+    struct config_setting *settings;
+    int count;
+    return read_settings(controller, topic, &settings, &count);
+}
+
 /* Version 5 tells every effective setting of the new topic. */
 static enum err tell_settings(struct controller *controller, const struct config_setting *settings, int count,
                               struct create_topics_response_creatable_topic_result *result)
@@ -330,7 +338,7 @@ static struct verdict create_one(struct controller *controller,
     struct placement placement = {0};
     struct config_setting *settings;
     int setting_count;
-    struct verdict verdict = check_new_name(controller, topic->name);
+    struct verdict verdict = controller_check_new_name(controller, topic->name);
     if (!is_bad(verdict))
         verdict = read_settings(controller, topic, &settings, &setting_count);
     if (is_bad(verdict))

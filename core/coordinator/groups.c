@@ -2,6 +2,7 @@
 
 #include "core/controller/controller.h"
 #include "core/coordinator/host_calls.h"
+#include "core/meta/deleted_topics.h"
 #include "io/base/interval.h"
 #include "io/reactor/diag.h"
 
@@ -14,6 +15,7 @@ struct groups {
     struct group_settings settings;
     const struct image *image; /* the last one applied */
     struct image_differ differ;
+    bool needs_review; /* the image that is being applied changes a topic that can be undeleted */
     struct group_catalog catalog;
     struct list jobs[GROUP_JOB_QUEUE_COUNT]; /* of struct groups_job; the first of each queue is running */
     uint64_t rebalance_counts[GROUP_TYPE_COUNT];
@@ -209,20 +211,40 @@ static struct coordinator_machine *groups_host_open(struct coordinator *coordina
 
 /* ---- the groups of a node ---------------------------------------------------------------------------------------- */
 
-static bool groups_topic_changed(struct image_differ *differ, const struct image_topic *before,
-                                 const struct image_topic *after)
+static void groups_forget_topic(struct groups *groups, struct slice name, struct uuid id)
 {
-    struct groups *groups = CONTAINER_OF(differ, struct groups, differ);
-    if (after != NULL)
-        return true;
     for (int32_t i = 0; i < coordinator_partition_count(groups->coordinator); i++) {
         struct group_machine *machine;
         if (groups_enter_at(groups, i, &machine) != KAFKA_ERROR_NONE)
             continue;
-        group_topic_deleted(machine, slice_of(before->name, before->name_length), before->id);
+        group_topic_deleted(machine, name, id);
         groups_leave(machine);
     }
+}
+
+static bool groups_topic_changed(struct image_differ *differ, const struct image_topic *before,
+                                 const struct image_topic *after)
+{
+    struct groups *groups = CONTAINER_OF(differ, struct groups, differ);
+    const struct image *image = groups->catalog.image;
+    if (after == NULL && deleted_topic_may_return(image, before->id))
+        groups->needs_review = true;
+    else if (after == NULL)
+        groups_forget_topic(groups, slice_of(before->name, before->name_length), before->id);
     return true;
+}
+
+/* A share group has kept the state of a topic that could be undeleted. Its name may be another topic's by now. */
+static void groups_forget_expired(struct groups *groups, const struct image *before, const struct image *image)
+{
+    struct deleted_topic topic;
+    for (int32_t at = 0; before->resources != image->resources && deleted_topic_next(before, &at, &topic);) {
+        if (!deleted_topic_may_return(before, topic.id) || deleted_topic_may_return(image, topic.id))
+            continue;
+        groups->needs_review = true;
+        if (image_topic_by_id(image, topic.id) == NULL)
+            groups_forget_topic(groups, SLICE_LITERAL(""), topic.id);
+    }
 }
 
 enum err groups_open(struct io *io, const struct groups_options *options, struct groups **out)
@@ -312,8 +334,11 @@ void groups_apply(struct groups *groups, const struct image *image)
     const struct image_topic *topic = image_topic_by_name(image, slice_from_string(CONTROLLER_GROUP_TOPIC));
     groups->settings.max_batch_bytes = topic == NULL ? 0 : topic->config.max_message_bytes;
     group_catalog_apply(&groups->catalog, image);
-    if (before != NULL)
+    groups->needs_review = false;
+    if (before != NULL) {
         image_diff(before, image, &groups->differ);
+        groups_forget_expired(groups, before, image);
+    }
     coordinator_apply(groups->coordinator, image);
     groups->image = image_retain(image);
     image_release(mem, before);
@@ -323,6 +348,8 @@ void groups_apply(struct groups *groups, const struct image *image)
             continue;
         machine->settings.max_batch_bytes = groups->settings.max_batch_bytes;
         machine->settings.has_rivals = groups->settings.has_rivals;
+        if (groups->needs_review)
+            group_review_deleted_topics(machine);
         groups_leave(machine);
     }
 }

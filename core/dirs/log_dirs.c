@@ -112,7 +112,8 @@ enum err log_dirs_open(struct io *io, struct fs *fs, const struct log_dirs_optio
         dirs->dirs[i].lock = IO_NONE;
         dirs->dirs[i].epoch = -1;
         checkpoint_text_init(&dirs->dirs[i].cleanup.strays, dirs->mem);
-        checkpoint_text_init(&dirs->dirs[i].cleanup.deleted, dirs->mem);
+        list_init(&dirs->dirs[i].deleted.waiting);
+        list_init(&dirs->dirs[i].deleted.removing);
         dirs->dirs[i].total_bytes = -1;
         dirs->dirs[i].free_bytes = -1;
     }
@@ -193,7 +194,7 @@ void log_dirs_close(struct log_dirs *dirs, struct fs *fs, bool clean)
         if (clean)
             log_dirs_mark_clean(dirs, fs, i, dirs->epoch);
         checkpoint_text_fini(&dir->cleanup.strays);
-        checkpoint_text_fini(&dir->cleanup.deleted);
+        log_dirs_free_deleted(dirs, dir);
         if (dir->lock != IO_NONE)
             fs_close(fs, dir->lock);
         log_dirs_drop_manifest(dirs, i);

@@ -3,7 +3,7 @@
 #ifndef RINGMAIN_CORE_DIRS_LOG_DIRS_INTERNAL_H
 #define RINGMAIN_CORE_DIRS_LOG_DIRS_INTERNAL_H
 
-#include "core/dirs/log_dirs.h"
+#include "core/dirs/log_dirs_deleted.h"
 #include "io/base/hash.h"
 
 #include <stdatomic.h>
@@ -33,12 +33,23 @@ struct log_dir_cleanup {
     struct io_job job;
     struct log_dirs *dirs;
     bool is_running;
-    struct checkpoint_text strays, deleted; /* paths, NUL-terminated each */
-    uint64_t random[2];                     /* for the names of strays */
+    struct checkpoint_text strays; /* paths, NUL-terminated each */
+    uint64_t random[2];            /* for the names of strays */
     int32_t renamed_count;
 };
 
+/* log_dirs_deleted.c */
+struct log_dir_deleted {
+    struct list waiting;   /* oldest first */
+    struct list removing;  /* the cleanup job's */
+    int64_t sampled_bytes; /* free at the last interval */
+    int64_t used_bytes;    /* during that interval */
+    int64_t wanted_bytes;  /* with less free space, files are given up */
+    int64_t target_bytes;  /* the same for the running job */
+};
+
 struct log_dir {
+    struct log_dir_deleted deleted;
     struct log_dir_cleanup cleanup;
     struct log_dir_writer writer;
     struct log_dir_stall stall;
@@ -149,6 +160,7 @@ struct log_dirs {
     struct checkpoint_text strays;  /* paths of partitions that nobody has claimed, likewise */
     _Atomic(bool) has_leftovers;    /* log_dirs_note_leftover */
     _Atomic(bool) has_new_strays;   /* log_dirs_note_stray */
+    struct log_dirs_policy *policy; /* NULL: none */
     struct log_dirs_shard *shards;
     int shard_count;
     struct log_dirs_reports reports;
@@ -166,6 +178,20 @@ void log_dirs_match_deleted(struct log_dirs *dirs, struct fs *fs); /* after all 
 /* The checkpoint has no entry for it, although it is not a partition that was created since the last one. */
 bool log_dirs_lacks_offset(const struct log_dirs *dirs, const struct log_dirs_found *found, enum checkpoint_kind kind);
 void log_dirs_free_found(struct log_dirs *dirs);
+
+/* log_dirs_watch.c: the name that a partition's directory gets with this mark, "delete" or "stray". */
+enum err log_dirs_suffixed_path(const char *path, const uint64_t random[2], const char *mark,
+                                char suffixed[FS_PATH_MAX]) MUST_CHECK;
+
+/* log_dirs_deleted.c */
+struct log_dirs_stamp log_dirs_read_stamp(const char *path, int64_t now_ms);
+void log_dirs_add_deleted(struct log_dirs *dirs, struct log_dir *dir, const char *path, bool keeps_topic_id);
+void log_dirs_free_deleted(struct log_dirs *dirs, struct log_dir *dir);
+void log_dirs_sample_deleted(struct log_dirs *dirs, struct log_dir *dir); /* at each interval of the watch */
+bool log_dirs_choose_deleted(struct log_dirs *dirs, struct log_dir *dir); /* false: the job has nothing to remove */
+void log_dirs_remove_deleted(struct log_dir *dir, struct fs *fs);         /* in the job */
+bool log_dirs_end_removal(struct log_dirs *dirs, struct log_dir *dir);    /* true: more may be due */
+enum err log_dirs_read_offsets(struct fs *fs, const char *path, struct log_dirs_offsets *offsets) MUST_CHECK;
 
 /* log_dirs_report.c */
 enum err log_dirs_open_reports(struct log_dirs *dirs) MUST_CHECK;

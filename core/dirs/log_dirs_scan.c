@@ -386,6 +386,20 @@ bool log_dirs_lacks_offset(const struct log_dirs *dirs, const struct log_dirs_fo
            (found->was_checkpointed || dir->clean || is_lost || (dir->corrupt_checkpoints & 1 << kind) != 0);
 }
 
+/* A -delete directory stays long after the checkpoints have dropped its name. Entries that were written by then belong
+ * to a successor, whose directory is lost. */
+static bool scan_is_outlived(struct log_dirs *dirs, struct fs *fs, const char *path, int dir)
+{
+    enum { CHECKPOINTED_WITHIN_MS = 10000 };
+    char file[FS_PATH_MAX];
+    struct fs_info deleted, checkpoint;
+    if (!log_dirs_path_of(dirs->dirs[dir].path, checkpoint_file_name(CHECKPOINT_RECOVERY_POINT), file) ||
+        fs_info(fs, file, &checkpoint) != ERR_OK || fs_info(fs, path, &deleted) != ERR_OK)
+        return false;
+    int64_t before_ms = checkpoint.modified_ms - CHECKPOINTED_WITHIN_MS;
+    return deleted.modified_ms < before_ms && log_dirs_read_stamp(path, io_wall_ms(dirs->io)).deleted_ms < before_ms;
+}
+
 /* After a crash between a deletion and the next checkpoint, only the -delete directory identifies the entries. */
 void log_dirs_match_deleted(struct log_dirs *dirs, struct fs *fs)
 {
@@ -397,6 +411,7 @@ void log_dirs_match_deleted(struct log_dirs *dirs, struct fs *fs)
             continue;
         struct log_dirs_found *found = log_dirs_lookup(dirs, topic, partition);
         if (found != NULL && found->is_gone && uuid_is_zero(found->deleted_id) &&
+            !scan_is_outlived(dirs, fs, path, found->dir) &&
             log_dirs_read_topic_id(dirs, fs, path, &found->deleted_id) != ERR_OK)
             found->deleted_id = UUID_ZERO;
     }
@@ -480,6 +495,25 @@ static void scan_check_start_offsets(struct log_dirs *dirs, int dir)
     }
 }
 
+/* After a crash between an undelete and the next checkpoint, only the log's own file has its start offset. The file may
+ * also be older, if the checkpoints are lost, so the recovery point counts as unknown. */
+static void scan_undeleted(struct log_dirs *dirs, struct fs *fs, int dir)
+{
+    char path[FS_PATH_MAX];
+    struct log_dirs_offsets offsets;
+    MAP_EACH(i, &dirs->found)
+    {
+        struct log_dirs_found *found = dirs->found.entries[i].value;
+        if (found->dir != dir || found->is_gone || (found->known_offsets & 1 << CHECKPOINT_LOG_START) != 0 ||
+            ((found->known_offsets & 1 << CHECKPOINT_RECOVERY_POINT) != 0 && dirs->dirs[dir].clean) ||
+            !log_dirs_join(dirs, dir, slice_of(found->topic, found->topic_length), found->partition, path) ||
+            log_dirs_read_offsets(fs, path, &offsets) != ERR_OK)
+            continue;
+        found->offsets[CHECKPOINT_LOG_START] = offsets.start_offset;
+        found->was_checkpointed = true;
+    }
+}
+
 enum err log_dirs_scan(struct log_dirs *dirs, struct fs *fs, int dir, char why[512])
 {
     enum err err = ERR_OK;
@@ -497,6 +531,8 @@ enum err log_dirs_scan(struct log_dirs *dirs, struct fs *fs, int dir, char why[5
         err = read_checkpoint(dirs, fs, dir, (enum checkpoint_kind)kind, why);
     if (err == ERR_OK)
         err = take_marker(dirs, fs, dir, why);
+    if (err == ERR_OK)
+        scan_undeleted(dirs, fs, dir);
     if (err == ERR_OK && dirs->dirs[dir].clean)
         scan_check_start_offsets(dirs, dir);
     return err;

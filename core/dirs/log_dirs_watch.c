@@ -26,11 +26,10 @@ bool log_dirs_split_suffixed(const char *name, const char *suffix, struct slice 
 }
 
 /* A long name loses the end of its topic and keeps its partition, as in Kafka's logDirNameWithSuffixCappedLength. */
-static enum err rename_away(struct fs *fs, const char *path, const uint64_t random[2], const char *mark,
-                            char retired[FS_PATH_MAX])
+enum err log_dirs_suffixed_path(const char *path, const uint64_t random[2], const char *mark,
+                                char suffixed[FS_PATH_MAX])
 {
     enum { NAME_MAX_BYTES = 255, SUFFIX_BYTES = 1 + 32 + 7 };
-    char parent[FS_PATH_MAX];
     const char *slash = strrchr(path, '/');
     const char *name = slash == NULL ? path : slash + 1;
     struct slice topic;
@@ -40,13 +39,22 @@ static enum err rename_away(struct fs *fs, const char *path, const uint64_t rand
         return ERR_INVALID;
     size_t index_bytes = (size_t)snprintf(NULL, 0, "-%d", partition);
     topic.length = size_min(topic.length, NAME_MAX_BYTES - SUFFIX_BYTES - index_bytes);
-    int parent_length = slash == NULL ? 1 : (int)(slash - path);
-    snprintf(parent, sizeof(parent), "%.*s", parent_length, slash == NULL ? "." : path);
-    int length = snprintf(retired, FS_PATH_MAX, "%s/%.*s-%d.%016llx%016llx-%s", parent, SLICE_ARG(topic), partition,
-                          (unsigned long long)random[0], (unsigned long long)random[1], mark);
-    if (length <= 0 || length >= FS_PATH_MAX)
-        return ERR_INVALID;
-    enum err err = fs_rename(fs, path, retired);
+    int length = snprintf(suffixed, FS_PATH_MAX, "%.*s%.*s-%d.%016llx%016llx-%s", (int)(name - path), path,
+                          SLICE_ARG(topic), partition, (unsigned long long)random[0], (unsigned long long)random[1],
+                          mark);
+    return length > 0 && length < FS_PATH_MAX ? ERR_OK : ERR_INVALID;
+}
+
+static enum err rename_away(struct fs *fs, const char *path, const uint64_t random[2], const char *mark,
+                            char retired[FS_PATH_MAX])
+{
+    char parent[FS_PATH_MAX];
+    const char *slash = strrchr(path, '/');
+    snprintf(parent, sizeof(parent), "%.*s", slash == NULL ? 1 : (int)(slash - path), slash == NULL ? "." : path);
+    enum err err = log_dirs_suffixed_path(path, random, mark, retired);
+    if (err != ERR_OK)
+        return err;
+    err = fs_rename(fs, path, retired);
     struct fs_info info;
     if (err == ERR_NOT_FOUND) /* an earlier call may have failed after the rename */
         err = fs_info(fs, retired, &info);
@@ -235,25 +243,11 @@ bool log_dirs_recheck_space(struct log_dirs *dirs, struct fs *fs)
     return true;
 }
 
-/* One in each interval, because removing is slow. */
-static void cleanup_remove_one(struct checkpoint_text *deleted, struct fs *fs)
-{
-    if (deleted->length == 0)
-        return;
-    size_t last = deleted->length - 1;
-    while (last > 0 && deleted->data[last - 1] != '\0')
-        last--;
-    /* What cannot be removed now is found again at the next start. */
-    enum err ignored = log_dirs_remove(fs, deleted->data + last);
-    MAYBE(ignored == ERR_OK);
-    deleted->length = last;
-}
-
 static void cleanup_work(struct io_job *job, struct fs *fs)
 {
     struct log_dir *dir = CONTAINER_OF(job, struct log_dir, cleanup.job);
     cleanup_rename_strays(dir, fs);
-    cleanup_remove_one(&dir->cleanup.deleted, fs);
+    log_dirs_remove_deleted(dir, fs);
 }
 
 static void watch_ended(struct io_msg *msg, struct io *io)
@@ -320,6 +314,17 @@ static void cleanup_take(struct checkpoint_text *from, const char *directory, st
     to->failed = false;
 }
 
+/* Those that the start has found. */
+static void cleanup_take_deleted(struct log_dirs *dirs, struct log_dir *dir)
+{
+    struct checkpoint_text paths;
+    checkpoint_text_init(&paths, dirs->mem);
+    cleanup_take(&dirs->deleted, dir->path, &paths);
+    for (size_t at = 0; at < paths.length; at += strlen(paths.data + at) + 1)
+        log_dirs_add_deleted(dirs, dir, paths.data + at, false);
+    checkpoint_text_fini(&paths);
+}
+
 static void cleanup_done(struct io_job *job);
 
 static void cleanup_start(struct log_dirs *dirs, struct log_dir *dir)
@@ -328,8 +333,8 @@ static void cleanup_start(struct log_dirs *dirs, struct log_dir *dir)
     if (cleanup->is_running || dir->offline) /* its journal may have entries that only these directories explain */
         return;
     cleanup_take(&dirs->strays, dir->path, &cleanup->strays);
-    cleanup_take(&dirs->deleted, dir->path, &cleanup->deleted);
-    if (cleanup->strays.length == 0 && cleanup->deleted.length == 0)
+    cleanup_take_deleted(dirs, dir);
+    if (!log_dirs_choose_deleted(dirs, dir) && cleanup->strays.length == 0)
         return;
     cleanup->random[0] = io_random(dirs->io);
     cleanup->random[1] = io_random(dirs->io);
@@ -353,7 +358,8 @@ static void cleanup_done(struct io_job *job)
     }
     cleanup->renamed_count = 0;
     cleanup_take(&dirs->strays, dir->path, &cleanup->strays);
-    if (dirs->watch.unwatch == NULL && cleanup->strays.length > 0) /* before their names are needed again */
+    bool has_more = log_dirs_end_removal(dirs, dir);
+    if (dirs->watch.unwatch == NULL && (has_more || cleanup->strays.length > 0)) /* strays: their names are needed */
         cleanup_start(dirs, dir);
     watch_job_ended(dirs);
 }
@@ -429,8 +435,10 @@ static void watch_fire(struct io_timer *timer)
         space_start(dirs, &dirs->dirs[i]);
     if (dirs->metadata.path != NULL)
         space_start(dirs, &dirs->metadata);
-    for (int i = 0; i < dirs->count; i++)
+    for (int i = 0; i < dirs->count; i++) {
+        log_dirs_sample_deleted(dirs, &dirs->dirs[i]);
         cleanup_start(dirs, &dirs->dirs[i]);
+    }
 }
 
 enum err log_dirs_watch(struct log_dirs *dirs, int64_t interval_ms, int64_t reserve_bytes)

@@ -184,7 +184,7 @@ static int64_t sweep(const struct group *group, enum base_time base, struct tomb
     int64_t staying = 0;
     GROUP_TOPIC_EACH(topic, &group->topics)
     {
-        bool subscribed = group_is_subscribed(group, topic->name);
+        bool subscribed = group_is_subscribed(group, topic->name) || group_topic_is_saved(topic->name);
         for (int32_t i = 0; i < topic->count; i++) {
             if (subscribed || !is_expired(group, topic->items[i], base) ||
                 group_has_pending_offset(group, topic->name, topic->items[i]->partition))

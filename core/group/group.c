@@ -421,6 +421,8 @@ void group_tick(struct group_machine *machine)
     group_answer_late_commits(machine);
     if (machine->now_ms >= machine->expire_at_ms) {
         machine->expire_at_ms = machine->now_ms + machine->settings.retention_check_interval_ms;
+        if (machine->needs_review)
+            group_review_deleted_topics(machine);
         group_expire(machine);
     }
 }
@@ -444,6 +446,7 @@ void group_loaded(struct group_machine *machine)
             group_prepare_rebalance(group);
         }
     }
+    group_review_now(machine, KAFKA_ERROR_NONE);
 }
 
 void group_resign(struct group_machine *machine)

@@ -141,6 +141,7 @@ struct group_machine {
     uint64_t seed;
     int64_t now_ms, wall_ms;
     int64_t expire_at_ms; /* next look for expired offsets */
+    bool needs_review;    /* and then for those of topics that can be undeleted */
     int64_t offset_count;
     int64_t append_count;  /* on their way to the log */
     int64_t refused_count; /* out: calls and offsets for which there was no room */
@@ -254,6 +255,8 @@ void group_delete_offsets(struct group_machine *machine, const struct offset_del
                           struct group_call *call);
 /* A topic that is no more loses its offsets. */
 void group_topic_deleted(struct group_machine *machine, struct slice topic, struct uuid topic_id);
+/* A topic that can be undeleted was deleted, is back, or is gone for good. The catalog has the image that shows it. */
+void group_review_deleted_topics(struct group_machine *machine);
 
 /* ---- administration ---------------------------------------------------------------------------------------------- */
 

@@ -126,6 +126,7 @@ enum group_append_kind {
     APPEND_CHECK,      /* a fence: the error of a call waits for a leadership check */
     APPEND_FETCH,      /* a fence: a fetch that waits for what was before it */
     APPEND_TOPIC,      /* a fence: then a deleted topic's offsets go */
+    APPEND_REVIEW,     /* a fence: then the offsets of topics that can be undeleted are moved */
     APPEND_MODERN,     /* changes of a modern group, which are applied already */
 };
 
@@ -289,5 +290,14 @@ bool group_begin_delete(struct group *group, struct group_call *call) MUST_CHECK
 void group_delete_step(struct group *group, int16_t error);
 void group_forget_topic(struct group_machine *machine, struct slice topic, struct uuid topic_id);
 void group_expire(struct group_machine *machine);
+/* ---- offsets of topics that can be undeleted (deleted_topics.c) -------------------------------------------------- */
+enum { GROUP_SAVED_MARK = '~' };
+static inline bool group_topic_is_saved(struct slice name)
+{
+    return name.length > 0 && name.data[0] == GROUP_SAVED_MARK;
+}
+void group_review_now(struct group_machine *machine, int16_t error); /* no append is on its way, unless `error` */
+bool group_has_saved_offsets(const struct group *group, struct uuid topic_id);
+bool group_is_restoring_offsets(const struct group *group); /* a topic is back, but its offsets are not yet */
 
 #endif

@@ -15,6 +15,8 @@ static int16_t check_commit(const struct group *group, const struct group_commit
 {
     if (group->state == GROUP_DEAD)
         return KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
+    if (group_is_restoring_offsets(group))
+        return KAFKA_ERROR_COORDINATOR_LOAD_IN_PROGRESS;
     if (group->modern != NULL && group->modern->type->check_commit == NULL)
         return KAFKA_ERROR_GROUP_ID_NOT_FOUND;
     if (group->modern != NULL)
@@ -167,7 +169,7 @@ static void fetch_items(const struct group *group, const struct group_append *fe
             group == NULL ? NULL : group_topics_get(&group->topics, item->topic, item->partition);
         if (group != NULL && fetch->require_stable && group_has_pending_offset(group, item->topic, item->partition))
             fill_none(item, KAFKA_ERROR_UNSTABLE_OFFSET_COMMIT);
-        else if (stored == NULL || is_other_topic(stored, item->topic_id))
+        else if (stored == NULL || is_other_topic(stored, item->topic_id) || group_topic_is_saved(item->topic))
             fill_none(item, KAFKA_ERROR_NONE);
         else
             fill_found(item, stored, fetch->call->arena);
@@ -188,7 +190,7 @@ static bool fetch_all(const struct group *group, const struct group_append *fetc
     GROUP_TOPIC_EACH(topic, &group->topics)
     {
         struct slice name = group_copy(call->arena, topic->name);
-        for (int32_t i = 0; i < topic->count; i++) {
+        for (int32_t i = 0; i < topic->count && !group_topic_is_saved(topic->name); i++) {
             struct group_offset *item = &call->offsets.items[call->offsets.count++];
             item->topic = name;
             item->topic_id = topic->items[i]->topic_id;
@@ -202,6 +204,15 @@ static bool fetch_all(const struct group *group, const struct group_append *fetc
     return true;
 }
 
+/* The request may have seen a topic come back before the coordinator has. */
+static bool fetch_awaits_restore(const struct group *group, const struct group_append *fetch)
+{
+    for (int32_t i = 0; i < fetch->item_count; i++)
+        if (group_has_saved_offsets(group, fetch->items[i].topic_id))
+            return true;
+    return group_is_restoring_offsets(group);
+}
+
 void group_fetch_now(struct group_append *fetch, int16_t *error)
 {
     const struct group *group = group_find(fetch->machine, fetch->name);
@@ -212,6 +223,8 @@ void group_fetch_now(struct group_append *fetch, int16_t *error)
     if (*error != KAFKA_ERROR_NONE && fetch->base.asks_replicas)
         *error = fetch->base.error == KAFKA_ERROR_NOT_ENOUGH_REPLICAS ? KAFKA_ERROR_COORDINATOR_LOAD_IN_PROGRESS
                                                                       : GROUP_HANG_UP;
+    if (*error == KAFKA_ERROR_NONE && group != NULL && fetch_awaits_restore(group, fetch))
+        *error = KAFKA_ERROR_COORDINATOR_LOAD_IN_PROGRESS;
     if (*error != KAFKA_ERROR_NONE)
         return;
     if (fetch->items != NULL)

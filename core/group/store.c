@@ -307,6 +307,9 @@ void group_appended(struct group_machine *machine, struct machine_append *base)
     case APPEND_TOPIC:
         group_forget_topic(machine, append->name, append->topic_id);
         break;
+    case APPEND_REVIEW:
+        group_review_now(machine, error);
+        break;
     case APPEND_MODERN:
         modern_log_written(group, base->count, error);
         break;

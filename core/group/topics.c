@@ -84,7 +84,7 @@ static struct group_topic *make_topic(struct group_topics *topics, struct mem *m
         MEM_DELETE(mem, topic);
         return NULL;
     }
-    list_push_back(&topics->in_order, &topic->link);
+    list_insert(group_topic_is_saved(name) ? &topics->in_order : topics->in_order.prev, &topic->link);
     return topic;
 }
 

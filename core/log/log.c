@@ -73,6 +73,10 @@ bool log_is_flushing(const struct log *log)
 {
     return log->flush.running || log->flush.wanted;
 }
+bool log_flush_lacks_space(const struct log *log)
+{
+    return !log->flush.running && log->flush.err == ERR_NO_SPACE;
+}
 bool log_completed_segment(struct log *log)
 {
     int64_t base_offset = log_active(log)->base_offset;

@@ -206,6 +206,7 @@ struct log_listener {
 void log_listen(struct log *log, struct log_listener *listener);
 void log_flush(struct log *log);
 bool log_is_flushing(const struct log *log);
+bool log_flush_lacks_space(const struct log *log); /* the last one did, and the next has not begun */
 /* True once for each segment that is whole and flushed, with everything before it. */
 bool log_completed_segment(struct log *log);
 /* The same in the shortest way there is: by the journal where what was appended is in it, else by a flush. */

@@ -82,6 +82,7 @@ struct partition_shard_state { /* core/shard */
     bool is_copy;                /* the future replica of a move, which is in no list and no map */
     bool is_missing;             /* offline because its directory is missing */
     bool owns_dir;               /* a directory with its name is from an earlier attempt to create it */
+    bool is_restored;            /* likewise, from an attempt to undelete it */
     bool retire_waits;
 };
 

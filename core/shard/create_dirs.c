@@ -88,7 +88,7 @@ static void start_in_dir(struct shard_data *data, int dir, int batch_max)
             continue;
         list_remove(link);
         data->creating.count--;
-        bool is_alone = batch_max == 0 || task->put_aside || task->is_newest;
+        bool is_alone = batch_max == 0 || task->put_aside || task->is_newest || task->is_restorable;
         if (!is_alone && batch == NULL && (batch = MEM_NEW(data->mem, struct create_batch)) != NULL) {
             *batch = (struct create_batch){
                 .job = {.work = create_dirs_work, .done = create_dirs_done}, .data = data, .dir = dir};

@@ -2,6 +2,7 @@
 #ifndef RINGMAIN_CORE_SHARD_INTERNAL_H
 #define RINGMAIN_CORE_SHARD_INTERNAL_H
 
+#include "core/dirs/log_dirs_deleted.h"
 #include "core/partition/internal.h"
 #include "core/shard/shard_data.h"
 
@@ -145,6 +146,14 @@ struct partition_task {
     char *retired; /* FS_PATH_MAX; NULL when it is made */
     char *newest;  /* the directory that has taken its place, and need not say so any more; NULL: none */
     enum err err;
+    /* deleted_logs.c */
+    bool is_delayed;    /* the watch removes the files */
+    bool is_restorable; /* its topic can be undeleted, or is being undeleted */
+    bool awaits_flush;
+    enum err keep_err; /* why it cannot be restored after all */
+    struct log_dirs_stamp stamp;
+    struct log_dirs_offsets offsets;
+    struct log_dirs_handover handover;
 };
 
 /* lifecycle.c: opening, deleting. */
@@ -169,6 +178,17 @@ bool shard_unmap_partition(struct shard_data *data, struct partition *partition)
 void create_dirs_add(struct shard_data *data, struct partition_task *task);
 void create_dirs_start(struct shard_data *data);
 void create_dirs_fail(struct shard_data *data, uint64_t dirs, enum err err); /* before that: those in these */
+/* deleted_logs.c */
+void deleted_logs_begin(struct partition_task *task, const struct image *image); /* which has deleted its topic */
+bool deleted_logs_end_flush(struct partition_task *task) MUST_CHECK;             /* false: not yet */
+enum err deleted_logs_rename(struct partition_task *task, struct fs *fs) MUST_CHECK;
+void deleted_logs_hand_over(struct partition_task *task); /* instead of its job's work */
+/* *dir has the log of a partition that was undeleted; -1: there is none to restore. ERR_NOT_FOUND: it has lost its
+ * files, and an empty log must not take their place. */
+enum err deleted_logs_find(struct partition *partition, const struct image *image, int *dir,
+                           struct log_dirs_stamp *stamp) MUST_CHECK;
+void deleted_logs_restore_work(struct io_job *job, struct fs *fs);
+struct log_dirs_place deleted_logs_restored(struct partition_task *task);
 /* stalled_dirs.c */
 void stalled_dirs_await(struct shard_data *data, struct partition_task *task, struct shard_data_apply *apply);
 void stalled_dirs_task_done(struct shard_data *data, struct partition_task *task);

@@ -293,9 +293,11 @@ static void create_undo_work(struct io_job *job, struct fs *fs)
 {
     struct partition_task *task = CONTAINER_OF(job, struct partition_task, job);
     char retired[FS_PATH_MAX];
-    if (task->err == ERR_OK)
+    if (task->err == ERR_OK && task->is_restorable)
+        task->err = log_dirs_keep(fs, task->path, task->stamp, &task->offsets, retired);
+    else if (task->err == ERR_OK)
         task->err = log_dirs_retire(fs, task->path, task->random, retired);
-    if (task->err == ERR_OK && retired[0] != '\0')
+    if (task->err == ERR_OK && retired[0] != '\0' && !task->is_restorable)
         task->err = log_dirs_remove(fs, retired);
 }
 
@@ -322,7 +324,7 @@ static void create_done(struct io_job *job)
     struct partition *partition = task->partition;
     struct shard_data *data = shard_of(partition);
     struct shard_data_apply deferred = {0}, *apply = task->apply != NULL ? task->apply : &deferred;
-    struct log_dirs_place fresh = {.clean = true};
+    struct log_dirs_place place = {.clean = true};
     enum err err = task->err;
     if (partition->state == PARTITION_DELETING) {
         task->job = (struct io_job){.work = create_undo_work, .done = create_undo_done};
@@ -336,8 +338,10 @@ static void create_done(struct io_job *job)
         DIAG(data->io, DIAG_WARN,
              "a directory with the name of a new partition already existed and was renamed to -stray",
              "directory=\"%s\"", task->path);
+    if (task->is_restorable)
+        place = deleted_logs_restored(task);
     if (err == ERR_OK)
-        err = open_log(data, partition, task->path, &fresh);
+        err = open_log(data, partition, task->path, &place);
     if (err == ERR_IO)
         log_dirs_fail(data->context.dirs, partition->_dir);
     partition->_shard.task = NULL;
@@ -397,21 +401,65 @@ static enum err restore_topic_id(const struct partition *partition, const char *
     return log_write_topic_id(io_fs(io), path, partition->topic_id);
 }
 
+/* kept: the log is renamed back from its -delete directory; NULL: it is created empty. */
+static enum err start_creation(struct partition *partition, struct shard_data_apply *apply, const char *path,
+                               const struct log_dirs_place *place, const struct log_dirs_stamp *kept)
+{
+    struct shard_data *data = shard_of(partition);
+    struct partition_task *task = task_new(data, path, false);
+    if (task == NULL)
+        return ERR_NO_MEMORY;
+    task->job = (struct io_job){.work = kept != NULL ? deleted_logs_restore_work : create_work, .done = create_done};
+    task->partition = partition;
+    bool has_leftovers = log_dirs_have_leftovers(data->context.dirs);
+    task->put_aside = kept == NULL && !partition->_shard.owns_dir && (place->occupied || has_leftovers);
+    task->is_name_free = kept == NULL && !task->put_aside;
+    task->is_restorable = partition->_shard.is_restored = kept != NULL;
+    task->stamp = kept != NULL ? *kept : task->stamp;
+    task->is_newest =
+        log_dirs_lack_some(data->context.dirs) || (has_leftovers && log_dirs_count(data->context.dirs) > 1);
+    task->wall_ms = io_wall_ms(data->io);
+    partition->_shard.task = task;
+    stalled_dirs_await(data, task, apply);
+    data->context.jobs++;
+    if (place->is_remembered) {
+        log_dirs_forget(data->context.dirs, topic_of(partition), partition->index);
+        data->report.stale_dirs |= log_dirs_bit(place->dir);
+    }
+    create_dirs_add(data, task);
+    return ERR_OK;
+}
+
+static enum err find_place(struct shard_data *data, struct partition *partition, struct log_dirs_place *place)
+{
+    enum err err = log_dirs_find(data->context.dirs, topic_of(partition), partition->index, partition->topic_id,
+                                 data->image != NULL, place);
+    if (err == ERR_NOT_FOUND && comes_from_leader(partition))
+        err = log_dirs_find(data->context.dirs, topic_of(partition), partition->index, partition->topic_id, true,
+                            place);
+    if (err == ERR_OK && !place->exists && partition->_role.is_leaderless && is_missed(partition, place))
+        err = ERR_NOT_FOUND;
+    return err;
+}
+
 static enum err place_and_open(struct shard_data *data, struct partition *partition, struct shard_data_apply *apply)
 {
     struct log_dirs_place place;
+    struct log_dirs_stamp stamp;
     char path[FS_PATH_MAX];
-    enum err err = log_dirs_find(data->context.dirs, topic_of(partition), partition->index, partition->topic_id,
-                                 data->image != NULL, &place);
-    if (err == ERR_NOT_FOUND && comes_from_leader(partition))
+    int kept_dir;
+    enum err err = deleted_logs_find(partition, apply->image, &kept_dir, &stamp);
+    if (err == ERR_OK && kept_dir >= 0)
         err = log_dirs_find(data->context.dirs, topic_of(partition), partition->index, partition->topic_id, true,
                             &place);
-    if (err == ERR_OK && !place.exists && partition->_role.is_leaderless && is_missed(partition, &place))
-        err = ERR_NOT_FOUND;
+    else if (err == ERR_OK)
+        err = find_place(data, partition, &place);
     if (err != ERR_OK)
         return err;
     bool chosen = !place.exists && partition->_dir >= 0; /* at an attempt that ran out of memory */
-    if (chosen) {
+    if (kept_dir >= 0) {
+        place.dir = kept_dir;
+    } else if (chosen) {
         place.occupied &= place.dir == partition->_dir;
         place.dir = partition->_dir;
     } else if (!place.exists && !place.occupied) {
@@ -431,36 +479,16 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
     partition->_checkpoint.recovery_point = place.recovery_point;
     if (!place.exists && !chosen)
         log_dirs_note(data->context.dirs, place.dir, 1);
-    if (place.exists) { /* at start, before anybody is served: recovery may take its time */
-        if (place.is_nameless)
-            err = restore_topic_id(partition, path);
-        if (err == ERR_OK)
-            err = open_log(data, partition, path, &place);
-        partition->_cleaner.offset = place.cleaned_offset;
-        come_online(partition, apply, err);
-        if (partition->state == PARTITION_OFFLINE && partition->log == NULL)
-            log_dirs_hold(data->context.dirs, topic_of(partition), partition->index, partition->topic_id);
-        return ERR_OK;
-    }
-    struct partition_task *task = task_new(data, path, false);
-    if (task == NULL)
-        return ERR_NO_MEMORY;
-    task->job = (struct io_job){.work = create_work, .done = create_done};
-    task->partition = partition;
-    bool has_leftovers = log_dirs_have_leftovers(data->context.dirs);
-    task->put_aside = !partition->_shard.owns_dir && (place.occupied || has_leftovers);
-    task->is_name_free = !task->put_aside;
-    task->is_newest =
-        log_dirs_lack_some(data->context.dirs) || (has_leftovers && log_dirs_count(data->context.dirs) > 1);
-    task->wall_ms = io_wall_ms(data->io);
-    partition->_shard.task = task;
-    stalled_dirs_await(data, task, apply);
-    data->context.jobs++;
-    if (place.is_remembered) {
-        log_dirs_forget(data->context.dirs, topic_of(partition), partition->index);
-        data->report.stale_dirs |= log_dirs_bit(place.dir);
-    }
-    create_dirs_add(data, task);
+    if (!place.exists)
+        return start_creation(partition, apply, path, &place, kept_dir >= 0 ? &stamp : NULL);
+    if (place.is_nameless) /* at start, before anybody is served: recovery may take its time */
+        err = restore_topic_id(partition, path);
+    if (err == ERR_OK)
+        err = open_log(data, partition, path, &place);
+    partition->_cleaner.offset = place.cleaned_offset;
+    come_online(partition, apply, err);
+    if (partition->state == PARTITION_OFFLINE && partition->log == NULL)
+        log_dirs_hold(data->context.dirs, topic_of(partition), partition->index, partition->topic_id);
     return ERR_OK;
 }
 
@@ -558,7 +586,7 @@ static void retire_work(struct io_job *job, struct fs *fs)
 {
     struct partition_task *task = CONTAINER_OF(job, struct partition_task, job);
     log_dirs_begin_io(task->partition->_context->dirs, task->partition->_dir);
-    task->err = retire_rename(task, fs);
+    task->err = task->is_restorable ? deleted_logs_rename(task, fs) : retire_rename(task, fs);
     log_dirs_end_io(task->partition->_context->dirs, task->partition->_dir);
     if (task->err == ERR_OK && task->newest != NULL)
         log_dirs_unmark_newest(fs, task->newest);
@@ -652,7 +680,10 @@ bool shard_discard_partition(struct shard_data *data, struct shard_data_apply *a
         stalled_dirs_await(data, task, apply);
     data->context.jobs++;
     cleaner_forget(data, partition);
-    log_retire(partition->log);
+    if (!task->keeps_truncated && apply != NULL)
+        deleted_logs_begin(task, apply->image);
+    if (!task->awaits_flush)
+        log_retire(partition->log);
     partition->_shard.retire_waits = true;
     shard_retire_partition(partition);
     return true;
@@ -660,13 +691,16 @@ bool shard_discard_partition(struct shard_data *data, struct shard_data_apply *a
 
 void shard_retire_partition(struct partition *partition)
 {
+    struct partition_task *task = partition->_shard.task;
+    if (partition->_shard.retire_waits && task->awaits_flush && !deleted_logs_end_flush(task))
+        return;
     /* Not while a file is being written under the old name: it may be another topic's by then. */
     if (!partition->_shard.retire_waits || partition->_snapshots.is_running || partition->_follower.operation != NULL ||
         log_is_cleaning(partition->log) || log_writes_by_name(partition->log))
         return;
     partition->_shard.retire_waits = false;
-    partition->_shard.task->keeps_topic_id = log_remains_in_journal(partition->log);
-    stalled_dirs_start_rename(shard_of(partition), partition->_shard.task);
+    task->keeps_topic_id = log_remains_in_journal(partition->log);
+    stalled_dirs_start_rename(shard_of(partition), task);
 }
 
 static void remove_work(struct io_job *job, struct fs *fs)
@@ -718,7 +752,10 @@ void shard_sweep_deleted(struct shard_data *data)
         }
         task->job = (struct io_job){.kind = IO_JOB_DELETE, .work = remove_work, .done = remove_done};
         data->context.jobs++;
-        io_job_start(data->io, &task->job);
+        if (task->is_delayed && task->retired[0] != '\0')
+            deleted_logs_hand_over(task);
+        else
+            io_job_start(data->io, &task->job);
     }
     if (!list_empty(&data->deleting) && data->stop == NULL)
         (void)!io_timer_start(data->io, &data->deleting_timer, io_now_ns(data->io) + AGAIN_NS);

@@ -1,4 +1,5 @@
 /* The requests of a share coordinator, and its periodic work. */
+#include "core/meta/deleted_topics.h"
 #include "core/share/state_internal.h"
 #include "core/wire/error.h"
 
@@ -35,7 +36,8 @@ void share_state_serve(struct share_state *state, struct share_request *request)
         state_respond(state, request, KAFKA_ERROR_INVALID_REQUEST, "The partition id cannot be a negative number.");
     } else if (key->group_id.length > INT16_MAX) {
         state_respond(state, request, KAFKA_ERROR_INVALID_REQUEST, "The group id is too long.");
-    } else if (!state_knows_partition(state, key)) {
+    } else if (!state_knows_partition(state, key) &&
+               !(request->action == SHARE_DELETE && deleted_topic_may_return(state->image, key->topic_id))) {
         state_respond(state, request, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION, NULL);
     } else if (request->action == SHARE_SUMMARIZE) {
         state_summarize(entry, request);
@@ -252,6 +254,7 @@ void share_state_remove_orphans(struct share_state *state)
     {
         struct share_entry *entry = ENTRY_OF(it);
         if (!entry->is_busy && image_topic_by_id(state->image, entry->key.topic_id) == NULL &&
+            !deleted_topic_may_return(state->image, entry->key.topic_id) &&
             share_append_snapshot(state, entry, NULL) == NULL)
             return;
     }

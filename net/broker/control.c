@@ -4,6 +4,7 @@
 #include "core/coordinator/txns.h"
 #include "core/dirs/log_dirs_cordon.h"
 #include "core/meta/acl_index.h"
+#include "core/meta/deleted_topics.h"
 #include "io/base/duration.h"
 #include "io/reactor/diag.h"
 #include "net/broker/node_tls.h"
@@ -28,6 +29,7 @@ struct publication {
 struct say_changes {
     struct image_differ differ;
     struct io *io;
+    const struct image *image;
 };
 
 /* Settings that are kept for the day somebody reads them: whoever sets one should know. */
@@ -52,7 +54,12 @@ static bool say_topic(struct image_differ *differ, const struct image_topic *bef
     if (after == NULL)
         return true;
     uuid_format(after->id, id);
-    if (before == NULL)
+    struct deleted_topic entry;
+    const struct image *image = CONTAINER_OF(differ, struct say_changes, differ)->image;
+    if (before == NULL && deleted_topic_find(image, after->id, &entry))
+        DIAG(io, DIAG_INFO, "a topic was undeleted", "topic=%s id=%s partitions=%d", after->name, id,
+             (int)after->partition_count);
+    else if (before == NULL)
         DIAG(io, DIAG_INFO, "a topic was created", "topic=%s id=%s partitions=%d", after->name, id,
              (int)after->partition_count);
     else if (after->partition_count != before->partition_count)
@@ -74,7 +81,7 @@ static void control_warn_of_unenforced_acls(struct control *control, const struc
 
 static void say_changes(struct control *control, const struct image *image)
 {
-    struct say_changes say = {.differ.topic = say_topic, .io = control->shard->io};
+    struct say_changes say = {.differ.topic = say_topic, .io = control->shard->io, .image = image};
     const struct image *before = metadata_current(control->metadata);
     if (before == NULL || before == image)
         return;
@@ -97,6 +104,7 @@ static void control_publish(struct metadata_publisher *publisher, struct metadat
     struct control *control = CONTAINER_OF(publisher, struct control, publisher);
     ASSERT(control->publishing == NULL);
     control->publishing = image;
+    deleted_watch_prepare(&control->member.deleted_watch, image);
     log_dirs_set_cordons(control->shard->broker->dirs, image->config->cordoned_log_dirs); /* for its new replicas */
     if (!shard_map_apply(control->shard->broker->shard_map, image))
         DIAG(control->shard->io, DIAG_WARN,

@@ -17,6 +17,7 @@ void cluster_member_init(struct cluster_member *member, const struct cluster_nod
     strays_init(&member->strays, &member->node, &member->lifecycle);
     member->acl_loader = (struct acl_loader){.node = &member->node};
     member->token_expiry = (struct token_expiry){.node = &member->node};
+    deleted_watch_init(&member->deleted_watch, &member->node);
     balancer_init(&member->balancer, &member->node);
     member->active.balancer = &member->balancer;
 }
@@ -35,6 +36,7 @@ void cluster_member_apply(struct cluster_member *member, const struct image *ima
     strays_apply(&member->strays, image);
     acl_loader_apply(&member->acl_loader);
     token_expiry_schedule(&member->token_expiry);
+    deleted_watch_schedule(&member->deleted_watch);
     balancer_apply(&member->balancer);
 }
 
@@ -46,6 +48,7 @@ void cluster_member_stop(struct cluster_member *member)
     active_controller_stop(&member->active);
     acl_loader_stop(&member->acl_loader);
     token_expiry_stop(&member->token_expiry);
+    deleted_watch_stop(&member->deleted_watch);
     controller_registrar_stop(&member->registrar);
     replica_dirs_stop(&member->replica_dirs);
     strays_stop(&member->strays);
@@ -57,13 +60,14 @@ bool cluster_member_is_stopped(const struct cluster_member *member)
     return active_controller_is_idle(&member->active) && controller_channel_is_stopped(&member->channel) &&
            replica_dirs_is_idle(&member->replica_dirs) && liveness_is_idle(&member->liveness) &&
            token_expiry_is_idle(&member->token_expiry) && balancer_is_idle(&member->balancer) &&
-           strays_is_idle(&member->strays);
+           strays_is_idle(&member->strays) && deleted_watch_is_idle(&member->deleted_watch);
 }
 
 void cluster_member_fini(struct cluster_member *member)
 {
     acl_loader_stop(&member->acl_loader);
     token_expiry_stop(&member->token_expiry);
+    deleted_watch_stop(&member->deleted_watch);
     controller_registrar_stop(&member->registrar);
     replica_dirs_stop(&member->replica_dirs);
     strays_fini(&member->strays);

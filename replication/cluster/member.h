@@ -11,6 +11,7 @@
  *                    active_controller.h        broker sessions, fencing and periodic elections while it is active
  *                    acl_loader.h               whether it has caught up, so that ACLs decide on its listeners
  *                    token_expiry.h             removes expired delegation tokens while it is active
+ *                    deleted_watch.h            ends the time in which a topic can be undeleted
  *                    balancer/balancer.h        replaces lost replicas and evens out the load while it is active
  *                    controller_call.h          executes one request
  *
@@ -23,6 +24,7 @@
 #include "replication/cluster/active_controller.h"
 #include "replication/cluster/balancer/balancer.h"
 #include "replication/cluster/controller_registration.h"
+#include "replication/cluster/deleted_watch.h"
 #include "replication/cluster/lifecycle.h"
 #include "replication/cluster/replica_dirs.h"
 #include "replication/cluster/controller_channel.h"
@@ -41,6 +43,7 @@ struct cluster_member {
     struct active_controller active;
     struct acl_loader acl_loader;
     struct token_expiry token_expiry;
+    struct deleted_watch deleted_watch;
     struct balancer balancer;
 };
 

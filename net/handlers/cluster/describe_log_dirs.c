@@ -12,6 +12,7 @@
 #include "io/reactor/scatter.h"
 #include "net/conn/refusals.h"
 #include "net/handlers/api.h"
+#include "net/handlers/cluster/describe_deleted.h"
 #include "net/broker/shard.h"
 
 #include <stdlib.h>
@@ -247,6 +248,10 @@ void handle_describe_log_dirs(struct request *request)
     }
     if (!request_decode(request, &gather->asked))
         return;
+    if (gather->asked.ringmain_with_deleted) {
+        describe_deleted_topics(request);
+        return;
+    }
     gather->request = request;
     gather->listings = listings;
     for (int i = 0; i < shards; i++)

@@ -1,4 +1,4 @@
-/* ringmain topic create|list|describe|alter|delete|delete-records */
+/* ringmain topic create|list|describe|alter|delete|undelete|delete-records */
 #include "core/wire/error.h"
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/cluster/cluster.h"
@@ -7,6 +7,7 @@
 #include "net/tools/cli/confirm.h"
 #include "net/tools/cli/key_hints.h"
 #include "net/tools/cli/table.h"
+#include "net/tools/cli/topic_undelete.h"
 #include "net/tools/client/configs.h"
 #include "net/tools/client/leaders.h"
 
@@ -14,9 +15,9 @@
 #include <stdlib.h>
 
 struct topic_options {
-    const char *partitions, *replication, *replicas, *throttle;
+    const char *partitions, *replication, *replicas, *throttle, *id;
     struct config_change configs;
-    bool validate, force;
+    bool validate, force, lists_deleted;
     struct delete_records_options records;
 };
 
@@ -343,6 +344,41 @@ static int delete (struct cli *cli)
     return ok ? CLI_OK : CLI_FAILED;
 }
 
+static int undelete(struct cli *cli, const struct topic_options *options)
+{
+    return topic_undelete(cli, &(struct undelete_options){.id = options->id,
+                                                          .configs = options->configs.sets,
+                                                          .config_count = options->configs.set_count,
+                                                          .is_dry_run = options->validate});
+}
+
+static int run_subcommand(struct cli *cli, const char *what, struct topic_options *options)
+{
+    int code;
+    bool undeletes = strcmp(what, "undelete") == 0, lists = strcmp(what, "list") == 0;
+    bool needs_name = strcmp(what, "create") == 0 || strcmp(what, "alter") == 0 || strcmp(what, "delete") == 0;
+    bool has_names = undeletes ? cli->word_count == 2 : needs_name ? cli->word_count >= 2 : true;
+    if (!has_names || (!needs_name && !undeletes && !lists && strcmp(what, "describe") != 0) ||
+        (options->id != NULL && !undeletes) || (options->lists_deleted && (!lists || cli->word_count > 1)))
+        return cli_misused(cli);
+    if (!cli_connect(cli))
+        return CLI_FAILED;
+    if (strcmp(what, "create") == 0)
+        code = create(cli, options);
+    else if (lists)
+        code = options->lists_deleted ? topic_list_deleted(cli) : list(cli);
+    else if (strcmp(what, "describe") == 0)
+        code = describe(cli);
+    else if (strcmp(what, "alter") == 0)
+        code = alter(cli, options);
+    else if (undeletes)
+        code = undelete(cli, options);
+    else
+        code = delete (cli);
+    cli_disconnect(cli);
+    return code;
+}
+
 int topic_command(int argc, char **argv)
 {
     struct topic_options options = {0};
@@ -358,13 +394,15 @@ int topic_command(int argc, char **argv)
          "Place the replicas explicitly: 1:2,2:3 puts partition 0 on brokers 1 and 2,\nand partition 1 on brokers 2 "
          "and 3.",
          .texts = &options.replicas},
-        {"--config", "KEY=VALUE", "Create or alter the topic with this configuration. May be repeated.",
+        {"--config", "KEY=VALUE", "Create, alter or undelete the topic with this configuration. May be repeated.",
          .texts = options.configs.sets, .count = &options.configs.set_count},
         {"--delete-config", "KEY", "Reset a key of the topic to its default. May be repeated.",
          .texts = options.configs.deletes, .count = &options.configs.delete_count},
         CONFIRM_OPTION(&options.configs.is_confirmed),
-        {"--validate", NULL, "Validate create, alter or delete-records without changing anything.",
+        {"--validate", NULL, "Validate create, alter, undelete or delete-records without changing anything.",
          .flag = &options.validate},
+        {"--deleted", NULL, "List the deleted topics that can be undeleted.", .flag = &options.lists_deleted},
+        {"--id", "ID", "Undelete the topic with this id, if several had the name.", .texts = &options.id},
         {"--before-offset", "N", "Delete the records before offset N.", .texts = &options.records.offset},
         {"--before-timestamp", "MS", "Delete up to the first record at or after this time (milliseconds since 1970).",
          .texts = &options.records.timestamp},
@@ -372,11 +410,13 @@ int topic_command(int argc, char **argv)
         {"--partition", "N", "Delete records of partition N only.", .texts = &options.records.partition},
         {"--dry-run", NULL, "The same as --validate.", .flag = &options.validate},
     };
-    struct cli cli = {.usage = "ringmain topic create|list|describe|alter|delete|delete-records [NAME]... [OPTION]...",
+    struct cli cli = {.usage = "ringmain topic create|list|describe|alter|delete|undelete|delete-records [NAME]... "
+                               "[OPTION]...",
                       .examples = "  ringmain topic create orders --partitions 12 --config retention.ms=86400000\n"
                                   "  ringmain topic describe orders --json\n"
                                   "  ringmain topic alter orders --partitions 24\n"
                                   "  ringmain topic alter orders --replication-factor 1 --validate\n"
+                                  "  ringmain topic undelete orders\n"
                                   "  ringmain topic delete-records orders --partition 0 --all --dry-run\n",
                       .options = list_of_options,
                       .option_count = COUNT_OF(list_of_options)};
@@ -392,22 +432,5 @@ int topic_command(int argc, char **argv)
     if (records->offset != NULL || records->timestamp != NULL || records->partition != NULL || records->is_all ||
         (options.validate && strcmp(what, "delete") == 0))
         return cli_misused(&cli);
-    bool needs_name = strcmp(what, "create") == 0 || strcmp(what, "alter") == 0 || strcmp(what, "delete") == 0;
-    if ((needs_name && cli.word_count < 2) ||
-        (!needs_name && strcmp(what, "list") != 0 && strcmp(what, "describe") != 0))
-        return cli_misused(&cli);
-    if (!cli_connect(&cli))
-        return CLI_FAILED;
-    if (strcmp(what, "create") == 0)
-        code = create(&cli, &options);
-    else if (strcmp(what, "list") == 0)
-        code = list(&cli);
-    else if (strcmp(what, "describe") == 0)
-        code = describe(&cli);
-    else if (strcmp(what, "alter") == 0)
-        code = alter(&cli, &options);
-    else
-        code = delete (&cli);
-    cli_disconnect(&cli);
-    return code;
+    return run_subcommand(&cli, what, &options);
 }

@@ -6,6 +6,7 @@
  * A removal is HELD until the manifests of the earlier ones are gone, so a restore never finds a gap.
  * When tiering has been turned off, a purge marker comes first; it takes only the last two steps.
  * A removal that fails is dropped. The catalog shows how far it came, so any later visit or leader resumes it. */
+#include "core/meta/deleted_topics.h"
 #include "core/partition/leader/lead.h"
 #include "replication/tier/segments/internal.h"
 
@@ -237,6 +238,12 @@ static void removal_advance_deletable(struct tier_partition *owner, struct parti
     }
 }
 
+static bool removal_topic_is_gone(const struct tier_worker *worker, const struct catalog_log *log)
+{
+    const struct image *image = worker->context->image;
+    return image_topic_by_id(image, log->key.topic_id) == NULL && !deleted_topic_may_return(image, log->key.topic_id);
+}
+
 /* Whether the segments whose record_offset is below owner->purge.offset may be deleted. A deleted topic waits longer:
  * it might only be unknown to this broker, whose controller has been replaced and has not noticed yet. */
 static bool removal_may_purge(struct tier_partition *owner, const struct partition *partition,
@@ -244,8 +251,7 @@ static bool removal_may_purge(struct tier_partition *owner, const struct partiti
 {
     struct tier_worker *worker = owner->worker;
     int64_t now_ns = io_now_ns(worker->io);
-    bool is_wanted = partition != NULL ? !partition->config->remote_storage_enable
-                                       : image_topic_by_id(worker->context->image, log->key.topic_id) == NULL;
+    bool is_wanted = partition != NULL ? !partition->config->remote_storage_enable : removal_topic_is_gone(worker, log);
     if (!is_wanted) {
         owner->purge.made_ns = 0;
         return false;
@@ -320,7 +326,7 @@ static void removal_assert_allowed(const struct tier_partition *owner, const str
         return;
     ASSERT(worker_has_confirmed(worker, &owner->purge));
     if (partition == NULL)
-        ASSERT(image_topic_by_id(worker->context->image, log->key.topic_id) == NULL);
+        ASSERT(removal_topic_is_gone(worker, log));
     else
         ASSERT(!partition->config->remote_storage_enable && segment->record_offset < log->purge_record_offset);
 }

@@ -1,5 +1,6 @@
 /* A data shard's part: it folds the catalog, finds the partitions that it is responsible for, and shares the limited
  * number of uploads and deletions among them. Its timer starts with the first delivery. */
+#include "core/meta/deleted_topics.h"
 #include "core/wire/text.h"
 #include "replication/tier/segments/internal.h"
 
@@ -211,7 +212,7 @@ static void worker_visit_deleted_topics(struct tier_worker *worker)
     MAP_EACH(i, &catalog->logs)
     {
         struct catalog_log *log = catalog->logs.entries[i].value;
-        if (image_topic_by_id(image, log->key.topic_id) != NULL)
+        if (image_topic_by_id(image, log->key.topic_id) != NULL || deleted_topic_may_return(image, log->key.topic_id))
             continue;
         worker->round.settled_offset = -1;
         if (log->count == 0) { /* this may move another entry here, which the next round finds */

@@ -13,6 +13,7 @@
 #include "tests/sim/cluster/cluster_stale.h"
 #include "tests/sim/cluster/cluster_switch.h"
 #include "tests/sim/cluster/cluster_tiered.h"
+#include "tests/sim/cluster/cluster_undelete.h"
 #include "tests/sim/cluster/cluster_walk.h"
 #include "tests/sim/cluster/cluster_world.h"
 #include "tests/sim/operator/operator.h"
@@ -383,6 +384,7 @@ static void storm(struct cluster *cluster, int duration_ms)
     while (sim_now_ns(cluster->sim) < until_ns) {
         cluster_wait_ms(cluster, cluster_think_ms(cluster, 100 + cluster->think_ms) + 1);
         cluster_switch_step(cluster);
+        cluster_undelete_step(cluster);
         if (cluster->has_txns)
             cluster_txns_step(&cluster->txns, cluster_between(cluster, 0, 3) > 0);
         for (int i = 0; cluster->has_share && i < CLUSTER_TXNS_PARTITIONS; i++)
@@ -391,6 +393,7 @@ static void storm(struct cluster *cluster, int duration_ms)
     }
     cluster_end_faults(cluster);
     cluster_switch_finish(cluster);
+    cluster_undelete_finish(cluster);
 }
 
 static void try_rare_failures(struct cluster *cluster)
@@ -479,7 +482,7 @@ static struct sim *open_machines(const struct cluster_plan *plan)
 
 void cluster_run(const struct cluster_plan *plan, struct cluster_result *result)
 {
-    enum { MOSTLY_PPM = 980000, SWITCHES_EVERY = 5, LARGE_EVERY = 71 };
+    enum { MOSTLY_PPM = 980000, SWITCHES_EVERY = 5, UNDELETES_EVERY = 7, LARGE_EVERY = 71 };
     struct cluster *cluster = calloc(1, sizeof *cluster);
     cluster->seed = plan->seed;
     cluster->inside.committed = -1;
@@ -503,6 +506,8 @@ void cluster_run(const struct cluster_plan *plan, struct cluster_result *result)
         seeds_open(cluster);
     if (plan->has_operator)
         operator_open(cluster);
+    cluster->undeletes = plan->seed % UNDELETES_EVERY == 3 && !plan->is_walk && plan->scenario == NULL &&
+                         !plan->has_balancer && !plan->has_operator && cluster->tier_switch == NULL;
     if (plan->scenario == NULL)
         cluster_draw_network(cluster);
     sim_network(cluster->sim)->whole_ppm = MOSTLY_PPM;
@@ -522,11 +527,11 @@ void cluster_run(const struct cluster_plan *plan, struct cluster_result *result)
         result->report, sizeof result->report,
         "trace %016" PRIx64 " events %" PRIu64 " virtual %" PRId64
         " ms acked %d read %d unknown %d kills %d cuts %d stops %d moved %d deleted %d nodes %d transactions %d of %d"
-        " accepted %d handovers %d commits %d",
+        " accepted %d handovers %d commits %d undeleted %d",
         result->trace, sim_event_count(cluster->sim), sim_now_ns(cluster->sim) / MS, cluster->acked, cluster->read,
         cluster->unknown, cluster->kills, cluster->power_cuts, cluster->clean_stops, cluster->moved, cluster->deleted,
         cluster->count, cluster->txns.committed, cluster->txns.count, cluster->share.accepted_count,
-        cluster_members_handover_count(cluster), cluster->group.commits);
+        cluster_members_handover_count(cluster), cluster->group.commits, cluster->undeleted);
     cluster_registry_report(cluster, result->report, sizeof result->report);
     operator_report(cluster, result->report, sizeof result->report);
     balancing_report(cluster, result);

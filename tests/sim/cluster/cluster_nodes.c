@@ -70,6 +70,10 @@ static void set_paces(struct cluster *cluster, struct settings *settings)
         set(settings, "group.streams.initial.rebalance.delay.ms=500");
         set(settings, "group.streams.num.standby.replicas=1");
     }
+    if (cluster->undeletes) {
+        set(settings, "ringmain.topic.undelete.ms=86400000");
+        set(settings, "log.segment.delete.delay.ms=%d", cluster_between(cluster, 0, 2000));
+    }
     if (cluster->snapshots) {
         set(settings, "metadata.log.max.record.bytes.between.snapshots=%d", cluster_between(cluster, 500, 4000));
         set(settings, "metadata.log.segment.ms=%d", cluster_between(cluster, 500, 3000));

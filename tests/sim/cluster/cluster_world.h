@@ -10,6 +10,7 @@
  *   cluster_tiered.c   the object store of a tiered topic, and crashes during uploads and deletions
  *   cluster_stored.c   which offsets that store has
  *   cluster_switch.c   tiered storage is turned off and on again
+ *   cluster_undelete.c the topic is deleted and undeleted
  *   cluster_walk.c     a power cut at each step of uploads and deletions
  *   cluster_inside.c   what must hold between the nodes at any moment
  *   cluster_group.c    members of a group, and who watches its offsets
@@ -234,7 +235,9 @@ struct cluster {
     int64_t next_tick_ns, next_trouble_ns, right_by_ns;
     int trouble_every_ms;
     bool cuts, blocks, stalls, stops, clocks, moves, deletes, snapshots, compacts, makes_topics, replaces_disk;
-    int dirs; /* log directories of every node; replicas move between them */
+    bool undeletes;
+    uint64_t settings_hash; /* of the topic before its first deletion; 0: there was none */
+    int dirs;               /* log directories of every node; replicas move between them */
     struct cluster_network {
         bool has_names;
         int floating[NODES_MAX]; /* the node has the address 10.0.1.N */
@@ -242,7 +245,7 @@ struct cluster {
     struct uuid topic_id;
     struct part parts[PARTITIONS];
     /* What has happened, for the report. */
-    int acked, read, unknown, kills, power_cuts, clean_stops, moved, deleted;
+    int acked, read, unknown, kills, power_cuts, clean_stops, moved, deleted, undeleted;
 };
 
 void cluster_say(const struct cluster *cluster, const char *format, ...) PRINTF_LIKE(2, 3); /* only when verbose */

@@ -1,0 +1,137 @@
+/* The logs of deleted topics: those that stay for a while, and those that come back (docs/decisions/undelete.md).
+ *
+ *   deletion:  fsync -> invalidate its journal entries -> save its offsets, rename to -delete -> hand over to the watch
+ *   undelete:  find the directory -> rename it back -> recover the log as after a crash
+ *
+ * lifecycle.c runs these steps. */
+#include "core/meta/deleted_topics.h"
+#include "core/shard/internal.h"
+#include "io/reactor/diag.h"
+
+static struct log_dirs_stamp deleted_logs_stamp(const struct deleted_topic *topic)
+{
+    return (struct log_dirs_stamp){topic->files_ms, deleted_topic_key(topic->id)};
+}
+
+/* ---- deletion ---------------------------------------------------------------------------------------------------- */
+
+void deleted_logs_begin(struct partition_task *task, const struct image *image)
+{
+    struct partition *partition = task->partition;
+    struct shard_data *data = shard_of(partition);
+    struct deleted_topic topic;
+    if (!log_dirs_have_policy(data->context.dirs))
+        return;
+    task->random[0] = (uint64_t)io_wall_ms(data->io);
+    task->is_delayed = image->config->topic_defaults.file_delete_delay_ms > 0;
+    if (!deleted_topic_find(image, partition->topic_id, &topic) || topic.is_undeleted)
+        return;
+    task->stamp = deleted_logs_stamp(&topic);
+    task->is_delayed = task->is_restorable = task->awaits_flush = true;
+    log_flush(partition->log);
+}
+
+/* The journal's entries are invalidated next, so the segments must have them. A full disk must not hold that up. */
+bool deleted_logs_end_flush(struct partition_task *task)
+{
+    struct partition *partition = task->partition;
+    struct log *log = partition->log;
+    bool has_failed = log_is_sealed(log) || log_flush_lacks_space(log);
+    if (!has_failed && partition->_follower.operation == NULL && !log_is_flushing(log) && log_has_unflushed(log))
+        log_flush(log); /* a write was under way */
+    if (!has_failed && (partition->_follower.operation != NULL || log_is_flushing(log)))
+        return false;
+    int64_t point = log_recovery_point(log), floor = partition->_checkpoint.truncation_floor;
+    task->offsets = (struct log_dirs_offsets){.start_offset = log_start_offset(log),
+                                              .cleaned_offset = partition->_cleaner.offset,
+                                              .recovery_point =
+                                                  log_lacks_recovery_point(log) ? -1 : (point < floor ? point : floor),
+                                              .high_watermark = partition->high_watermark};
+    task->keep_err = log_is_sealed(log) ? ERR_IO : has_failed ? ERR_NO_SPACE : ERR_OK;
+    task->awaits_flush = false;
+    if (!log_is_sealed(log))
+        log_retire(log);
+    return true;
+}
+
+/* Only a lack of space gives up the log. After another error it keeps its name, and the next start finds it. */
+enum err deleted_logs_rename(struct partition_task *task, struct fs *fs)
+{
+    if (task->keep_err == ERR_OK)
+        task->keep_err = log_dirs_keep(fs, task->path, task->stamp, &task->offsets, task->retired);
+    if (task->keep_err != ERR_NO_SPACE)
+        return task->keep_err;
+    return log_dirs_retire(fs, task->path, task->random, task->retired);
+}
+
+static void deleted_logs_hand_over_done(struct log_dirs_handover *handover)
+{
+    struct partition_task *task = CONTAINER_OF(handover, struct partition_task, handover);
+    task->job.done(&task->job);
+}
+
+void deleted_logs_hand_over(struct partition_task *task)
+{
+    struct shard_data *data = shard_of(task->partition);
+    if (task->keep_err != ERR_OK)
+        DIAG(data->io, DIAG_WARN, "a replica of a deleted topic cannot be undeleted, because its disk is full",
+             "directory=\"%s\"", task->path);
+    task->handover = (struct log_dirs_handover){.done = deleted_logs_hand_over_done,
+                                                .dir = task->partition->_dir,
+                                                .path = task->retired,
+                                                .keeps_topic_id = task->keeps_topic_id};
+    log_dirs_hand_over(data->context.dirs, data->io, &task->handover);
+}
+
+/* ---- undelete ---------------------------------------------------------------------------------------------------- */
+
+enum err deleted_logs_find(struct partition *partition, const struct image *image, int *dir,
+                           struct log_dirs_stamp *stamp)
+{
+    struct shard_data *data = shard_of(partition);
+    struct slice name = slice_from_string(partition->topic);
+    struct deleted_topic topic;
+    *dir = -1;
+    if (!deleted_topic_find(image, partition->topic_id, &topic) || partition->index >= topic.partition_count ||
+        log_dirs_has(data->context.dirs, name, partition->index, partition->topic_id))
+        return ERR_OK;
+    *stamp = deleted_logs_stamp(&topic);
+    if (partition->_shard.is_restored)
+        *dir = partition->_dir;
+    else
+        *dir = log_dirs_find_kept(data->context.dirs, io_fs(data->io), name, partition->index, *stamp);
+    if (*dir >= 0 || !partition_may_be_elected(partition))
+        return ERR_OK;
+    return log_dirs_stalled(data->context.dirs) != 0 ? ERR_AGAIN : ERR_NOT_FOUND;
+}
+
+void deleted_logs_restore_work(struct io_job *job, struct fs *fs)
+{
+    struct partition_task *task = CONTAINER_OF(job, struct partition_task, job);
+    struct partition *partition = task->partition;
+    log_dirs_begin_io(partition->_context->dirs, partition->_dir);
+    task->err = log_dirs_restore(fs, task->path, task->stamp, task->random, &task->offsets);
+    if (task->err == ERR_OK && task->is_newest)
+        task->err = log_dirs_mark_newest(fs, task->path, NULL, task->wall_ms);
+    log_dirs_end_io(partition->_context->dirs, partition->_dir);
+}
+
+struct log_dirs_place deleted_logs_restored(struct partition_task *task)
+{
+    struct partition *partition = task->partition;
+    const struct log_dirs_offsets *offsets = &task->offsets;
+    if (task->err == ERR_NOT_FOUND) { /* the files were given up meanwhile, so the replica comes from its leader */
+        log_dirs_note(partition->_context->dirs, partition->_dir, -1);
+        partition->_dir = -1;
+        partition->_shard.is_restored = false;
+    }
+    int64_t point = offsets->recovery_point < 0 ? 0 : offsets->recovery_point;
+    partition->_checkpoint.high_watermark = offsets->high_watermark;
+    partition->_checkpoint.recovery_point = point;
+    partition->_cleaner.offset = offsets->cleaned_offset;
+    shard_data_checkpoint_later(shard_of(partition));
+    return (struct log_dirs_place){.exists = true,
+                                   .recovery_point = point,
+                                   .lacks_recovery_point = offsets->recovery_point < 0,
+                                   .start_offset = offsets->start_offset};
+}

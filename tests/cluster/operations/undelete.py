@@ -1,0 +1,81 @@
+"""`ringmain topic undelete` on a cluster whose brokers were down, have restarted, or have lost the files."""
+
+from __future__ import annotations
+
+import shutil
+
+from tests.harness.checks import PATIENCE, must, require, require_equal
+from tests.harness.nodes import Cluster, Node, wait_for
+from tests.harness.numbered_topic import numbers
+from tests.harness.scenario import Tier, scenario
+from tests.harness.topics import produce
+
+SETTINGS = {"ringmain.topic.undelete.ms": "3600000", "ringmain.recovery.wait.ms": "1000", "offsets.topic.num.partitions": "1"}
+
+
+def delete(cluster: Cluster, *running: Node) -> None:
+    must(cluster, "topic", "delete", "orders")
+    require(wait_for(lambda: all(any(n.data.glob("orders-0.*-delete")) for n in running), PATIENCE), "the directories are renamed")
+
+
+def lose_files(node: Node) -> None:
+    for path in node.data.glob("orders-0.*-delete"):
+        shutil.rmtree(path)
+
+
+def require_refusal(cluster: Cluster, reason: str, *options: str) -> None:
+    done = cluster.run("topic", "undelete", "orders", *options)
+    require(done.returncode == 1 and reason in done.stderr, f"an undelete is refused with '{reason}': {done}")
+
+
+def require_records(cluster: Cluster, count: int) -> None:
+    read = cluster.run("consume", "orders", "--beginning", "--exit").stdout.split()
+    require_equal("the records", read, [str(number) for number in range(1, count + 1)])
+
+
+@scenario(Tier.CI, nodes="Rc,Rb,Rb,Rb", settings=SETTINGS)
+def a_topic_is_undeleted_from_the_only_replica_that_was_in_sync_and_has_its_files(cluster: Cluster) -> list[str]:
+    whole, emptied, stale = cluster.brokers
+    cluster.assign("orders", [emptied.id, stale.id, whole.id], "--config", "unclean.leader.election.enable=true")
+    require(produce(cluster, "orders", numbers(1, 50)), "the records are acknowledged")
+    must(cluster, "group", "reset-offsets", "billing", "--topic", "orders", "--to-offset", "40")
+    stale.stop()
+    require(produce(cluster, "orders", numbers(51, 100)), "the records are acknowledged")
+    delete(cluster, whole, emptied)
+    first = cluster.query("topic", "list", "--deleted")[0]
+    require_equal("the time that it is kept", first["until_ms"] - first["deleted_ms"], 3600000)
+
+    stale.start()
+    lose_files(emptied)
+    whole.stop()
+    require_refusal(cluster, "no running broker that was in sync has the files")
+    whole.start()
+    cluster.assign("orders", [whole.id])
+    require_refusal(cluster, "another topic has that name now")
+    must(cluster, "topic", "delete", "orders")
+    require(wait_for(lambda: len(cluster.query("topic", "list", "--deleted")) == 2, PATIENCE), "both topics are listed")
+    require_refusal(cluster, "Choose one with --id")
+
+    must(cluster, "topic", "undelete", "orders", "--id", first["id"], "--config", "retention.ms=-1")
+    require_records(cluster, 100)
+    cluster.wait_for_isr("orders", 3)
+    settings = {"retention.ms": "-1", "unclean.leader.election.enable": "true"}
+    require_equal("the settings", cluster.query("topic", "describe", "orders")[0]["settings"], settings)
+    require_equal("the group's lag", [row["lag"] for row in cluster.query("group", "lag")], [60])
+    require_equal("strays", list(stale.data.glob("*-stray")), [])
+    return []
+
+
+@scenario(Tier.ALL, nodes="Rc,Rb,Rb,Ab", settings=SETTINGS)
+def an_undelete_is_refused_while_apache_kafka_runs_which_reads_its_records(cluster: Cluster) -> list[str]:
+    first, second, apache = cluster.brokers
+    cluster.assign("orders", [first.id, second.id, apache.id])
+    require(produce(cluster, "orders", numbers(1, 50)), "the records are acknowledged")
+    delete(cluster, first, second)
+    require_refusal(cluster, f"broker {apache.id} runs Apache Kafka")
+    apache.stop()
+    must(cluster, "topic", "undelete", "orders")
+    apache.start()
+    cluster.wait_for_isr("orders", 3)
+    require_records(cluster, 50)
+    return []
