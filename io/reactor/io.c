@@ -402,6 +402,14 @@ void io_receive_into(struct io *io, struct io_op *op, io_socket socket, void *bu
     io->backend->receive_into(io, op, socket, buffer, length);
 }
 
+size_t io_send_left_bytes(const struct io_send *send)
+{
+    size_t bytes = 0;
+    for (int i = send->_piece; i < send->count; i++)
+        bytes += send->pieces[i].length - (i == send->_piece ? send->_sent : 0);
+    return bytes;
+}
+
 void io_send(struct io *io, struct io_send *send, io_socket socket)
 {
     ASSERT(send->done != NULL && send->count >= 0);

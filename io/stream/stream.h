@@ -13,6 +13,7 @@
 #ifndef RINGMAIN_IO_STREAM_STREAM_H
 #define RINGMAIN_IO_STREAM_STREAM_H
 
+#include "io/base/fair_queue.h"
 #include "io/reactor/io.h"
 
 /* The ids of Kafka's SecurityProtocol, as in broker registrations. */
@@ -56,9 +57,10 @@ int64_t stream_round_trip_ms(const struct stream *stream); /* the kernel's estim
 
 /* ---- TLS ---- */
 
-/* Lets the handshakes of a shard take turns, so that thousands of them cannot crowd out the other jobs. */
+/* Lets the handshakes of a shard take turns, so that thousands of them cannot crowd out the other jobs. One whose
+ * peer has closed while it waited ends with ERR_CLOSED before anything is signed. */
 struct stream_tls_queue {
-    struct list _waiting;
+    struct fair_queue _waiting;
     bool _is_busy;
 };
 void stream_tls_queue_init(struct stream_tls_queue *queue);
@@ -67,10 +69,12 @@ struct stream_tls_options {
     struct tls_context *context;    /* its role decides which side this is */
     const char *host;               /* for a client: the name or address that it has connected to */
     struct stream_tls_queue *queue; /* may be NULL */
+    uint8_t peer_class;             /* in that queue */
 };
 /* Runs the handshake; no other operation may start before op->done. It has no timeout; stream_shutdown ends it. */
 enum err stream_start_tls(struct stream *stream, struct io_op *op, const struct stream_tls_options *options) MUST_CHECK;
 const char *stream_failure(const struct stream *stream); /* the cause of ERR_TLS, fit for a log line; else empty */
+int64_t stream_handshake_step_ns(const struct stream *stream); /* when its last step began; 0: none has */
 bool stream_is_resumed(const struct stream *stream);
 bool stream_sends_by_kernel_tls(const struct stream *stream); /* decided at the end of the handshake */
 
@@ -87,6 +91,8 @@ void tls_receive_start(struct tls_stream *tls, struct io_receiver *receiver);
 void tls_receive_stop(struct tls_stream *tls);
 void tls_receive_into(struct tls_stream *tls, struct io_op *op, void *buffer, size_t length);
 void tls_send(struct tls_stream *tls, struct io_send *user);
+size_t tls_send_left_bytes(const struct tls_stream *tls);
+size_t tls_send_buffer_bytes(const struct tls_stream *tls, size_t send_bytes);
 
 /* ---- bytes ---- */
 
@@ -125,6 +131,18 @@ static inline void stream_send(struct stream *stream, struct io_send *send)
         tls_send(stream->_tls, send);
     else
         io_send(stream->_io, send, stream->_socket);
+}
+
+/* For the send in flight: a number that stays the same only while the socket takes nothing. */
+static inline size_t stream_send_left_bytes(const struct stream *stream, const struct io_send *send)
+{
+    return stream->_tls != NULL ? tls_send_left_bytes(stream->_tls) : io_send_left_bytes(send);
+}
+
+/* The memory that a send of this size holds until the peer has read it. */
+static inline size_t stream_send_buffer_bytes(const struct stream *stream, size_t send_bytes)
+{
+    return stream->_tls != NULL ? tls_send_buffer_bytes(stream->_tls, send_bytes) : 0;
 }
 
 #endif

@@ -6,6 +6,7 @@
  *
  * One of these is in flight at a time. A connection that has sent nothing costs one small buffer and no SSL object. */
 #include "io/certs/subject_name.h"
+#include "io/reactor/socket_health.h"
 #include "io/stream/tls_stores.h"
 #include "io/stream/tls_stream.h"
 
@@ -132,25 +133,36 @@ static void tls_handshake_receive(struct tls_stream *tls)
 
 void stream_tls_queue_init(struct stream_tls_queue *queue)
 {
-    list_init(&queue->_waiting);
+    fair_queue_init(&queue->_waiting);
     queue->_is_busy = false;
 }
 
+/* After our reply, a client may send the rest of the handshake and its requests, and then close. */
 static void tls_handshake_serve(struct stream_tls_queue *queue)
 {
-    while (!queue->_is_busy && !list_empty(&queue->_waiting))
-        tls_handshake_run(CONTAINER_OF(list_pop_front(&queue->_waiting), struct tls_stream, handshake.link));
+    for (struct list *link; !queue->_is_busy && (link = fair_queue_pop(&queue->_waiting)) != NULL;) {
+        struct tls_stream *tls = CONTAINER_OF(link, struct tls_stream, handshake.link);
+        if (!tls->handshake.has_replied && io_socket_peer_has_closed(tls->io, tls->socket))
+            tls_handshake_abort(tls, ERR_CLOSED);
+        else
+            tls_handshake_run(tls);
+    }
 }
 
+/* One that has been signed goes before the new ones of its class, so that it ends before its client gives up. */
 static void tls_handshake_enqueue(struct tls_stream *tls)
 {
-    struct stream_tls_queue *queue = tls->handshake.queue;
-    if (queue == NULL) {
+    struct tls_handshake *handshake = &tls->handshake;
+    if (handshake->queue == NULL) {
         tls_handshake_run(tls);
         return;
     }
-    list_push_back(&queue->_waiting, &tls->handshake.link);
-    tls_handshake_serve(queue);
+    struct list *waiting = &handshake->queue->_waiting.classes[handshake->peer_class];
+    if (handshake->has_replied)
+        list_push_front(waiting, &handshake->link);
+    else
+        list_push_back(waiting, &handshake->link);
+    tls_handshake_serve(handshake->queue);
 }
 
 /* ---- one step ---------------------------------------------------------------------------------------------------- */
@@ -200,6 +212,7 @@ static void tls_handshake_step_done(struct io_job *job)
 {
     struct tls_stream *tls = CONTAINER_OF(job, struct tls_stream, handshake.job);
     tls->output = NULL;
+    tls->handshake.has_replied |= tls->send.chunk.length > 0;
     if (tls->handshake.queue != NULL) {
         tls->handshake.queue->_is_busy = false;
         tls_handshake_serve(tls->handshake.queue);
@@ -221,6 +234,7 @@ static void tls_handshake_run(struct tls_stream *tls)
     if (tls->handshake.queue != NULL)
         tls->handshake.queue->_is_busy = true;
     tls->output = &tls->send.chunk;
+    tls->handshake.step_ns = io_now_ns(tls->io);
     tls->handshake.job =
         (struct io_job){.kind = IO_JOB_AUTHENTICATION, .work = tls_handshake_step, .done = tls_handshake_step_done};
     io_job_start(tls->io, &tls->handshake.job);

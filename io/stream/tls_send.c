@@ -59,6 +59,16 @@ static bool tls_send_allocate(struct tls_stream *tls, size_t most)
     return tls_buffer_allocate(tls, &tls->send.chunk, tls->send.headroom + plain_bytes);
 }
 
+size_t tls_send_left_bytes(const struct tls_stream *tls)
+{
+    return tls->send.left_bytes + io_send_left_bytes(&tls->send.socket_send);
+}
+
+size_t tls_send_buffer_bytes(const struct tls_stream *tls, size_t send_bytes)
+{
+    return tls->kernel.is_active ? 0 : size_min(send_bytes, TLS_CHUNK_BYTES);
+}
+
 void tls_send(struct tls_stream *tls, struct io_send *user)
 {
     struct tls_send *send = &tls->send;

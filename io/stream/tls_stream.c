@@ -17,11 +17,17 @@ enum err stream_start_tls(struct stream *stream, struct io_op *op, const struct 
     tls->profile = tls_context_acquire(options->context);
     tls->handshake.user = op;
     tls->handshake.queue = options->queue;
+    tls->handshake.peer_class = options->peer_class;
     if (tls->profile->role == TLS_CLIENT)
         snprintf(tls->handshake.host, sizeof tls->handshake.host, "%s", options->host);
     stream->_tls = tls;
     tls_handshake_start(tls);
     return ERR_OK;
+}
+
+int64_t stream_handshake_step_ns(const struct stream *stream)
+{
+    return stream->_tls != NULL ? stream->_tls->handshake.step_ns : 0;
 }
 
 const char *stream_failure(const struct stream *stream)

@@ -35,6 +35,9 @@ struct tls_handshake {
     struct io_hook canceled;
     int outcome; /* SSL_get_error of the last step */
     size_t received_bytes;
+    int64_t step_ns;    /* when the last step began */
+    uint8_t peer_class; /* in the queue */
+    bool has_replied;
     char host[IO_HOST_SIZE];
 };
 

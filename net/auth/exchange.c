@@ -54,8 +54,10 @@ static void exchange_work_done(struct verifier_task *task)
 static enum sasl_status exchange_work(struct sasl_exchange *exchange,
                                       void (*work)(struct verifier_task *task, struct fs *fs, struct mem *mem))
 {
-    exchange->_task = (struct verifier_task){
-        .work = work, .done = exchange_work_done, .reads_files = exchange->mechanism == SASL_GSSAPI};
+    exchange->_task = (struct verifier_task){.work = work,
+                                             .done = exchange_work_done,
+                                             .caller = exchange->_step->caller,
+                                             .reads_files = exchange->mechanism == SASL_GSSAPI};
     verifier_run(&exchange->_authenticator->verifier, exchange->_io, &exchange->_task);
     return SASL_WORK;
 }
@@ -156,6 +158,7 @@ static enum sasl_status exchange_bearer(struct sasl_exchange *exchange, struct s
     }
     *check = (struct token_check){.done = exchange_bearer_done,
                                   .io = exchange->_io,
+                                  .caller = step->caller,
                                   .listener = exchange->_listener,
                                   .result = &exchange->result};
     if (!oauthbearer_read(step->message, exchange->_bearer.authzid, &check->token))

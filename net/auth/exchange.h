@@ -20,6 +20,7 @@ struct sasl_exchange;
 struct sasl_step {
     void (*done)(struct sasl_step *step); /* may run inside sasl_exchange_step, and may free the exchange */
     const struct image *image;            /* used inside that call only */
+    const struct verifier_caller *caller;
     struct slice message;
     struct page challenge;   /* SASL_CHALLENGE_SIZE bytes; takes the server's message */
     enum sasl_status status; /* in done(): not SASL_WORK. After SASL_DONE and SASL_FAILED see the result */

@@ -40,6 +40,7 @@ void token_check_start(struct token_check *check, struct verifier *verifier)
 {
     check->_now_ms = io_wall_ms(check->io);
     check->_has_refreshed = false;
-    check->_task = (struct verifier_task){.work = token_check_work, .done = token_check_work_done};
+    check->_task =
+        (struct verifier_task){.work = token_check_work, .done = token_check_work_done, .caller = check->caller};
     verifier_run(verifier, check->io, &check->_task);
 }

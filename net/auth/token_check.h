@@ -11,6 +11,7 @@
 struct token_check {
     void (*done)(struct token_check *check);
     struct io *io;
+    const struct verifier_caller *caller; /* may be NULL */
     const struct sasl_listener *listener;
     struct slice token;
     struct sasl_result *result;

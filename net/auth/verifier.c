@@ -43,22 +43,56 @@ static void verifier_start_next(struct verifier *verifier)
 static void verifier_enqueue(struct io_call *call)
 {
     struct verifier_task *task = CONTAINER_OF(call, struct verifier_task, _call);
-    list_push_back(&task->verifier->_queue, &task->_link);
+    if (task->caller != NULL && task->caller->peer_class == FAIR_CLASS_NODES)
+        list_push_front(&task->verifier->_queue, &task->_link);
+    else
+        list_push_back(&task->verifier->_queue, &task->_link);
     verifier_start_next(task->verifier);
 }
 
-static void verifier_run_done(struct io_call *call)
+static void verifier_submit_done(struct io_call *call);
+
+static void verifier_submit(struct verifier_task *task)
+{
+    task->_call = (struct io_call){.run = verifier_enqueue, .back = verifier_submit_done};
+    io_call_start(task->_io, io_control_shard(task->_io), &task->_call);
+}
+
+static void verifier_submit_next(struct verifier_queue *queue)
+{
+    for (struct list *link; (link = fair_queue_pop(&queue->waiting)) != NULL;) {
+        struct verifier_task *task = CONTAINER_OF(link, struct verifier_task, _link);
+        if (!stream_peer_has_closed(task->caller->stream)) {
+            verifier_submit(task);
+            return;
+        }
+        task->is_canceled = true;
+        task->done(task);
+    }
+    queue->is_busy = false;
+}
+
+static void verifier_submit_done(struct io_call *call)
 {
     struct verifier_task *task = CONTAINER_OF(call, struct verifier_task, _call);
+    if (task->caller != NULL)
+        verifier_submit_next(task->caller->queue);
     task->done(task);
 }
 
 void verifier_run(struct verifier *verifier, struct io *io, struct verifier_task *task)
 {
+    const struct verifier_caller *caller = task->caller;
     task->verifier = verifier;
     task->is_canceled = false;
-    task->_call = (struct io_call){.run = verifier_enqueue, .back = verifier_run_done};
-    io_call_start(io, io_control_shard(io), &task->_call);
+    task->_io = io;
+    if (caller != NULL && caller->queue->is_busy) {
+        list_push_back(&caller->queue->waiting.classes[caller->peer_class], &task->_link);
+        return;
+    }
+    if (caller != NULL)
+        caller->queue->is_busy = true;
+    verifier_submit(task);
 }
 
 void verifier_stop(struct verifier *verifier)

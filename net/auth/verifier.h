@@ -2,8 +2,8 @@
  *
  *   any shard: verifier_run -> the control shard's queue -> a job: work() -> the calling shard: done()
  *
- * A node runs one task at a time, in order of arrival. So clients that have not authenticated occupy at most one
- * thread of the pool, and what tasks share (the key sets, the cache of SCRAM keys) needs no lock.
+ * A node runs one task at a time, those of other nodes first. So clients that have not authenticated occupy at most
+ * one thread of the pool, and what tasks share (the key sets, the cache of SCRAM keys) needs no lock.
  *
  * Threads: verifier_run on any shard, the rest on the control shard. Memory: tasks are embedded by their users.
  */
@@ -12,6 +12,7 @@
 
 #include "core/auth/credential/scram_keys.h"
 #include "io/reactor/scatter.h"
+#include "net/auth/verifier_queue.h"
 
 enum { VERIFIER_CACHE_SIZE = 64 };
 
@@ -20,9 +21,11 @@ struct verifier;
 struct verifier_task {
     void (*work)(struct verifier_task *task, struct fs *fs, struct mem *mem);
     void (*done)(struct verifier_task *task);
-    bool reads_files; /* it must then not hold up the thread that TLS handshakes share */
-    bool is_canceled; /* in done(): the node is stopping, and work() has not run */
+    bool reads_files;                     /* it must then not hold up the thread that TLS handshakes share */
+    const struct verifier_caller *caller; /* NULL: it is not for a connection of the Kafka protocol */
+    bool is_canceled; /* in done(): the node is stopping or the caller has gone, and work() has not run */
     struct verifier *verifier;
+    struct io *_io; /* of the calling shard */
     struct io_call _call;
     struct list _link;
 };

@@ -2,6 +2,7 @@
 
 #include "core/controller/controller.h"
 #include "core/wire/error.h"
+#include "io/reactor/lookup.h"
 #include "net/broker/shard.h"
 
 bool endpoint_of(const struct request *request, const struct image_broker *broker, struct slice *host, int32_t *port)
@@ -17,6 +18,39 @@ bool endpoint_of(const struct request *request, const struct image_broker *broke
         }
     }
     return false;
+}
+
+/* A name has the addresses that this node last found for it. */
+static bool endpoint_has_address(struct io *io, const struct image_endpoint *endpoint, const struct io_address *address)
+{
+    struct io_lookup lookup;
+    if (endpoint->host[0] == 0 || strlen(endpoint->host) >= IO_HOST_SIZE)
+        return false;
+    io_lookup_read(io, endpoint->host, &lookup);
+    if (lookup.addresses.count == 0 && lookup.started_ns == 0)
+        io_lookup_refresh(io, endpoint->host, &lookup);
+    return io_addresses_find(&lookup.addresses, address) >= 0;
+}
+
+bool endpoint_is_of_other_broker(struct shard *shard, const struct io_address *address)
+{
+    const struct image *image = shard->image;
+    if (image == NULL || image->broker_count < 2 || image->config->inter_broker_listener < 0)
+        return false;
+    const char *name = image->config->listeners_parsed[image->config->inter_broker_listener].name;
+    bool is_found = false;
+    for (int i = 0; i < image->broker_count; i++) {
+        const struct image_broker *broker = &image->brokers[i];
+        for (int k = 0; k < broker->endpoint_count; k++) {
+            const struct image_endpoint *endpoint = &broker->endpoints[k];
+            if (strcmp(endpoint->name, name) != 0 || !endpoint_has_address(shard->io, endpoint, address))
+                continue;
+            if (broker->id == image->node_id)
+                return false;
+            is_found = true;
+        }
+    }
+    return is_found;
 }
 
 static bool has_endpoint(const struct request *request, const struct image_broker *broker)

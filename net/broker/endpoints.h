@@ -9,6 +9,9 @@
 /* False: the broker does not have the listener that the request came in on. The text belongs to the image. */
 bool endpoint_of(const struct request *request, const struct image_broker *broker, struct slice *host, int32_t *port);
 
+/* Whether another broker's inter-broker endpoint has this address. One that this broker's has too tells nothing. */
+bool endpoint_is_of_other_broker(struct shard *shard, const struct io_address *address);
+
 /* A partition as Metadata and DescribeTopicPartitions show it. The lists belong to the image or to the request. */
 struct partition_view {
     int16_t error;  /* why there is no leader to go to */

@@ -31,6 +31,8 @@ bool authentication_open(struct conn *conn)
     if (authentication == NULL)
         return false;
     authentication->listener = &server->authenticator->listeners[conn->session.listener];
+    authentication->caller =
+        (struct verifier_caller){.queue = &server->_logins, .stream = &conn->stream, .peer_class = conn->peer_class};
     authentication->_conn = conn;
     authentication->_timer.fire = authentication_fire;
     conn->authentication = authentication;
@@ -167,6 +169,7 @@ bool authentication_succeed(struct authentication *authentication, const struct 
     conn->session.principal.name = slice_from_string(authentication->_user);
     conn->session.principal.token_authenticated = result->is_token;
     conn->awaits_login = false;
+    pending_remove(conn);
     *lifetime_ms = left_ms < 0 ? 0 : left_ms;
     authentication->_expires_ns = left_ms < 0 ? 0 : now_ns + left_ms * NS_PER_MS;
     authentication->state = AUTHENTICATION_DONE;

@@ -36,6 +36,7 @@ struct authentication {
     enum sasl_mechanism mechanism;  /* of the session */
     bool has_session;               /* it has logged in, so an exchange is a re-authentication */
     bool is_bare;                   /* the messages of the exchange have no request header */
+    struct verifier_caller caller;
     struct conn *_conn;
     char *_user;
     int64_t _expires_ns; /* of the session; 0: never */

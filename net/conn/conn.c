@@ -19,16 +19,16 @@ static void on_stopped(struct io_receiver *receiver);
 static void on_bulk(struct io_op *op);
 static void on_bulk_head(struct io_op *op);
 
-bool conn_open(struct conn_server *server, io_socket socket, int listener, const struct io_address *peer,
-               struct conn_visitor *visitor)
+bool conn_open(struct conn_server *server, io_socket socket, const struct conn_pass *pass, struct conn_visitor *visitor)
 {
+    const struct config_listener *listener = &server->config->listeners_parsed[pass->listener];
     struct conn *conn = MEM_NEW(io_mem(server->io), struct conn);
     if (conn == NULL)
         return false;
     conn->server = server;
     stream_open(&conn->stream, server->io, socket);
     conn->session = (struct request_session){
-        .principal = PRINCIPAL_ANONYMOUS, .peer = *peer, .listener = listener, .origin = SESSION_SOCKET};
+        .principal = PRINCIPAL_ANONYMOUS, .peer = pass->peer, .listener = pass->listener, .origin = SESSION_SOCKET};
     conn->visitor = visitor;
     conn->active_ns = io_now_ns(server->io);
     conn->receiver.on_bytes = on_bytes;
@@ -37,7 +37,13 @@ bool conn_open(struct conn_server *server, io_socket socket, int listener, const
     list_init(&conn->requests);
     list_init(&conn->starved);
     list_init(&conn->link);
-    enum config_security security = server->config->listeners_parsed[listener].security;
+    list_init(&conn->pending);
+    list_init(&conn->unsent.waiting);
+    conn->unsent.is_exempt = listener->is_controller;
+    conn->peer_class = listener->is_controller || listener->is_spared || pass->is_from_broker_host
+                           ? FAIR_CLASS_NODES
+                           : fair_queue_client_class(pass->peer.bytes);
+    enum config_security security = listener->security;
     bool uses_tls = config_security_uses_tls(security);
     if ((config_security_uses_sasl(security) && !authentication_open(conn)) ||
         (uses_tls && conn_start_handshake(conn) != ERR_OK)) {
@@ -47,6 +53,8 @@ bool conn_open(struct conn_server *server, io_socket socket, int listener, const
     }
     list_push_back(&server->_conns, &conn->link);
     server->conn_count++;
+    if (security != CONFIG_PLAINTEXT)
+        pending_add(conn);
     if (uses_tls)
         return true;
     conn->reading = CONN_PAUSED;
@@ -130,6 +138,8 @@ void conn_close(struct conn *conn)
 {
     if (!conn->closing) {
         conn->closing = true;
+        pending_remove(conn);
+        list_remove(&conn->unsent.waiting);
         stream_shutdown(&conn->stream);
         LIST_EACH(link, &conn->requests)
         request_abandon(CONTAINER_OF(link, struct request, _link));
@@ -351,13 +361,9 @@ static bool conn_wants_bulk(const struct conn *conn)
            (conn->bulk_left > 0 || conn->awaits_login || conn->frame_size - frame_length(conn) >= CONN_BULK_BYTES);
 }
 
-/* What one connection's unanswered requests may hold: two of the largest, unless the configuration says. */
 static bool conn_is_full(const struct conn *conn)
 {
-    const struct broker_config *config = conn->server->config;
-    int64_t limit = config->ringmain_connection_memory_bytes > 0 ? config->ringmain_connection_memory_bytes
-                                                                 : 2 * (int64_t)config->socket_request_max_bytes;
-    return conn->request_count >= CONN_PIPELINE_MAX || (int64_t)conn->held_bytes >= limit;
+    return conn->request_count >= CONN_PIPELINE_MAX || conn_is_over_limit(conn);
 }
 
 bool conn_must_pause(const struct conn *conn)

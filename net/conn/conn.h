@@ -19,7 +19,7 @@
  *
  * REQUESTS stand in the order of arrival, which is the order of answers. From the head on:
  *
- *   SENDING (sending_count, in one io_send)   ANSWERED and RUNNING, mixed   WAITING: one before runs, or muted
+ *   SENDING (sending_count, in one io_send)   ANSWERED and RUNNING, mixed   WAITING: one before runs, or delayed
  *
  * CLOSING begins with a shutdown of the socket. The struct is freed when nothing refers to it any more: PAUSED, no send
  * in flight, no request RUNNING. conn_check() says all of this in code.
@@ -86,6 +86,10 @@ struct conn {
     struct io_piece pieces[CONN_SEND_PIECES];
     struct list link;    /* in server->_conns */
     struct list starved; /* in server->_starved: it waits for memory; or alone */
+    struct list pending; /* in server->pending, or alone */
+    int64_t pending_ns;  /* when it got its place there */
+    uint8_t peer_class;  /* of io/base/fair_queue.h */
+    struct unsent_conn unsent;
     struct list requests;
     int request_count;
     size_t held_bytes;                        /* frames of requests */
@@ -118,7 +122,19 @@ struct conn {
     struct io_timer mute_timer;
 };
 
-bool conn_open(struct conn_server *server, io_socket socket, int listener, const struct io_address *peer,
+/* What one connection's requests and responses may hold: two of the largest requests, unless it is configured. */
+static inline int64_t conn_limit_bytes(const struct conn *conn)
+{
+    int64_t bytes = conn->server->config->ringmain_connection_memory_bytes;
+    return bytes > 0 ? bytes : 2 * (int64_t)conn->server->config->socket_request_max_bytes;
+}
+
+static inline bool conn_is_over_limit(const struct conn *conn)
+{
+    return (int64_t)(conn->held_bytes + conn->unsent.bytes) >= conn_limit_bytes(conn);
+}
+
+bool conn_open(struct conn_server *server, io_socket socket, const struct conn_pass *pass,
                struct conn_visitor *visitor) MUST_CHECK; /* false: no memory */
 void conn_close(struct conn *conn);                      /* starts closing; the struct may be gone when it returns */
 void conn_retry_memory(struct conn *conn);               /* frame budget may be free again */

@@ -5,7 +5,7 @@
 static void check_requests(const struct conn *conn)
 {
     int count = 0, sending = 0, running = 0, overlapping = 0, holding = 0;
-    size_t bytes = 0;
+    size_t bytes = 0, response_bytes = 0;
     uint8_t before = REQUEST_SENDING;
     bool has_last = false;
     LIST_EACH(link, &conn->requests)
@@ -23,16 +23,20 @@ static void check_requests(const struct conn *conn)
         overlapping += state == REQUEST_RUNNING && conn_may_overlap(request);
         holding += state == REQUEST_RUNNING && request->_holds;
         bytes += request->_frame_size;
+        response_bytes += request->_response_bytes;
         before = state;
     }
     ASSERT(conn->request_count == count && conn->held_bytes == bytes && conn->sending_count == sending);
     ASSERT(conn->running_count == running && conn->running_overlap_count == overlapping);
+    bool waits_for_budget = !list_empty(&conn->unsent.waiting);
+    ASSERT(conn->unsent.bytes == response_bytes && (!waits_for_budget || (running == 0 && response_bytes == 0)));
     ASSERT(conn->held_back == (holding == 1) && holding <= 1);
     if (conn->closing || count == 0)
         return;
-    /* A waiting request is behind a running one or the last one, and a finished response is about to be sent. */
+    /* A waiting request has a reason that will end, and a finished response is about to be sent. */
     const struct request *first = CONTAINER_OF(conn->requests.next, struct request, _link);
-    ASSERT(before != REQUEST_WAITING || running > 0 || has_last || conn_is_muted(conn));
+    ASSERT(before != REQUEST_WAITING || running > 0 || has_last || conn_is_muted(conn) || response_bytes > 0 ||
+           waits_for_budget);
     ASSERT(first->_state != REQUEST_ANSWERED || io_hook_armed(&conn->answer_hook));
 }
 

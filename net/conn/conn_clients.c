@@ -165,7 +165,7 @@ static void conn_clients_measure(struct conn *conn, struct client_entry *entry)
         entry->memory_bytes += sizeof *request;
         if (request->_state != REQUEST_ANSWERED && request->_state != REQUEST_SENDING)
             continue;
-        entry->memory_bytes += request->arena.total + request_response(request)->capacity;
+        entry->memory_bytes += request->_response_bytes;
         entry->unsent_bytes += wire_writer_total(request_response(request));
     }
 }

@@ -7,6 +7,7 @@ enum { SECOND_NS = 1000000000 };
 struct ip_count {
     struct io_address address; /* the port is not part of it */
     int count;
+    int spared_count; /* of those, on the listener that is only for brokers */
 };
 
 static void serve_queues(struct conn_gate *gate);
@@ -32,7 +33,9 @@ enum err conn_gate_init(struct conn_gate *gate, struct io *control, const struct
                                ._listener_count = config->listener_count,
                                ._most = INT64_MAX,
                                ._timer.fire = on_turn};
+    gate->node_bytes = 2 * size_min(io_mem(control)->limit, SIZE_MAX / 2); /* the control shard may use half */
     frame_budget_init(&gate->frames, control, config);
+    unsent_budget_init(&gate->responses, control, gate->node_bytes, config);
     map_init(&gate->_by_ip, io_mem(control));
     list_init(&gate->_throttled);
     ip_limits_open(&gate->_ip_limits, control, config->max_connections_per_ip_overrides);
@@ -58,6 +61,7 @@ void conn_gate_share_descriptors(struct conn_gate *gate, int64_t descriptors)
 {
     enum { OWN = 64 }; /* rings, pipes, journals, files of jobs */
     int64_t shared = descriptors > 2 * OWN ? descriptors - OWN : descriptors;
+    gate->descriptor_count = descriptors;
     gate->_most = descriptors > 0 ? shared - shared / 4 : INT64_MAX;
 }
 
@@ -110,9 +114,13 @@ static struct ip_count *find_ip(struct conn_gate *gate, const struct io_address 
     return ip;
 }
 
-static void give_ip(struct conn_gate *gate, struct ip_count *ip)
+static void give_ip(struct conn_gate *gate, const struct conn_pass *pass)
 {
-    if (ip == NULL || --ip->count > 0)
+    struct ip_count *ip = pass->_ip;
+    if (ip == NULL)
+        return;
+    ip->spared_count -= pass->_is_spared;
+    if (--ip->count > 0)
         return;
     map_remove(&gate->_by_ip, hash_of(&ip->address), same_address, &ip->address);
     MEM_DELETE(io_mem(gate->io), ip);
@@ -131,7 +139,7 @@ static void send_home(struct conn_gate *gate, struct conn_pass *pass, bool grant
 {
     pass->_granted = granted;
     if (!granted) {
-        give_ip(gate, pass->_ip);
+        give_ip(gate, pass);
         pass->_ip = NULL;
         atomic_fetch_sub_explicit(&gate->_pass_count, 1, memory_order_relaxed);
     }
@@ -264,30 +272,57 @@ static bool gate_throttles(struct conn_gate *gate, struct conn_pass *pass)
     return true;
 }
 
+static bool gate_exceeds_address_limit(const struct conn_gate *gate, const struct conn_pass *pass)
+{
+    int count = pass->_is_spared ? pass->_ip->spared_count : pass->_ip->count;
+    return count > ip_limits_of(&gate->_ip_limits, &pass->peer, gate->config->max_connections_per_ip);
+}
+
+/* NULL: it gets a descriptor and a place in its queue. */
+static const char *gate_find_shortage(const struct conn_gate *gate, const struct conn_pass *pass)
+{
+    enum { SHARE_PER_FREE = 7 };
+    bool is_client = !pass->_is_spared;
+    if (is_client && is_full(gate, 0))
+        return "the remaining file descriptors are reserved for log segments; raise LimitNOFILE or ulimit -n";
+    if (is_client && is_full(gate, (pass->_ip->count - 1) / SHARE_PER_FREE))
+        return "the remaining file descriptors are reserved for other addresses; raise LimitNOFILE or ulimit -n";
+    if (gate->_waiting_count >= (is_client ? GATE_WAITING_MAX : 2 * GATE_WAITING_MAX))
+        return "too many connections wait for max.connections or max.connection.creation.rate";
+    return NULL;
+}
+
+static void gate_judge(struct conn_gate *gate, struct conn_pass *pass)
+{
+    const char *shortage = gate_find_shortage(gate, pass);
+    if (gate_exceeds_address_limit(gate, pass))
+        refuse(gate, pass, "max.connections.per.ip");
+    else if (pass->is_from_broker_host && pass->_ip->count <= GATE_BROKER_HOST_MAX && gate->_open)
+        send_home(gate, pass, true);
+    else if (shortage != NULL)
+        refuse(gate, pass, shortage);
+    else if (!gate_throttles(gate, pass))
+        wait_in_line(gate, pass);
+}
+
 static void on_asked(struct io_msg *msg, struct io *io)
 {
     struct conn_pass *pass = CONTAINER_OF(msg, struct conn_pass, _msg);
     struct conn_gate *gate = pass->_gate;
+    pass->_is_spared = gate->config->listeners_parsed[pass->listener].is_spared;
     pass->_ip = find_ip(gate, &pass->peer);
-    if (pass->_ip != NULL)
+    if (pass->_ip != NULL) {
         pass->_ip->count++;
-    if (pass->only_count) {
-        send_home(gate, pass, true);
-        return;
+        pass->_ip->spared_count += pass->_is_spared;
     }
-    if (gate->_stopping)
+    if (pass->only_count)
+        send_home(gate, pass, true);
+    else if (gate->_stopping)
         refuse(gate, pass, "the broker is shutting down");
     else if (pass->_ip == NULL)
         refuse(gate, pass, "out of memory");
-    else if (is_full(gate, 0) && !gate->config->listeners_parsed[pass->listener].is_spared)
-        refuse(gate, pass,
-               "the remaining file descriptors are reserved for log segments; raise LimitNOFILE or ulimit -n");
-    else if (pass->_ip->count > ip_limits_of(&gate->_ip_limits, &pass->peer, gate->config->max_connections_per_ip))
-        refuse(gate, pass, "max.connections.per.ip");
-    else if (gate->_waiting_count == GATE_WAITING_MAX)
-        refuse(gate, pass, "too many connections wait for max.connections or max.connection.creation.rate");
-    else if (!gate_throttles(gate, pass))
-        wait_in_line(gate, pass);
+    else
+        gate_judge(gate, pass);
 }
 
 static void on_gone(struct io_msg *msg, struct io *io)
@@ -305,7 +340,7 @@ static void on_returned(struct io_msg *msg, struct io *io)
     gate->count--;
     listener->count--;
     atomic_fetch_sub_explicit(&gate->_pass_count, 1, memory_order_relaxed);
-    give_ip(gate, pass->_ip);
+    give_ip(gate, pass);
     if (pass->is_of_broker && gate->lost_broker != NULL)
         gate->lost_broker(gate, pass->broker_id, pass->heartbeat_ns);
     pass->_msg.run = on_gone;

@@ -14,6 +14,11 @@
  * (listener.name.x.*), so each listener has a queue of its own: one that is full does not stop the others. The listener
  * between brokers, where it is not the only one, minds its own limits alone.
  *
+ * Nodes go first. Clients' connections do not count against max.connections.per.ip on that listener. Where brokers
+ * share theirs with clients, the first GATE_BROKER_HOST_MAX connections from another broker's address pass every limit
+ * but max.connections.per.ip. No address gets more than seven times the descriptors that are still free, so one that
+ * leaks connections leaves an eighth for the others.
+ *
  * connection_creation_rate of an address: a connection above it is held unread for its throttle time, so that its
  * client cannot retry at once, and is then closed. At most GATE_THROTTLED_MAX are held, outside the queues.
  *
@@ -31,10 +36,11 @@
 #include "net/conn/balance.h"
 #include "net/conn/frame_budget.h"
 #include "net/conn/ip_limits.h"
+#include "net/conn/unsent.h"
 
 #include <stdatomic.h>
 
-enum { GATE_WAITING_MAX = 4096, GATE_THROTTLED_MAX = 1024 };
+enum { GATE_WAITING_MAX = 4096, GATE_THROTTLED_MAX = 1024, GATE_BROKER_HOST_MAX = 128 };
 
 struct conn_gate;
 /* Counts a new connection against its address's quota. Returns 0, or how long to hold it before it is closed. */
@@ -52,6 +58,9 @@ struct conn_gate {
     int count;         /* connections of the node */
     struct conn_balance balance; /* used by the data shards */
     struct frame_budget frames;  /* likewise */
+    struct unsent_budget responses; /* likewise */
+    size_t node_bytes;              /* ringmain.memory.bytes in effect */
+    int64_t descriptor_count;       /* RLIMIT_NOFILE; 0: not known */
     struct map _by_ip; /* struct ip_count */
     struct ip_limits _ip_limits;
     struct gate_listener *_listeners;
@@ -78,11 +87,12 @@ struct conn_pass {
     struct io_address peer;
     int listener;    /* its place in the configuration */
     bool only_count; /* it is let in already, there was no limit: always granted */
+    bool is_from_broker_host; /* on a listener that brokers share with clients */
     bool is_of_broker;  /* a broker has sent its heartbeats over it: */
     int32_t broker_id;
     int64_t heartbeat_ns;
     const char *why; /* out: what it was refused for, with the key's name */
-    bool _granted;
+    bool _granted, _is_spared;
     struct conn_gate *_gate;
     int _home;
     struct ip_count *_ip;

@@ -10,7 +10,8 @@ static void conn_handshake_done(struct io_op *op);
 enum err conn_start_handshake(struct conn *conn)
 {
     struct conn_server *server = conn->server;
-    struct stream_tls_options options = {.context = server->tls[conn->session.listener], .queue = &server->_handshakes};
+    struct stream_tls_options options = {
+        .context = server->tls[conn->session.listener], .queue = &server->_handshakes, .peer_class = conn->peer_class};
     conn->reading = CONN_HANDSHAKE;
     conn->bulk.done = conn_handshake_done;
     return stream_start_tls(&conn->stream, &conn->bulk, &options);
@@ -56,6 +57,8 @@ static void conn_handshake_done(struct io_op *op)
         conn_close(conn);
         return;
     }
+    if (!conn->awaits_login)
+        pending_remove(conn);
     metrics_add(conn->server->metrics, METRIC_TLS_HANDSHAKES, 1);
     metrics_add(conn->server->metrics, METRIC_TLS_RESUMPTIONS, stream_is_resumed(&conn->stream));
     metrics_add(conn->server->metrics, METRIC_TLS_KERNEL_SEND, stream_sends_by_kernel_tls(&conn->stream));

@@ -10,6 +10,7 @@ static void conn_remove_request(struct conn *conn, struct request *request)
     conn->request_count--;
     metrics_subtract(conn->server->metrics, METRIC_REQUESTS_RUNNING, 1);
     conn->held_bytes -= request->_frame_size;
+    unsent_remove(conn, request);
     request_release(request);
     conn_block_release(conn->server, request->_block);
     conn_request_give(conn->server, request);
@@ -120,6 +121,8 @@ static void start_requests(struct conn *conn)
             ask_for_way(CONTAINER_OF(link->prev, struct request, _link));
             break;
         }
+        if (!unsent_admits(conn, request))
+            break;
         request->_state = REQUEST_RUNNING;
         request->begun_ns = io_recent_ns(server->io);
         metrics_time(server->metrics, METRIC_TIME_QUEUE, request->begun_ns - request->received_ns);
@@ -322,6 +325,8 @@ void conn_complete_request(struct request *request, int32_t throttle_ms)
         conn_close(conn);
         return;
     }
+    if (request->_outcome == OUTCOME_RESPOND)
+        unsent_add(conn, request);
     if (UNLIKELY(throttle_ms > 0) && !conn_mute(conn, throttle_ms)) {
         conn_complain(conn, CONN_NO_MEMORY, "out of memory for the throttle timer");
         conn_close(conn);

@@ -1,5 +1,6 @@
 #include "net/conn/server.h"
 
+#include "core/clients/client_name.h"
 #include "io/reactor/cutoff.h"
 #include "io/reactor/diag.h"
 #include "io/reactor/port.h"
@@ -63,7 +64,10 @@ void conn_server_init(struct conn_server *server, struct io *io, struct shard *s
     budget_account_open(&server->frames, &gate->frames.bytes, 0);
     list_init(&server->_conns);
     list_init(&server->_starved);
+    unsent_init(&server->unsent, &gate->responses);
+    pending_init(&server->pending, io, gate->node_bytes, config);
     stream_tls_queue_init(&server->_handshakes);
+    fair_queue_init(&server->_logins.waiting);
     list_init(&server->_spares.requests);
     server->_spares.block_max_bytes = gate->frames.spare_bytes;
     server->_sweep.fire = on_sweep;
@@ -153,7 +157,7 @@ static void let_in(struct conn_visitor *visitor)
     visitor->socket = IO_NONE;
     bool timed = io_timer_running(&server->_sweep) ||
                  io_timer_start(server->io, &server->_sweep, io_now_ns(server->io) + sweep_ns(server)) == ERR_OK;
-    if (!timed || !conn_open(server, socket, visitor->pass.listener, &visitor->pass.peer, visitor)) {
+    if (!timed || !conn_open(server, socket, &visitor->pass, visitor)) {
         refuse(server, socket, &visitor->pass.peer, "out of memory");
         conn_server_leave(visitor);
         return;
@@ -225,6 +229,13 @@ void conn_server_leave(struct conn_visitor *visitor)
         conn_pass_return(&visitor->pass, visitor->server->io);
 }
 
+/* On a listener that brokers share with clients, only the address is known before the handshake. */
+static bool server_is_broker_host(struct conn_server *server, int listener, const struct io_address *peer)
+{
+    return listener == server->config->inter_broker_listener && !server->config->listeners_parsed[listener].is_spared &&
+           server->is_broker_host != NULL && server->is_broker_host(server->shard, peer);
+}
+
 static void admit(struct conn_server *server, int listener, io_socket socket, const struct io_address *peer)
 {
     struct conn_visitor *visitor = server->_stopping ? NULL : MEM_NEW(io_mem(server->io), struct conn_visitor);
@@ -239,6 +250,7 @@ static void admit(struct conn_server *server, int listener, io_socket socket, co
                                        .gone = on_gone,
                                        .peer = *peer,
                                        .listener = listener,
+                                       .is_from_broker_host = server_is_broker_host(server, listener, peer),
                                        .only_count =
                                            is_for_controllers(server, listener) || (server->_let_in && is_free)},
                               .server = server,
@@ -301,6 +313,37 @@ static void on_accepted(struct io_listener *listener, io_socket socket, const st
     io_call_start(server->io, io_shard(to->io), &transfer->call);
 }
 
+static struct conn *server_idlest_client(struct conn_server *server)
+{
+    struct conn *idlest = NULL;
+    LIST_EACH(link, &server->_conns)
+    {
+        struct conn *conn = CONTAINER_OF(link, struct conn, link);
+        bool is_client = conn->peer_class != FAIR_CLASS_NODES && !conn->unsent.is_exempt;
+        if (is_client && !conn->closing && (idlest == NULL || conn->active_ns < idlest->active_ns))
+            idlest = conn;
+    }
+    return idlest;
+}
+
+/* Another node cannot be accepted. All logs close their idle files, and one client gives up its descriptor at once. */
+static void server_free_descriptor(struct io_listener *listener)
+{
+    struct conn_server *server = CONTAINER_OF(listener, struct conn_listener, listener)->server;
+    struct conn *idlest = server_idlest_client(server);
+    if (server->unsent.descriptor_shortages != NULL)
+        atomic_fetch_add(server->unsent.descriptor_shortages, 1);
+    if (idlest == NULL)
+        return;
+    struct client_limit limit = {.what = "file descriptors",
+                                 .setting = "LimitNOFILE",
+                                 .value = server->_gate->descriptor_count,
+                                 .action = "closed the connection to accept another node"};
+    client_limit_log(server->io, &limit,
+                     (struct client_name){.user = idlest->session.principal.name, .address = &idlest->session.peer});
+    conn_close(idlest);
+}
+
 static void stop_when_empty(struct conn_server *server)
 {
     if (!server->_stopping || server->conn_count > 0 || server->_visitor_count > 0)
@@ -310,6 +353,7 @@ static void stop_when_empty(struct conn_server *server)
             return;
     io_timer_stop(server->io, &server->_sweep);
     io_timer_stop(server->io, &server->_retry);
+    unsent_fini(&server->unsent, server->io);
     io_check_stop(&server->_check);
     conn_spares_free(server);
     conn_clients_fini(server);
@@ -338,6 +382,8 @@ static enum err server_create_listeners(struct conn_server *server)
     for (int i = 0; i < config->listener_count && err == ERR_OK; i++) {
         server->_listeners[i] = (struct conn_listener){
             .listener = {.accepted = on_accepted, .stopped = on_listener_stopped}, .server = server, .index = i};
+        if (is_for_controllers(server, i) || config->listeners_parsed[i].is_spared)
+            server->_listeners[i].listener.lacks_descriptor = server_free_descriptor;
         err = io_resolve(server->io, config->listeners_parsed[i].host, 0, &server->_listeners[i].address);
     }
     return err;

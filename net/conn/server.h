@@ -9,7 +9,8 @@
  * taken from the node's frame budget before it is read; frames above 1 MiB grow as their bytes arrive. When the budget
  * is used up, connections that need memory are not read until some is free; a frame that then makes no progress for
  * STALL_MS loses its connection, so that half-sent frames cannot hold the budget for ever. A connection with
- * PIPELINE_MAX unanswered requests is not read until answers have left.
+ * PIPELINE_MAX unanswered requests is not read until answers have left. unsent.h limits responses, and pending.h
+ * limits handshakes.
  *
  * Core: the owning shard. Memory: io_mem of the shard. Errors: bytes that make no request close their connection only.
  */
@@ -19,7 +20,9 @@
 #include "core/config/config.h"
 #include "core/metrics/metrics.h"
 #include "io/stream/stream.h"
+#include "net/auth/verifier_queue.h"
 #include "net/conn/gate.h"
+#include "net/conn/pending.h"
 #include "net/conn/request.h"
 
 enum {
@@ -47,6 +50,10 @@ struct conn_server {
     /* Whether another node of the cluster has sent it; NULL: none has. Set before listening */
     bool (*is_from_node)(const struct request *request, struct slice software);
     struct budget_account frames;       /* with the gate's frame budget */
+    /* Whether another broker has this address, and this one does not. May be NULL. Set before listening. */
+    bool (*is_broker_host)(struct shard *shard, const struct io_address *address);
+    struct unsent unsent;
+    struct pending_conns pending;
     int conn_count;
     uint64_t accepted_count, refused_count, closed_count, request_count;
 
@@ -56,6 +63,7 @@ struct conn_server {
     struct conn_spares _spares;
     struct client_table *_clients; /* conn_clients.h; NULL: no client has been counted */
     struct stream_tls_queue _handshakes;
+    struct verifier_queue _logins;
     bool _let_in;       /* the gate has granted a pass: the broker is ready */
     int _visitor_count; /* sockets that the gate knows of */
     struct io_timer _sweep;

@@ -77,6 +77,11 @@ static void sasl_exchange_failed(struct request *request)
 {
     struct authentication *authentication = authentication_of(request);
     const struct sasl_result *result = &authentication->exchange->result;
+    if (result->is_temporary && request_client_has_gone(request)) { /* its step may not have been run */
+        request->is_abandoned = true;
+        request_close(request);
+        return;
+    }
     if (result->is_temporary) { /* a client retries after a close, but not after an error */
         authentication_fail(authentication, request, KAFKA_ERROR_NONE, result->reason);
         return;
@@ -132,6 +137,7 @@ static void sasl_run_step(struct request *request, struct sasl_exchange *exchang
     call->request = request;
     call->step = (struct sasl_step){.done = sasl_step_done,
                                     .image = request->shard->image,
+                                    .caller = &authentication_of(request)->caller,
                                     .message = message,
                                     .challenge = {call->challenge, 0, sizeof call->challenge}};
     sasl_exchange_step(exchange, &call->step);

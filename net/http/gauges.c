@@ -63,6 +63,8 @@ void gauges_of_shard(struct shard *shard)
     values[METRIC_CONNECTIONS_REFUSED] = server->refused_count;
     values[METRIC_CONNECTIONS_CLOSED] = server->closed_count;
     values[METRIC_FRAME_BYTES] = (uint64_t)server->frames.used;
+    values[METRIC_RESPONSE_BYTES] = (uint64_t)server->unsent.account.used;
+    values[METRIC_HANDSHAKES_PENDING] = (uint64_t)server->pending.count;
     values[METRIC_FETCH_SESSIONS] = shard->fetch_sessions.mem == NULL ? 0 : shard->fetch_sessions.sessions.count;
     values[METRIC_SHARE_SESSIONS] = share_shard_of(shard)->sessions.count;
     values[METRIC_SHARE_PARTITIONS] = share_shard_of(shard)->partitions.count;

@@ -14,6 +14,7 @@
 #include "net/broker/authorizer.h"
 #include "net/registry/service.h"
 #include "net/broker/node_requests.h"
+#include "net/broker/endpoints.h"
 #include "net/broker/node_tls.h"
 #include "net/broker/share/service.h"
 #include "net/auth/authenticator.h"
@@ -420,6 +421,8 @@ static void init_server(struct boot *boot, struct shard *shard)
     shard->server.metrics = &shard->metrics;
     shard->server.authenticator = broker->authenticator;
     shard->server.tls = node_tls_servers(broker->tls);
+    shard->server.is_broker_host = endpoint_is_of_other_broker;
+    shard->server.unsent.descriptor_shortages = &broker->limits.descriptor_shortages;
 }
 
 static enum err open_data_shard(struct boot *boot, struct io *io, int i)

@@ -9,11 +9,12 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { ACCEPT_RETRY_MS = 100, BIND_RETRY_US = 5000, BIND_RETRIES = 100 };
+enum { ACCEPT_RETRY_MS = 100, ACCEPT_FREED_MS = 10, BIND_RETRY_US = 5000, BIND_RETRIES = 100 };
 
 /* io_receiver._state */
 enum {
@@ -241,7 +242,13 @@ static bool accept_later(struct io_listener *listener, int error)
     struct io *io = listener->_io;
     DIAG(io, DIAG_WARN, "cannot accept connections; retrying", "port=%u reason=\"%s\"%s", (unsigned)listener->port,
          strerror(error), error == EMFILE ? " raise=\"ulimit -n, LimitNOFILE=\"" : "");
-    return io_timer_start(io, &listener->_retry, io->now_ns + ACCEPT_RETRY_MS * NS_PER_MS) == ERR_OK;
+    /* accept(2) fails with EMFILE even if the backlog is empty. */
+    bool frees_one = error == EMFILE && listener->lacks_descriptor != NULL &&
+                     poll(&(struct pollfd){.fd = listener->socket, .events = POLLIN}, 1, 0) == 1;
+    if (frees_one)
+        listener->lacks_descriptor(listener);
+    int64_t delay_ms = frees_one ? ACCEPT_FREED_MS : ACCEPT_RETRY_MS; /* before another listener takes it */
+    return io_timer_start(io, &listener->_retry, io->now_ns + delay_ms * NS_PER_MS) == ERR_OK;
 }
 
 static bool accept_goes_on(struct io_listener *listener, int result)

@@ -89,6 +89,8 @@ static bool resolve(struct fetch *fetch, struct fetch_part *part)
         part->read.error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
     if (part->read.error != KAFKA_ERROR_NONE)
         return true;
+    if (fetch->replica_id >= 0)
+        request_note_follower(fetch->request);
     part->topic_id = topic->id;
     part->shard = shard_map_find(fetch->request->shard->broker->shard_map, topic->id, part->position.partition);
     return fetch_watches_attach(fetch, part);

@@ -633,7 +633,8 @@ static void http1_accepted(struct io_listener *listener, io_socket socket, const
     json_writer_init(&connection->queued, mem, SIZE_MAX / 2);
     list_push_back(&server->_connections, &connection->link);
     stream_open(&connection->stream, server->_io, socket);
-    struct stream_tls_options tls = {.context = server->tls, .queue = &server->_handshakes};
+    struct stream_tls_options tls = {
+        .context = server->tls, .queue = &server->_handshakes, .peer_class = fair_queue_client_class(peer->bytes)};
     if (server->tls == NULL)
         http1_receive(connection);
     else if (stream_start_tls(&connection->stream, &connection->receive, &tls) == ERR_OK)

@@ -134,7 +134,7 @@ static void send_bytes(struct client *client, const uint8_t *bytes, size_t lengt
 }
 
 /* A request without meaning: header and `body` bytes that follow from its correlation id. */
-static size_t make_frame(uint8_t *to, int16_t api_key, int32_t correlation_id, size_t body)
+static inline size_t make_frame(uint8_t *to, int16_t api_key, int32_t correlation_id, size_t body)
 {
     put_i32(to, (int32_t)(10 + body));
     put_i16(to + 4, api_key);
