@@ -9,6 +9,7 @@ import time
 import consumer_groups
 import curves
 import durability
+import flooded
 import gateway
 import large_server
 import queries
@@ -187,10 +188,10 @@ LINES = {"many-shards": many_shards, "open": open_loop, "durable": durable, "par
          **durability.LINES, "idle": resting.idle, "curves": curves.run, "restart": resting.restart, "validation": validation.run,
          "consumer-groups": consumer_groups.run, "share": share.run, "large-server": large_server.run,
          "rest": gateway.run, "sql": queries.run, "tls": secure.run, "tiered": tiered.run, "replicated": replicated.run,
-         "on-disk": replicated.run_on_disk, "registry": registry.run, **standard_cluster.LINES}
+         "on-disk": replicated.run_on_disk, "registry": registry.run, "floods": flooded.run, **standard_cluster.LINES}
 # The last round only: after so many bytes a shared disk is slow for minutes. Seconds that they take.
 LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "consumer-groups": 450, "sql": 40, "tls": 120, "tiered": 200, "replicated": 900,
-        "large-server": 300, "on-disk": 120, "standard-1": 200, "standard-16": 500, "standard-52": 200}
+        "large-server": 300, "floods": 270, "on-disk": 120, "standard-1": 200, "standard-16": 500, "standard-52": 200}
 
 # row: title, number, suffix, goal against the limit, goal against the peer
 ROWS = {
@@ -207,6 +208,7 @@ ROWS = {
     **secure.ROWS,
     **queries.ROWS,
     **gateway.ROWS,
+    **flooded.ROWS,
     **registry.ROWS,
     **tiered.ROWS,
     **large_server.ROWS,
@@ -236,7 +238,7 @@ ROWS = {
 }
 # Goals of ours alone: (row, most) and (row, other row, most ratio, or that much more is allowed)
 ABSOLUTE = {**durability.ABSOLUTE, **queries.ABSOLUTE, **replicated.ABSOLUTE, **gateway.ABSOLUTE, **tiered.ABSOLUTE,
-            **large_server.ABSOLUTE, **registry.ABSOLUTE, **standard_cluster.ABSOLUTE,
+            **large_server.ABSOLUTE, **registry.ABSOLUTE, **standard_cluster.ABSOLUTE, **flooded.ABSOLUTE,
             "idle-connection": 4096, "idle-partition": 4096, "idle-used-partition": 4096, "idle-rss": 33.6,
             "idle-wakeups": 5, "idle-cores": 0.0005,
             "start-empty": 50, "start-clean": 100}
