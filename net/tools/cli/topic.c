@@ -430,6 +430,7 @@ int topic_command(int argc, char **argv)
         return topic_delete_records(&cli, records);
     /* `topic delete NAME --partition 0` must not delete the whole topic, nor must `topic delete NAME --dry-run`. */
     if (records->offset != NULL || records->timestamp != NULL || records->partition != NULL || records->is_all ||
+        (options.configs.delete_count > 0 && strcmp(what, "alter") != 0) ||
         (options.validate && strcmp(what, "delete") == 0))
         return cli_misused(&cli);
     return run_subcommand(&cli, what, &options);

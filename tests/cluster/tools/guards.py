@@ -139,6 +139,7 @@ def check_refusals(commands: Commands) -> None:
         commands.shows(line.format(groups.GROUPS), r"POLICY_VIOLATION[\s\S]*ringmain.protected=false", 1)
     commands.shows(f"topic delete-records {groups.GROUPS} --all", "INVALID_TOPIC", 1)
     commands.run("topic alter orders --config ringmain.protected=true")
+    commands.shows("topic delete orders --delete-config ringmain.protected", "usage", 2)
     commands.shows("topic delete orders", "POLICY_VIOLATION", 1)
     limits = ("min.replication.factor=2", "max.partitions=2", f"min.retention.ms={HOUR_MS}")
     commands.expect("the policy", defaults(commands, *(word for limit in limits for word in ("--set", f"ringmain.policy.{limit}"))).returncode, 0)
