@@ -1,6 +1,7 @@
 #include "core/coordinator/groups.h"
 
 #include "core/controller/controller.h"
+#include "core/coordinator/groups_log.h"
 #include "core/coordinator/host_calls.h"
 #include "core/meta/deleted_topics.h"
 #include "io/base/interval.h"
@@ -110,37 +111,9 @@ static void groups_cancel_jobs(struct groups *groups, const struct groups_host *
 
 /* ---- what a machine gives out ------------------------------------------------------------------------------------ */
 
-static void groups_say(struct io *io, const struct group_news *news)
+static void groups_host_report(struct group_machine *machine, const struct group_news *news)
 {
-    static const char format[] = "group=%s generation=%d members=%d";
-    switch (news->kind) {
-    case GROUP_NEWS_REBALANCE:
-        DIAG(io, DIAG_DEBUG, "group rebalance started", format, news->group, news->generation, news->member_count);
-        break;
-    case GROUP_NEWS_STABLE:
-    case GROUP_NEWS_EMPTY:
-        DIAG(io, DIAG_INFO, "group rebalanced", "group=%s generation=%d members=%d duration_ms=%lld reason=\"%s\"",
-             news->group, news->generation, news->member_count, (long long)news->duration_ms, news->reason);
-        break;
-    case GROUP_NEWS_MEMBER_SILENT:
-        DIAG(io, DIAG_INFO, "group member removed: no heartbeat within session.timeout.ms", format, news->group,
-             news->generation, news->member_count);
-        break;
-    case GROUP_NEWS_MEMBER_LATE:
-        DIAG(io, DIAG_INFO, "group member removed: it did not rejoin within max.poll.interval.ms", format, news->group,
-             news->generation, news->member_count);
-        break;
-    case GROUP_NEWS_REGEX_TOO_SLOW:
-        DIAG(io, DIAG_WARN, "a subscription's regular expression is too expensive to match, and gets no new topics",
-             format, news->group, news->generation, news->member_count);
-        break;
-    case GROUP_NEWS_ASSIGNMENT_TOO_LARGE:
-        DIAG(io, DIAG_WARN,
-             "a group keeps its assignment: the new one exceeds max.message.bytes of __consumer_offsets or the memory "
-             "of a job",
-             format, news->group, news->generation, news->member_count);
-        break;
-    }
+    groups_log_news(groups_host_io(CONTAINER_OF(machine, struct groups_host, machine)), news);
 }
 
 static void groups_host_drain(struct coordinator_machine *base)
@@ -153,9 +126,6 @@ static void groups_host_drain(struct coordinator_machine *base)
         host->groups->rebalance_counts[type] += (uint64_t)machine->rebalance_counts[type];
         machine->rebalance_counts[type] = 0;
     }
-    for (int32_t i = 0; i < machine->news_count; i++)
-        groups_say(groups_host_io(host), &machine->news[i]);
-    machine->news_count = 0;
     if (machine->refused_count > 0)
         DIAG(groups_host_io(host), DIAG_WARN,
              "not enough memory for more groups, members or offsets; raise ringmain.memory.bytes",
@@ -205,6 +175,7 @@ static struct coordinator_machine *groups_host_open(struct coordinator *coordina
     host->groups = CONTAINER_OF(coordinator_kind_of(coordinator), struct groups, kind);
     group_init(&host->machine, io_mem(io), io_random(io));
     host->machine.catalog = &host->groups->catalog;
+    host->machine.report = groups_host_report;
     group_clock(&host->machine, io_now_ns(io) / 1000000, io_wall_ms(io));
     return &host->base;
 }

@@ -49,6 +49,8 @@ static void end_delete(struct group *group, int16_t error)
         group_move(group, GROUP_EMPTY);
     if (call != NULL)
         group_answer(group->machine, call, error);
+    else if (group->removed)
+        group_tell(group, GROUP_NEWS_EXPIRED);
 }
 
 void group_delete_step(struct group *group, int16_t error)
@@ -127,14 +129,24 @@ static void send_rest(struct tombstones *tombstones)
         group_append_free(tombstones->append);
 }
 
+static void expire_report(const struct group *group, enum group_news_kind kind, struct slice topic, int32_t count)
+{
+    if (count > 0)
+        group_report(group, (struct group_news){.kind = kind, .topic = topic, .partition_count = count});
+}
+
 static bool add_topic(struct tombstones *tombstones, const struct group_topics *topics, struct slice name,
                       struct uuid topic_id)
 {
     const struct group_topic *topic = group_topic_find(topics, name);
     bool added = true;
+    int32_t count = 0;
     for (int32_t i = 0; topic != NULL && added && i < topic->count; i++)
-        if (is_of(topic->items[i], topic_id))
+        if (is_of(topic->items[i], topic_id)) {
             added = add_one(tombstones, name, topic->items[i]->partition);
+            count += added;
+        }
+    expire_report(tombstones->group, GROUP_NEWS_OFFSETS_OF_DELETED_TOPIC, name, count);
     return added;
 }
 
@@ -185,13 +197,18 @@ static int64_t sweep(const struct group *group, enum base_time base, struct tomb
     GROUP_TOPIC_EACH(topic, &group->topics)
     {
         bool subscribed = group_is_subscribed(group, topic->name) || group_topic_is_saved(topic->name);
-        for (int32_t i = 0; i < topic->count; i++) {
+        bool has_memory = true;
+        int32_t count = 0;
+        for (int32_t i = 0; has_memory && i < topic->count; i++) {
             if (subscribed || !is_expired(group, topic->items[i], base) ||
                 group_has_pending_offset(group, topic->name, topic->items[i]->partition))
                 staying++;
-            else if (tombstones != NULL && !add_one(tombstones, topic->name, topic->items[i]->partition))
-                return staying;
+            else if (tombstones != NULL && (has_memory = add_one(tombstones, topic->name, topic->items[i]->partition)))
+                count++;
         }
+        expire_report(group, GROUP_NEWS_OFFSETS_EXPIRED, topic->name, count);
+        if (!has_memory)
+            break;
     }
     return staying;
 }
@@ -205,8 +222,11 @@ static void expire_group(struct group *group)
         return;
     bool goes = group->state == GROUP_EMPTY && group_member_count(group) == 0 && group->pending_count == 0 &&
                 list_empty(&group->parts) && sweep(group, base, NULL) == 0;
-    if (goes && group_begin_delete(group, NULL))
+    if (goes && group_begin_delete(group, NULL)) {
+        GROUP_TOPIC_EACH(topic, &group->topics)
+        expire_report(group, GROUP_NEWS_OFFSETS_EXPIRED, topic->name, topic->count);
         return;
+    }
     struct tombstones tombstones = {.group = group};
     sweep(group, base, &tombstones);
     send_rest(&tombstones);

@@ -238,7 +238,6 @@ void group_reset_classic(struct group *group)
     group->state = GROUP_EMPTY;
     group->previous = GROUP_DEAD;
     group->state_timestamp_ms = machine->wall_ms;
-    group->rebalance_reason = NULL;
 }
 
 const char *group_type_name(enum group_type type)
@@ -261,29 +260,6 @@ void group_printable_id(struct slice id, char text[GROUP_NEWS_ID_BYTES])
     text[length] = '\0';
 }
 
-void group_note_reason(struct group *group, const char *reason)
-{
-    if (group->rebalance_reason == NULL && group->state != GROUP_PREPARING)
-        group->rebalance_reason = reason;
-}
-
-void group_tell(struct group *group, enum group_news_kind kind)
-{
-    struct group_machine *machine = group->machine;
-    struct group_news news = {.kind = kind,
-                              .generation = group->modern != NULL ? group->modern->epoch : group->generation,
-                              .member_count = group_member_count(group),
-                              .reason = group->rebalance_reason,
-                              .duration_ms = machine->now_ms - group->rebalance_began_ms};
-    if (kind == GROUP_NEWS_STABLE || kind == GROUP_NEWS_EMPTY)
-        group->rebalance_reason = NULL;
-    else if (kind != GROUP_NEWS_REBALANCE)
-        group_note_reason(group, "a member timed out");
-    group_printable_id(group->id, news.group);
-    if (machine->news_count < GROUP_NEWS_MAX)
-        machine->news[machine->news_count++] = news;
-}
-
 /* Which state may follow which (ClassicGroupState). DEAD goes back to EMPTY when its tombstone could not be written. */
 void group_move(struct group *group, enum group_state state)
 {
@@ -304,20 +280,17 @@ void group_move(struct group *group, enum group_state state)
     case GROUP_DEAD:
         break;
     }
-    if (state == GROUP_PREPARING && from != GROUP_COMPLETING) {
-        group_note_reason(group, "a member rejoined");
-        group->rebalance_began_ms = group->machine->now_ms;
-    }
+    if (state == GROUP_PREPARING) /* any other cause has been reported */
+        group_report_cause(group, "the group could not be stored", (struct group_news_member){0});
+    group->is_cause_reported = false;
     group->previous = from;
     group->state = state;
     if (from != GROUP_DEAD && state != GROUP_DEAD)
         group->state_timestamp_ms = group->machine->wall_ms;
-    if (state == GROUP_PREPARING)
-        group_tell(group, GROUP_NEWS_REBALANCE);
-    else if (state == GROUP_STABLE)
-        group_tell(group, GROUP_NEWS_STABLE);
+    if (state == GROUP_STABLE)
+        group_report_rebalanced(group, GROUP_NEWS_STABLE);
     else if (state == GROUP_EMPTY && from != GROUP_DEAD)
-        group_tell(group, GROUP_NEWS_EMPTY);
+        group_report_rebalanced(group, GROUP_NEWS_EMPTY);
 }
 
 const char *group_state_name(enum group_state state)
@@ -435,14 +408,13 @@ void group_loaded(struct group_machine *machine)
         struct group *group = CONTAINER_OF(link, struct group, link);
         if (group->modern != NULL)
             modern_loaded(group);
-        group->rebalance_reason = NULL; /* replay has added and removed members */
         LIST_EACH(at, &group->members)
         {
             struct group_member *member = CONTAINER_OF(at, struct group_member, link);
             group_heartbeat_in(member, member->session_timeout_ms);
         }
         if (group->member_count > machine->settings.max_size && group->state == GROUP_STABLE) {
-            group_note_reason(group, "group.max.size was lowered");
+            group_report_cause(group, "group.max.size was lowered", (struct group_news_member){0});
             group_prepare_rebalance(group);
         }
     }

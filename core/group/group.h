@@ -54,24 +54,7 @@ struct group_settings {
     int64_t regex_steps_max; /* of matching one regular expression against all topics; 0: no limit */
 };
 
-/* What a person may want to hear of. */
-enum group_news_kind {
-    GROUP_NEWS_REBALANCE,
-    GROUP_NEWS_STABLE,
-    GROUP_NEWS_EMPTY,
-    GROUP_NEWS_MEMBER_SILENT,
-    GROUP_NEWS_MEMBER_LATE, /* it has not come again for a rebalance, or not taken its assignment */
-    GROUP_NEWS_REGEX_TOO_SLOW,
-    GROUP_NEWS_ASSIGNMENT_TOO_LARGE,
-};
-enum { GROUP_NEWS_MAX = 4, GROUP_NEWS_ID_BYTES = 64 };
-struct group_news {
-    enum group_news_kind kind;
-    int32_t generation, member_count;
-    const char *reason;              /* STABLE and EMPTY: what started the rebalance */
-    int64_t duration_ms;             /* likewise: how long it took */
-    char group[GROUP_NEWS_ID_BYTES]; /* what is not a letter, a digit or one of ._- is a '?'; cut */
-};
+enum { GROUP_NEWS_ID_BYTES = 64 };
 
 enum group_type { GROUP_TYPE_CLASSIC, GROUP_TYPE_CONSUMER, GROUP_TYPE_SHARE, GROUP_TYPE_STREAMS, GROUP_TYPE_COUNT };
 const char *group_type_name(enum group_type type); /* "classic" and so on */
@@ -96,6 +79,7 @@ struct group_deadline {
 
 struct group;
 struct group_machine;
+struct group_news;
 
 /* Work that is too long for the event loop. A machine puts it into machine.jobs. A node runs one job of each queue at a
  * time, and keeps the catalog's image of the moment when the job was queued alive until `done` has returned. */
@@ -113,15 +97,18 @@ struct group_job {
 struct group_change {
     struct group *group; /* NULL: none */
     int64_t first;       /* the sequence number of its first record */
-    bool has_failed;
+    bool has_failed, has_new_epoch, is_timeout;
+    const char *reason; /* what machine->changed_member has done; NULL: the change concerns no member */
+};
+struct group_changed_member {
+    char id[128], client_id[128], client_host[64];
 };
 
 struct group_machine {
     struct list appends;                    /* out: of struct machine_append */
     struct list answers;                    /* out: of struct group_call */
     struct list jobs;                       /* out: of struct group_job */
-    struct group_news news[GROUP_NEWS_MAX]; /* out: the first since the caller has set news_count to 0 */
-    int32_t news_count;
+    void (*report)(struct group_machine *machine, const struct group_news *news); /* optional; see news.h */
     bool broken; /* out: no memory to do what the log says: it has to be loaded anew */
     struct mem *mem;
     struct arena scratch; /* of one replayed record */
@@ -130,9 +117,10 @@ struct group_machine {
     struct list in_order; /* of struct group */
     struct group_catalog *catalog; /* the caller sets it after group_init; only modern groups need it */
     struct group_change change;
+    struct group_changed_member changed_member;
     struct wire_writer encoded; /* the record that is being put */
     int64_t job_count;          /* ever started; it identifies a job */
-    int64_t rebalance_counts[GROUP_TYPE_COUNT]; /* out: how often the epoch of a modern group has risen */
+    int64_t rebalance_counts[GROUP_TYPE_COUNT]; /* out: completed classic ones, and new epochs of the others */
     struct machine_deadlines deadlines;
     uint32_t deadline_slots; /* deadlines that may have to be started */
     struct map transactions; /* by producer id */

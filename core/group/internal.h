@@ -4,6 +4,7 @@
 
 #include "core/group/group.h"
 #include "core/group/modern_internal.h"
+#include "core/group/news.h"
 #include "core/wire/error.h"
 
 typedef struct join_group_request_join_group_request_protocol group_asked_protocol;
@@ -83,7 +84,8 @@ struct group {
     int32_t support_count, support_capacity;
     bool new_member_added;
     int32_t unfit_batch_bytes; /* an upgrade of `unfit_generation` has exceeded this max.message.bytes; 0: none has */
-    const char *rebalance_reason; /* the first since the last rebalance ended; NULL: none is known */
+    const char *rebalance_reason; /* of the running or the last rebalance */
+    bool is_cause_reported;       /* of the rebalance that is about to start */
     int64_t rebalance_began_ms;
     struct group_deadline join_deadline, sync_deadline; /* join: kind INITIAL, JOIN or STORE_EMPTY */
     int32_t initial_delay_ms, initial_remaining_ms;
@@ -170,10 +172,8 @@ void group_remove(struct group *group);  /* out of the machine; freed when nothi
 void group_release(struct group *group); /* one append has come back */
 void group_remove_if_unused(struct group_machine *machine, struct slice id); /* no classic state and no offsets */
 void group_printable_id(struct slice id, char text[GROUP_NEWS_ID_BYTES]);
-void group_note_reason(struct group *group, const char *reason); /* of the rebalance that follows */
 void group_move(struct group *group, enum group_state state);
 const char *group_state_name(enum group_state state);
-void group_tell(struct group *group, enum group_news_kind kind);
 /* Makes it a classic group that nobody has joined. No request waits in it. */
 void group_reset_classic(struct group *group);
 /* Room for deadlines that may be started later without memory. */
@@ -228,6 +228,21 @@ void group_forget_subscribed(struct group *group);
 void group_update_subscribed(struct group *group);
 bool group_is_subscribed(const struct group *group, struct slice topic);
 bool group_is_consumer(const struct group *group);
+
+/* ---- reports (news.c) -------------------------------------------------------------------------------------------- */
+void group_report(const struct group *group, struct group_news news); /* adds what describes the group */
+void group_tell(struct group *group, enum group_news_kind kind);      /* news that has nothing else */
+struct group_news_member group_news_member_of(const struct group_member *member, struct slice client_reason);
+/* A rebalance of the classic group follows at once, unless one is being prepared. Only the first cause is reported. */
+void group_report_cause(struct group *group, const char *reason, struct group_news_member member);
+void group_report_timeout(struct group_member *member, enum group_news_kind kind); /* before it is removed */
+void group_report_rebalanced(struct group *group, enum group_news_kind kind);
+/* In a change, before the record is applied. The last member whose record changes is the cause of a new epoch. */
+void modern_note_record(struct modern_group *group, enum modern_kind kind, struct slice name, struct slice value);
+void modern_note_member(struct modern_member *member, const char *reason); /* for a cause without such a record */
+struct group_news_member modern_changed_member(const struct group_machine *machine);
+void modern_report_timeout(struct modern_member *member, enum group_news_kind kind); /* in a change */
+void modern_report_rebalance(const struct group_change *change);
 
 /* ---- the rebalance (rebalance.c) ----
  * What they give back: the record of a group that has become empty, on its way; NULL: none. */

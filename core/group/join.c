@@ -17,6 +17,15 @@ static void refuse(const struct join *join, int16_t error, struct slice member_i
     group_answer_join(join->machine, join->call, error, member_id);
 }
 
+/* The member is named by its request, because a static one may have come back from another host. */
+static void join_report_cause(const struct join *join, const struct group_member *member, const char *reason)
+{
+    const struct group_call *call = join->call;
+    group_report_cause(
+        join->group, reason,
+        (struct group_news_member){member->id, call->client_id, call->client_host, join->request->reason});
+}
+
 /* ---- answers ----------------------------------------------------------------------------------------------------- */
 
 static bool list_members(const struct group *group, struct group_call *call)
@@ -174,6 +183,7 @@ static void add_member(const struct join *join, struct slice member_id)
     group_member_add(group, member, type);
     group_set_join(member, join->call);
     group_heartbeat_in(member, GROUP_NEW_MEMBER_JOIN_TIMEOUT_MS);
+    join_report_cause(join, member, "a member joined");
     group_rebalance_or_complete(group);
 }
 
@@ -264,12 +274,14 @@ static void replace_static(const struct join *join, struct group_member *member,
     member->is_new = false;
     group_set_join(member, join->call);
     group_heartbeat_in(member, member->session_timeout_ms);
-    if (group->state == GROUP_STABLE && slice_equal(group_select_protocol(group), group->protocol_name))
+    if (group->state == GROUP_STABLE && slice_equal(group_select_protocol(group), group->protocol_name)) {
         store_static(member, leader);
-    else if (group->state == GROUP_STABLE || group->state == GROUP_COMPLETING)
+    } else if (group->state == GROUP_STABLE || group->state == GROUP_COMPLETING) {
+        join_report_cause(join, member, "a static member was replaced");
         group_prepare_rebalance(group); /* the leader may be assigning to the old id just now */
-    else
+    } else {
         group_maybe_complete_join(group);
+    }
 }
 
 /* ---- without and with a member id -------------------------------------------------------------------------------- */
@@ -312,6 +324,7 @@ static void rejoin(const struct join *join, struct group_member *member)
     if (member->join != NULL) /* it has asked again, most likely on another connection */
         group_answer_join(join->machine, member->join, KAFKA_ERROR_REBALANCE_IN_PROGRESS, member->id);
     group_set_join(member, join->call);
+    join_report_cause(join, member, "a member rejoined");
     group_rebalance_or_complete(join->group);
 }
 

@@ -266,7 +266,6 @@ void group_member_add(struct group *group, struct group_member *member, struct s
     }
     list_push_back(&group->members, &member->link);
     group->member_count++;
-    group_note_reason(group, "a member joined");
     count_protocols(group, member);
     if (group->leader == NULL)
         group->leader = member;
@@ -296,7 +295,6 @@ void group_member_remove(struct group_member *member)
         map_remove(&group->by_instance, hash_of(group, member->instance_id), has_instance, &member->instance_id);
     list_remove(&member->link);
     group->member_count--;
-    group_note_reason(group, "a member left");
     if (group->leader == member)
         group->leader =
             list_empty(&group->members) ? NULL : CONTAINER_OF(group->members.next, struct group_member, link);

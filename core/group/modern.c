@@ -436,8 +436,8 @@ static void modern_on_member_timeout(struct modern_member *member, enum group_ne
 {
     struct modern_group *group = member->group;
     struct group_machine *machine = group->machine;
-    group_tell(group->_group, news);
     modern_change_begin(group->_group);
+    modern_report_timeout(member, news);
     group->type->fence(member);
     modern_end(machine, NULL, KAFKA_ERROR_NONE);
 }

@@ -379,9 +379,11 @@ bool modern_put(struct modern_group *group, enum modern_kind kind, struct slice 
     struct slice bytes = schema == NULL ? SLICE_NULL : slice_of(out->data + key_length, out->length - key_length);
     if (schema != NULL && slice_equal(bytes, modern_value(group, kind, name)))
         return true;
+    modern_note_record(group, kind, name, bytes);
     if (!modern_put_encoded(group->_group, (struct machine_record){slice_of(out->data, key_length), bytes}))
         return false;
     machine->rebalance_counts[group->type->type] += group->epoch > epoch;
+    machine->change.has_new_epoch |= group->epoch > epoch;
     return true;
 }
 
@@ -559,6 +561,8 @@ void modern_end(struct group_machine *machine, struct group_call *call, int16_t 
         modern_log_undo(change.group, change.first);
     else if (log != NULL && log->put_count > change.first)
         modern_write_of(log->unwritten.prev)->ends_change = true;
+    if (change.has_new_epoch && error == KAFKA_ERROR_NONE)
+        modern_report_rebalance(&change);
     if (call != NULL)
         modern_respond(machine, log, call, error);
     if (log == NULL)

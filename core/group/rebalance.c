@@ -36,7 +36,7 @@ static void drop_absent(struct group *group)
     {
         struct group_member *member = CONTAINER_OF(link, struct group_member, link);
         if (member->join == NULL && slice_is_null(member->instance_id)) {
-            group_tell(group, GROUP_NEWS_MEMBER_LATE);
+            group_report_timeout(member, GROUP_NEWS_MEMBER_LATE);
             group_member_remove(member);
         }
     }
@@ -239,7 +239,7 @@ void group_on_pending_sync(struct group *group)
     {
         struct group_member *member = CONTAINER_OF(link, struct group_member, link);
         if (member->pending_sync) {
-            group_tell(group, GROUP_NEWS_MEMBER_LATE);
+            group_report_timeout(member, GROUP_NEWS_MEMBER_LATE);
             group_drop_member(member);
         }
     }
@@ -262,7 +262,7 @@ void group_on_heartbeat_missed(struct group_member *member)
     struct group *group = member->group;
     if (!member->is_new && (member->join != NULL || member->sync != NULL))
         return;
-    group_tell(group, GROUP_NEWS_MEMBER_SILENT);
+    group_report_timeout(member, GROUP_NEWS_MEMBER_SILENT);
     group_drop_member(member);
     if (group->state == GROUP_STABLE || group->state == GROUP_COMPLETING)
         group_rebalance_or_complete(group);

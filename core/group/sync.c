@@ -212,6 +212,12 @@ void group_heartbeat(struct group_machine *machine, const struct heartbeat_reque
 
 typedef struct leave_group_request_member_identity leaving;
 
+static void leave_member(struct group_member *member, const leaving *who)
+{
+    group_report_cause(member->group, "a member left", group_news_member_of(member, who->reason));
+    group_drop_member(member);
+}
+
 static int16_t leave_one(struct group *group, const leaving *who)
 {
     struct group_member *member = NULL;
@@ -220,17 +226,20 @@ static int16_t leave_one(struct group *group, const leaving *who)
             member = group_member_by_instance(group, who->group_instance_id);
         if (member == NULL)
             return KAFKA_ERROR_UNKNOWN_MEMBER_ID;
-        group_drop_member(member);
+        leave_member(member, who);
         return KAFKA_ERROR_NONE;
     }
     struct group_pending *pending = group_pending_by_id(group, who->member_id);
     if (pending != NULL) {
+        if (group->state != GROUP_EMPTY)
+            group_report_cause(group, "a member left before it had joined",
+                               (struct group_news_member){.id = who->member_id, .client_reason = who->reason});
         group_pending_remove(pending);
         return KAFKA_ERROR_NONE;
     }
     int16_t error = group_check_member(group, who->member_id, who->group_instance_id, &member);
     if (error == KAFKA_ERROR_NONE)
-        group_drop_member(member);
+        leave_member(member, who);
     return error;
 }
 

@@ -207,7 +207,6 @@ static bool migration_build_classic(struct group *classic, const struct consumer
             return false;
     }
     classic->generation = group->base.epoch;
-    classic->rebalance_reason = NULL;
     group_update_subscribed(classic);
     return true;
 }
@@ -229,7 +228,8 @@ bool consumer_try_downgrade(struct consumer_group *group, bool needs_rebalance)
         return false;
     }
     if (modern_downgrade(classic) && needs_rebalance) {
-        group_note_reason(classic, "the last member of the consumer protocol left");
+        group_report_cause(classic, "the last member of the consumer protocol left",
+                           modern_changed_member(classic->machine));
         group_prepare_rebalance(classic);
     }
     return true;

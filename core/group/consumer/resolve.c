@@ -110,6 +110,19 @@ static bool resolve_strands_partitions(const struct consumer_group *group, const
     return false;
 }
 
+/* A member that subscribes with a new expression causes its rebalance only now. */
+static void resolve_note_subscriber(struct consumer_group *group, const struct consumer_regex *regex)
+{
+    MODERN_MEMBER_EACH(each, &group->base)
+    {
+        const struct consumer_member *member = consumer_member_of(each);
+        if (member->subscription != NULL && member->subscription->regex == regex) {
+            modern_note_member(each, "a member subscribed with a new regular expression");
+            return;
+        }
+    }
+}
+
 static bool resolve_store(struct resolve *resolve, struct consumer_group *group)
 {
     struct consumer_group_regular_expression_value value = {.version = resolve->image->offset,
@@ -123,6 +136,8 @@ static bool resolve_store(struct resolve *resolve, struct consumer_group *group)
             group_tell(group->base._group, GROUP_NEWS_REGEX_TOO_SLOW);
         if (regex == NULL || regex->use_count == 0)
             continue;
+        if (regex->topics == NULL)
+            resolve_note_subscriber(group, regex);
         has_changed |= regex->topics == NULL && resolve_strands_partitions(group, regex);
         if (expression->outcome == RESOLVE_NOT_TRIED)
             continue;

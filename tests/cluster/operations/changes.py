@@ -7,7 +7,8 @@ import socket
 
 from tests.harness import frames, wire
 from tests.harness.checks import difference, must, wait_until
-from tests.harness.monitoring import PATIENCE_S, SMALL
+from tests.harness.groups import SETTINGS, TYPES, Member, ask, classic_join, coordinator_of, join
+from tests.harness.monitoring import PATIENCE_S, SMALL, open_metrics_ports
 from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.secure import secure
@@ -100,3 +101,46 @@ def transactions_are_found_in_all_topics_and_terminated(cluster: Cluster) -> lis
     problems += difference("the ids", [one["id"] for one in cluster.query("txn", "list")], ["job"])
     must(cluster, "txn", "abort-hanging", "b")
     return problems + difference("what still hangs", hanging(), [("a", 3, 4711)])
+
+
+@scenario(Tier.CI, needs=[Need.KAFKA], settings={**SETTINGS, "group.initial.rebalance.delay.ms": "0"}, start=False)
+def groups_log_who_changed_them(cluster: Cluster) -> list[str]:
+    open_metrics_ports(cluster)
+    cluster.start()
+    cluster.create("orders", partitions=2, replicas=1)
+    who, problems = ('client="test"', 'host="/127.'), []
+    for kind in TYPES:
+        member = Member(coordinator_of(cluster, kind), kind, kind, "m1")
+        member.wait_for_holdings(4 if kind == "streams" else 2)
+        member.epoch = -1
+        member.beat()
+        for reason in ("a member joined", "a member left"):
+            problems += missing(member.node, f"group={kind} ", f'type={kind} reason="{reason}" member="m1"', *who)
+
+    ask(cluster, "regex", "ConsumerGroupHeartbeat", join("m2", SubscribedTopicRegex="ord.*"))
+    problems += missing(coordinator_of(cluster, "regex"), "group=regex ", 'regular expression" member="m2"', *who)
+
+    node = coordinator_of(cluster, "classic")
+    joined = ask(cluster, "classic", "JoinGroup", classic_join("", ["orders"], []) | {"GroupInstanceId": "i", "Reason": 'it "began"'})
+    ask(cluster, "classic", "SyncGroup", {name: joined[name] for name in ("MemberId", "GenerationId", "ProtocolType", "ProtocolName")})
+    ask(cluster, "classic", "LeaveGroup", {"Members": [{"MemberId": joined["MemberId"], "Reason": "it ended"}]})
+    problems += missing(node, f'type=classic reason="a member joined" member="{joined["MemberId"]}"', *who, r'client_reason="it \"began\""')
+    problems += missing(node, 'type=classic reason="a member left"', *who, 'client_reason="it ended"')
+
+    node = coordinator_of(cluster, "assigned")
+    for offset in (5, 9, 2):
+        partitions = [{"PartitionIndex": 0, "CommittedOffset": offset}]
+        ask(cluster, "assigned", "OffsetCommit", {"Topics": [{"Name": "orders", "Partitions": partitions}]}, 8)
+    problems += missing(node, "group=assigned topic=orders partition=0 old=9 new=2", 'client="test"')
+    problems += difference("lines about a consumer that assigns its partitions", node.log().count("group=assigned"), 1)
+
+    must(cluster, "produce", "orders", "--partition", "0", text="a\nb\n")
+    for group in ("classic", "share"):
+        node = coordinator_of(cluster, group)
+        must(cluster, "group", "reset-offsets", group, "--topic", "orders", "--to-offset", "1")
+        must(cluster, "group", "delete-offsets", group, "--topic", "orders")
+        must(cluster, "group", "delete", group)
+        problems += missing(node, "a group's offset was reset", f"group={group} topic=orders partition=0 new=1", 'client="ringmain"')
+        problems += missing(node, "committed offsets were deleted", f"group={group} topic=orders", 'client="ringmain"')
+        problems += missing(node, "a group was deleted", f"group={group} ", 'client="ringmain"')
+    return problems

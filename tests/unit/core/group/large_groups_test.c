@@ -262,7 +262,7 @@ static void an_assignment_that_cannot_be_written_is_reported_and_tried_again_lat
     large_begin(world, 2, 10, 1000);
     large_rounds(4, large_streams_beat);
     assert_int_equal(large.job_count, 1);
-    assert_int_equal(world->machine.news[0].kind, GROUP_NEWS_ASSIGNMENT_TOO_LARGE);
+    assert_int_equal(world->news[world->news_count - 1].kind, GROUP_NEWS_ASSIGNMENT_TOO_LARGE);
     assert_listed(world, "streams Assigning");
     world->machine.settings.max_batch_bytes = 50000;
     large_rounds(4, large_streams_beat);

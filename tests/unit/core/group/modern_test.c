@@ -177,12 +177,12 @@ static void a_rebalance_is_reported_with_its_reason_and_duration(void **state)
 {
     struct world *world = *state;
     struct consumer a = consumer("g");
-    const struct group_news *news = &world->machine.news[1];
+    const struct group_news *news = &world->news[1];
     modern_settle(world, &a);
     assert_int_equal(end_sync(&a), KAFKA_ERROR_NONE);
     assert_string_equal(news->reason, "a member joined");
     assert_int_equal(news->duration_ms, 3000);
-    world->machine.news_count = 0;
+    world->news_count = 0;
     assert_int_equal(leave(world, &a), KAFKA_ERROR_NONE);
     assert_string_equal(news->reason, "a member left");
 }

@@ -3,6 +3,7 @@
 #define RINGMAIN_TESTS_UNIT_CORE_GROUP_WORLD_H
 
 #include "core/group/group.h"
+#include "core/group/news.h"
 #include "core/wire/error.h"
 
 #include "tests/support/test.h"
@@ -24,7 +25,16 @@ struct world {
     int16_t refuse; /* the log's answer to the next appends; NONE: written */
     int64_t now_ms;
     uint64_t next_random;
+    struct group_news news[8]; /* the first ones; their slices are not valid any more */
+    int news_count;
 };
+
+static inline void world_report(struct group_machine *machine, const struct group_news *news)
+{
+    struct world *world = CONTAINER_OF(machine, struct world, machine);
+    if (world->news_count < (int)COUNT_OF(world->news))
+        world->news[world->news_count++] = *news;
+}
 
 /* One question and its answer. */
 struct asked {
@@ -213,6 +223,7 @@ static inline int world_up(void **state)
     group_catalog_init(&world->catalog, world->mem);
     group_catalog_apply(&world->catalog, image);
     group_init(&world->machine, world->mem, 42);
+    world->machine.report = world_report;
     group_clock(&world->machine, world->now_ms, WALL_MS + world->now_ms);
     world_configure(world);
     group_loaded(&world->machine);

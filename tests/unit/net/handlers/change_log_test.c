@@ -2,6 +2,7 @@
  * Method: requests to a simulated broker, whose lines are collected. */
 #include "core/wire/log_value.h"
 #include "io/reactor/diag_change.h"
+#include "net/tools/client/coordinator.h"
 #include "tests/support/handler_test.h"
 
 #include <stdio.h>
@@ -176,6 +177,55 @@ static void retention_names_its_setting_and_a_timestamp_that_stops_it(void **sta
     assert_one_line("level=warn", "topic=future partition=0 segment=0");
 }
 
+static void commit(const struct topic *topic, int64_t offset)
+{
+    struct offset_commit_request_offset_commit_request_partition partition = {.committed_offset = offset};
+    struct offset_commit_request_offset_commit_request_topic wanted = {
+        .name = topic->name, .topic_id = topic->id, .partitions = {&partition, 1}};
+    struct offset_commit_request request;
+    struct offset_commit_response response;
+    int32_t node;
+    int16_t error;
+    WIRE_DEFAULTS(offset_commit_request_schema, &request);
+    request.group_id = SLICE_LITERAL("my group");
+    request.topics.items = &wanted;
+    request.topics.count = 1;
+    assert_int_equal(client_find_coordinator(&handler.client, CLIENT_COORDINATOR_GROUP, request.group_id,
+                                             &handler.arena, &node, &error),
+                     ERR_OK);
+    client_pause(&handler.client, 1000);
+    handler_ask(API_OFFSET_COMMIT, &request, &response);
+    assert_int_equal(response.topics.items[0].partitions.items[0].error_code, 0);
+}
+
+static void offsets_that_expire_or_go_with_their_topic_are_logged(void **state)
+{
+    struct topic kept = handler_topic("kept", 1, NULL), gone = handler_topic("gone", 1, NULL);
+    struct delete_topics_request request = {.timeout_ms = 1000};
+    struct delete_topics_response response;
+    commit(&kept, 5);
+    commit(&gone, 5);
+    request.topics.items = arena_alloc(&handler.arena, sizeof *request.topics.items);
+    request.topics.items->name = gone.name;
+    request.topics.count = 1;
+    forget_lines();
+    handler_ask(API_DELETE_TOPICS, &request, &response);
+    client_pause(&handler.client, 200000);
+    assert_one_line("committed offsets were deleted", "topic=gone partitions=1 cause=\"the topic was deleted\"");
+    assert_one_line("committed offsets expired", "topic=kept partitions=1 cause=offsets.retention.minutes");
+    assert_one_line("a group was deleted", "group=\"my group\" cause=offsets.retention.minutes");
+}
+
+static int open_with_groups(void **state)
+{
+    static const char *const settings[] = {"offsets.topic.num.partitions=1", "offsets.retention.minutes=2",
+                                           "offsets.retention.check.interval.ms=10000"};
+    sim_broker_open(&handler.host, 1, settings, COUNT_OF(settings));
+    handler_connect();
+    arena_init(&handler.arena, test_mem(), 64 << 20);
+    return 0;
+}
+
 static void assert_level(enum diag_level level, const char *name)
 {
     struct describe_configs_request_describe_configs_resource logger = {.resource_type = CONFIG_RESOURCE_BROKER_LOGGER,
@@ -239,6 +289,8 @@ int main(void)
         HANDLER_TEST(each_of_many_deleted_topics_is_logged),
         HANDLER_TEST(deleted_records_are_logged_with_their_offsets_and_the_client),
         HANDLER_TEST(retention_names_its_setting_and_a_timestamp_that_stops_it),
+        cmocka_unit_test_setup_teardown(offsets_that_expire_or_go_with_their_topic_are_logged, open_with_groups,
+                                        handler_close),
         HANDLER_TEST(the_log_level_follows_the_setting_and_the_root_logger),
         HANDLER_TEST(a_request_may_change_a_logger_and_a_topic),
     };
