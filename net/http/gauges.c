@@ -231,6 +231,7 @@ static void of_groups(struct groups *groups, uint64_t *values)
     for (size_t i = 0; i < COUNT_OF(group_type_metrics); i++)
         values[group_type_metrics[i]] = 0;
     values[METRIC_GROUPS_OTHER] = 0;
+    values[METRIC_CLASSIC_GROUP_REBALANCES] = groups_rebalance_count(groups, GROUP_TYPE_CLASSIC);
     values[METRIC_CONSUMER_GROUP_REBALANCES] = groups_rebalance_count(groups, GROUP_TYPE_CONSUMER);
     values[METRIC_SHARE_GROUP_REBALANCES] = groups_rebalance_count(groups, GROUP_TYPE_SHARE);
     values[METRIC_STREAMS_GROUP_REBALANCES] = groups_rebalance_count(groups, GROUP_TYPE_STREAMS);

@@ -8,7 +8,7 @@ import socket
 from tests.harness import frames, wire
 from tests.harness.checks import difference, must, wait_until
 from tests.harness.groups import SETTINGS, TYPES, Member, ask, classic_join, coordinator_of, join
-from tests.harness.monitoring import PATIENCE_S, SMALL, open_metrics_ports
+from tests.harness.monitoring import PATIENCE_S, SMALL, metrics, open_metrics_ports
 from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.secure import secure
@@ -126,6 +126,7 @@ def groups_log_who_changed_them(cluster: Cluster) -> list[str]:
     ask(cluster, "classic", "LeaveGroup", {"Members": [{"MemberId": joined["MemberId"], "Reason": "it ended"}]})
     problems += missing(node, f'type=classic reason="a member joined" member="{joined["MemberId"]}"', *who, r'client_reason="it \"began\""')
     problems += missing(node, 'type=classic reason="a member left"', *who, 'client_reason="it ended"')
+    problems += difference("classic rebalances", metrics(node)['ringmain_group_rebalances_total{type="classic"}'], 1)
 
     node = coordinator_of(cluster, "assigned")
     for offset in (5, 9, 2):
