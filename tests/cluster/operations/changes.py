@@ -68,28 +68,35 @@ def transactions_are_found_in_all_topics_and_terminated(cluster: Cluster) -> lis
 
         wait_until(is_written, "a transactional batch is written")
 
-    def call(api: str, body: wire.Fields, version: int) -> wire.Fields:
-        responses: list[wire.Fields] = []
+    def begin() -> wire.Fields:
+        """Opens a transaction on a-0, and returns its producer. Only the coordinator accepts the requests."""
+        accepted: list[tuple[Node, wire.Fields]] = []
 
-        def is_accepted() -> bool:
+        def has_producer() -> bool:
             cluster.run("txn", "describe", "job")  # creates the coordinator's topic
-            for node in cluster.brokers:
-                responses.append(wire.call((node.host, node.port), api, body, version))
-                if responses[-1]["ErrorCode"] == 0:
-                    return True
-            return False
+            body = {"TransactionalId": "job", "TransactionTimeoutMs": 600000}
+            responses = ((node, wire.call((node.host, node.port), "InitProducerId", body, 4)) for node in cluster.brokers)
+            accepted.extend(pair for pair in responses if pair[1]["ErrorCode"] == 0)
+            return bool(accepted)
 
-        wait_until(is_accepted, f"{api} succeeds")
-        return responses[-1]
+        wait_until(has_producer, "InitProducerId succeeds")
+        node, producer = accepted[0]
+        fields = {"TransactionalId": "job", "Topics": [{"Name": "a", "Partitions": [0]}]}
+        request = fields | {name: producer[name] for name in ("ProducerId", "ProducerEpoch")}
+
+        def is_open() -> bool:
+            wire.call((node.host, node.port), "AddPartitionsToTxn", {"V3AndBelow" + key: request[key] for key in request}, 3)
+            return bool(cluster.query("txn", "describe", "job")[0]["state"] == "Ongoing")
+
+        wait_until(is_open, "the transaction is open")
+        return producer
 
     def hanging() -> list[tuple[str, int, int]]:
         return sorted((one["topic"], one["partition"], one["producer_id"]) for one in cluster.query("txn", "find-hanging"))
 
     for topic in ("a", "b"):
         cluster.create(topic, partitions=4)
-    job = call("InitProducerId", {"TransactionalId": "job", "TransactionTimeoutMs": 600000}, 4)
-    names = {"V3AndBelowTransactionalId": "job", "V3AndBelowProducerId": job["ProducerId"], "V3AndBelowProducerEpoch": job["ProducerEpoch"]}
-    call("AddPartitionsToTxn", names | {"V3AndBelowTopics": [{"Name": "a", "Partitions": [0]}]}, 3)
+    job = begin()
     write("a", 0, job["ProducerId"], job["ProducerEpoch"])
     write("a", 3, 4711, 0)
     write("b", 2, 4712, 0)
