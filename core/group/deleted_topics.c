@@ -9,7 +9,7 @@
 #include "core/group/internal.h"
 #include "core/meta/deleted_topics.h"
 
-enum { REVIEW_AGAIN_MS = 1000, SAVED_NAME_SIZE = 1 + UUID_TEXT_SIZE };
+enum { REVIEW_AGAIN_MS = 1000, REVIEW_BUSY_MS = 50, SAVED_NAME_SIZE = 1 + UUID_TEXT_SIZE };
 
 /* What a review does with one offset. */
 struct review_move {
@@ -32,19 +32,6 @@ static struct uuid review_saved_id(struct slice name)
 static const struct image *review_image(const struct group_machine *machine)
 {
     return machine->catalog == NULL ? NULL : machine->catalog->image;
-}
-
-bool group_is_restoring_offsets(const struct group *group)
-{
-    const struct image *image = review_image(group->machine);
-    GROUP_TOPIC_EACH(topic, &group->topics)
-    {
-        if (image == NULL || !group_topic_is_saved(topic->name)) /* the saved ones come first */
-            break;
-        if (image_topic_by_id(image, review_saved_id(topic->name)) != NULL)
-            return true;
-    }
-    return false;
 }
 
 static struct slice review_saved_name(struct uuid topic_id, char name[SAVED_NAME_SIZE])
@@ -105,6 +92,32 @@ static void review_plan(const struct group *group, struct slice name, const stru
     move->topic = review_saved_name(move->topic_id, move->saved_name);
 }
 
+/* A group that commits all the time would never be idle, so it also waits while offsets are to be saved. */
+bool group_is_restoring_offsets(const struct group *group)
+{
+    if (review_image(group->machine) == NULL)
+        return false;
+    GROUP_TOPIC_EACH(topic, &group->topics)
+    {
+        bool is_saved = group_topic_is_saved(topic->name);
+        if (!is_saved && !group->machine->needs_review) /* the saved ones come first */
+            break;
+        for (int32_t i = 0; i < (is_saved ? 1 : topic->count); i++) {
+            struct review_move move = {0};
+            review_plan(group, topic->name, topic->items[i], &move);
+            if (move.kind == REVIEW_MOVES)
+                return true;
+        }
+    }
+    return false;
+}
+
+static void review_again(struct group_machine *machine, int64_t delay_ms)
+{
+    if (machine->expire_at_ms > machine->now_ms + delay_ms)
+        machine->expire_at_ms = machine->now_ms + delay_ms;
+}
+
 /* A coordinator that has lagged may have accepted a commit for the undeleted topic, which is newer. */
 static bool review_store(struct group_append *append, struct slice name, const struct group_stored_offset *offset,
                          const struct review_move *move)
@@ -127,8 +140,9 @@ static bool review_store(struct group_append *append, struct slice name, const s
            group_store_offset_tombstone(append, group->id, name, offset->partition);
 }
 
-/* Moves the offsets of one topic, or as many as fit into a batch. False: there is nothing to do. */
-static bool review_topic(struct group *group, const struct group_topic *topic)
+/* Moves the offsets of one topic, or as many as fit into a batch. False: there is nothing to do.
+ * The group has to be idle, because a write that is on its way may be a newer commit, which a move would overwrite. */
+static bool review_topic(struct group *group, const struct group_topic *topic, bool is_idle)
 {
     struct group_append *append = NULL;
     bool has_work = false;
@@ -138,6 +152,10 @@ static bool review_topic(struct group *group, const struct group_topic *topic)
         has_work |= move.kind != REVIEW_STAYS;
         if (move.kind == REVIEW_STAYS || move.kind == REVIEW_WAITS)
             continue;
+        if (!is_idle) {
+            review_again(group->machine, REVIEW_BUSY_MS);
+            return true;
+        }
         if (append == NULL && (append = group_append_new(group->machine, APPEND_APPLY, group)) == NULL)
             return true;
         if (!review_store(append, topic->name, topic->items[i], &move)) {
@@ -169,26 +187,20 @@ static bool review_has_pending(const struct group *group)
 /* The offsets of a successor leave the name before the saved ones take it, because their tombstones come later. */
 static bool review_group(struct group *group)
 {
-    bool has_work = false;
+    bool has_work = false, is_idle = group->append_count == 0;
     GROUP_TOPIC_EACH(topic, &group->topics)
     {
         if (!group_topic_is_saved(topic->name))
-            has_work |= review_topic(group, topic);
+            has_work |= review_topic(group, topic, is_idle);
     }
     if (has_work)
         return true;
     GROUP_TOPIC_EACH(topic, &group->topics)
     {
         if (group_topic_is_saved(topic->name))
-            has_work |= review_topic(group, topic);
+            has_work |= review_topic(group, topic, is_idle);
     }
     return has_work || review_has_pending(group);
-}
-
-static void review_again(struct group_machine *machine)
-{
-    if (machine->expire_at_ms > machine->now_ms + REVIEW_AGAIN_MS)
-        machine->expire_at_ms = machine->now_ms + REVIEW_AGAIN_MS;
 }
 
 void group_review_now(struct group_machine *machine, int16_t error)
@@ -203,16 +215,16 @@ void group_review_now(struct group_machine *machine, int16_t error)
     }
     machine->needs_review = has_work;
     if (has_work)
-        review_again(machine);
+        review_again(machine, REVIEW_AGAIN_MS);
 }
 
 /* What is on its way may be a commit for the topic, or the previous review: it is waited for. */
 void group_review_deleted_topics(struct group_machine *machine)
 {
     struct group_append *fence = group_append_new(machine, APPEND_REVIEW, NULL);
-    machine->needs_review = fence == NULL;
+    machine->needs_review |= fence == NULL;
     if (fence != NULL)
         group_append_send(fence);
     else
-        review_again(machine);
+        review_again(machine, REVIEW_AGAIN_MS);
 }

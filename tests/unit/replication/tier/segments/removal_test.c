@@ -201,6 +201,32 @@ static void a_topic_that_is_deleted_while_the_store_is_down_loses_its_objects_la
     expect_readable(0, 3);
 }
 
+static void the_objects_of_a_deleted_topic_stay_for_as_long_as_it_can_be_undeleted(void **state)
+{
+    assert_int_equal(try_alter(OF_BROKER, SETTINGS("ringmain.topic.undelete.ms=100000"))->error_code, KAFKA_ERROR_NONE);
+    create(SETTINGS(TIERED, SMALL, "local.retention.bytes=1"));
+    produce(30);
+    struct create_topics_request_creatable_topic wanted = {.name = topic.name};
+    struct create_topics_request request = {
+        .topics = {&wanted, 1}, .timeout_ms = 1000, .ringmain_undelete_id = topic.id};
+    struct create_topics_response response;
+    for (int restarts = 0; restarts < 2; restarts++) {
+        pass(SETTLE_MS);
+        delete_topic();
+        if (restarts > 0)
+            cut_power();
+        pass(60000);
+        assert_int_equal(object_count(), 87);
+        handler_ask(API_CREATE_TOPICS, &request, &response);
+        assert_int_equal(response.topics.items[0].error_code, KAFKA_ERROR_NONE);
+        pass(SETTLE_MS);
+        expect_readable(0, 30);
+    }
+    delete_topic();
+    pass(100000 + 2 * SETTLE_MS);
+    assert_int_equal(object_count(), 0);
+}
+
 static void the_catalog_is_trimmed_to_its_first_segment_that_exists(void **state)
 {
     create(SETTINGS(TIERED, SMALL, "local.retention.bytes=1"));
@@ -360,6 +386,7 @@ int main(void)
         TIERING_TEST(switching_off_and_on_leaves_no_gap),
         TIERING_TEST(a_deletion_that_arrives_after_tiering_is_on_again_loses_nothing),
         TIERING_TEST(a_topic_that_is_deleted_while_the_store_is_down_loses_its_objects_later),
+        TIERING_TEST(the_objects_of_a_deleted_topic_stay_for_as_long_as_it_can_be_undeleted),
         TIERING_TEST(the_catalog_is_trimmed_to_its_first_segment_that_exists),
         TIERING_TEST(an_unknown_record_stops_only_the_deletions),
         TIERING_TEST(deletions_resume_when_all_undecodable_records_are_ignored),
