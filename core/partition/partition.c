@@ -89,7 +89,8 @@ int16_t partition_begin_verification(struct partition *partition, const struct b
         return error;
     size_t known = partition->producers.verifications.count;
     error = producer_txn_guard(&partition->producers, header, bumps_epoch, io_wall_ms(partition->_context->io), guard);
-    if (partition->producers.verifications.count > known && producer_find(&partition->producers, header->producer_id) == NULL)
+    if (partition->producers.verifications.count > known &&
+        producer_find(&partition->producers, header->producer_id) == NULL)
         producer_budget_add(partition, 1);
     return error;
 }

@@ -62,6 +62,7 @@ struct producer_state {
     int32_t decided_count, decided_capacity;
     uint64_t last_guard;
     uint64_t trimmed_guard; /* verifications up to this guard may have been forgotten early */
+    int64_t continue_offset; /* an open transaction that began below it can be ended, but not continued */
     bool lost_beginning; /* a producer's first batch was refused for want of memory or space: until the next expiry one
                             that is not known may begin only at 0, or the batches in flight behind it would get in */
 };

@@ -165,6 +165,8 @@ int16_t producer_txn_check(const struct producer_state *state, const struct batc
     }
     if (entry != NULL && header->producer_epoch < entry->epoch)
         return KAFKA_ERROR_INVALID_PRODUCER_EPOCH;
+    if (entry != NULL && entry->transaction_offset >= 0 && entry->transaction_offset < state->continue_offset)
+        return KAFKA_ERROR_INVALID_TXN_STATE;
     if (is_transactional && terms->needs_guard && !is_open_in(entry, header->producer_epoch)) {
         const struct verification *verification = find_verification(state, header->producer_id);
         /* After a trim the client sends the batch again, as it does while its coordinator is loading. */

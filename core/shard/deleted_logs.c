@@ -135,3 +135,33 @@ struct log_dirs_place deleted_logs_restored(struct partition_task *task)
                                    .lacks_recovery_point = offsets->recovery_point < 0,
                                    .start_offset = offsets->start_offset};
 }
+
+/* The last leader epoch before the deletion. Without memory it is the current one, which guards too much. */
+static int32_t deleted_logs_last_epoch(const struct partition *partition, const struct deleted_topic *topic)
+{
+    struct arena arena;
+    struct image_partition saved = {0};
+    struct deleted_partitions partitions = {.topic = topic, .arena = &arena};
+    bool is_read = true;
+    arena_init(&arena, io_mem(partition_io(partition)), SIZE_MAX);
+    for (int32_t index = 0; is_read && index <= partition->index; index++) {
+        arena_reset(&arena);
+        is_read = deleted_partitions_next(&partitions, &saved);
+    }
+    arena_fini(&arena);
+    return is_read ? saved.leader_epoch : partition->leader_epoch;
+}
+
+/* A transaction that was open at the deletion may have ended without a marker. Its producer's next transaction would
+ * continue it, and commit records that were aborted. So the leader refuses those batches, and the producer aborts. */
+void deleted_logs_guard_transactions(struct partition *partition, const struct image *image)
+{
+    struct deleted_topic topic;
+    int32_t epoch;
+    partition->producers.continue_offset = 0;
+    if (!partition->leads || partition->log == NULL || list_empty(&partition->producers.open) ||
+        !deleted_topic_find(image, partition->topic_id, &topic) || partition->index >= topic.partition_count)
+        return;
+    log_epoch_end(partition->log, deleted_logs_last_epoch(partition, &topic), &epoch,
+                  &partition->producers.continue_offset);
+}

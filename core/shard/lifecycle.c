@@ -240,6 +240,7 @@ static void come_online(struct partition *partition, struct shard_data_apply *ap
     partition->high_watermark = first_watermark(partition);
     partition->state = PARTITION_ONLINE;
     apply->opened_count++;
+    deleted_logs_guard_transactions(partition, apply->image);
     partition_take_role(partition);
     move_resume(partition);
 }

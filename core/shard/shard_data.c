@@ -83,6 +83,7 @@ static bool create_topic(struct image_differ *image_differ, const struct image_t
         struct partition *partition = shard_data_find(differ->data, after->id, i);
         if (partition != NULL) {
             shard_update_partition(differ->data, partition, after);
+            deleted_logs_guard_transactions(partition, differ->apply->image);
             shard_open_partition(differ->data, differ->apply, partition);
         } else if (is_ours(differ->data, after, i)) {
             shard_create_partition(differ->data, differ->apply, after, i);

@@ -286,7 +286,7 @@ int topic_undelete(struct cli *cli, const struct undelete_options *options)
                topic->about.partition_count);
     if (open_count > 0)
         cli_error("Warning: %d partitions have an open transaction. One that ended while the topic was deleted has no "
-                  "marker there. Abort it before its producer writes again; see `ringmain txn find-hanging`.",
-                  open_count);
+                  "marker there, and holds up read_committed consumers. Abort it with `ringmain txn abort-hanging %s`.",
+                  open_count, cli->words[1]);
     return CLI_OK;
 }

@@ -201,7 +201,7 @@ static bool txn_terminate_one(struct cli *cli, const char *id, json_t *documents
 static bool txn_terminate(struct cli *cli, const struct txn_options *options)
 {
     return (options->is_confirmed ||
-            confirm_prompt(cli, "The open transaction will be aborted, and its producer must be restarted. Continue?")) &&
+            confirm_prompt(cli, "The open transaction will be aborted, and its producer fenced. Continue?")) &&
            cli_for_each_name(cli, txn_terminate_one);
 }
 

@@ -285,6 +285,81 @@ static void a_share_group_continues_where_it_was(void **state)
     assert_int_equal(share_test_state((struct share_request){.action = SHARE_SUMMARIZE}, &topic).start_offset, 4);
 }
 
+#define TRANSACTIONAL_ID SLICE_LITERAL("x")
+
+static struct batch_header init_producer(void)
+{
+    struct init_producer_id_request request = {
+        .transactional_id = TRANSACTIONAL_ID, .transaction_timeout_ms = 60000, .producer_id = -1, .producer_epoch = -1};
+    struct init_producer_id_response response;
+    int32_t node;
+    int16_t error;
+    assert_int_equal(client_find_coordinator(&handler.client, CLIENT_COORDINATOR_TRANSACTION, TRANSACTIONAL_ID,
+                                             &handler.arena, &node, &error),
+                     ERR_OK);
+    pass(1000);
+    handler_ask(API_INIT_PRODUCER_ID, &request, &response);
+    assert_int_equal(response.error_code, NONE);
+    return (struct batch_header){.producer_id = response.producer_id,
+                                 .producer_epoch = response.producer_epoch,
+                                 .attributes = BATCH_TRANSACTIONAL};
+}
+
+static int16_t produce_in_transaction(struct batch_header producer)
+{
+    struct produce_request_partition_produce_data partition = {
+        .records.data = handler_batch(SLICE_NULL, SLICE_LITERAL("v"), &producer)};
+    struct produce_request_topic_produce_data data = {.topic_id = topic.id, .partition_data = {&partition, 1}};
+    struct produce_request request = {
+        .acks = -1, .timeout_ms = 1000, .transactional_id = TRANSACTIONAL_ID, .topic_data = {&data, 1}};
+    struct produce_response response;
+    handler_ask(API_PRODUCE, &request, &response);
+    return response.responses.items[0].partition_responses.items[0].error_code;
+}
+
+static void end_transaction(struct batch_header *producer, bool commits)
+{
+    struct end_txn_request request = {.transactional_id = TRANSACTIONAL_ID,
+                                      .producer_id = producer->producer_id,
+                                      .producer_epoch = producer->producer_epoch,
+                                      .committed = commits};
+    struct end_txn_response response;
+    handler_ask(API_END_TXN, &request, &response);
+    assert_int_equal(response.error_code, NONE);
+    producer->producer_epoch = response.producer_epoch;
+    pass(1000);
+}
+
+static void a_transaction_that_was_aborted_meanwhile_is_not_committed_by_the_next(void **state)
+{
+    struct fetch_request fetch;
+    struct fetch_response response;
+    open_with(UNDELETE);
+    struct batch_header producer = init_producer();
+    assert_int_equal(produce_in_transaction(producer), NONE);
+    delete (&topic);
+    end_transaction(&producer, false);
+    assert_int_equal(undelete(&topic), NONE);
+    pass(1000);
+    produce(&topic, 1);
+    cut_power();
+    pass(1000);
+    assert_int_equal(produce_in_transaction(producer), KAFKA_ERROR_INVALID_TXN_STATE);
+    end_transaction(&producer, false);
+    assert_int_equal(produce_in_transaction(producer), NONE);
+    producer.base_sequence++;
+    assert_int_equal(produce_in_transaction(producer), NONE);
+    end_transaction(&producer, true);
+
+    handler_fetch_request(&topic, 0, 0, 0, &fetch);
+    fetch.isolation_level = 1;
+    handler_ask(API_FETCH, &fetch, &response);
+    const fetched *log = &response.responses.items[0].partitions.items[0];
+    assert_int_equal(log->last_stable_offset, 11);
+    assert_int_equal(log->aborted_transactions.count, 1);
+    assert_int_equal(log->aborted_transactions.items[0].first_offset, 5);
+}
+
 static void nothing_is_left_when_the_time_is_over(void **state)
 {
     struct list_groups_response groups;
@@ -330,6 +405,7 @@ int main(void)
         UNDELETE_TEST(a_topic_comes_back_as_it_was_whenever_the_power_fails),
         UNDELETE_TEST(a_successor_is_not_overwritten_and_keeps_its_own_offsets),
         UNDELETE_TEST(a_share_group_continues_where_it_was),
+        UNDELETE_TEST(a_transaction_that_was_aborted_meanwhile_is_not_committed_by_the_next),
         UNDELETE_TEST(nothing_is_left_when_the_time_is_over),
         UNDELETE_TEST(all_rights_on_the_name_are_not_enough_to_undelete),
     };
