@@ -11,7 +11,7 @@ from stage import Stage, Tier, test
 from topic import Topic
 
 REASSIGN = "reassign.ReassignPartitionsCommand"
-CONFIGS = "kafka.admin.ConfigCommand"
+CONFIGS = "ConfigCommand"
 COMMANDS = [
     "TopicCommand --create --topic made --replica-assignment 1:2:3,2:3:1 --config retention.ms=5000000",
     "TopicCommand --create --topic made",
@@ -58,6 +58,7 @@ def printed(stage: Stage, plans: str) -> list[str]:
             third.stop()
             time.sleep(1)
         done = stage.kafka(*command.replace("PLAN", str(plan)).split())
+        assert "Could not find or load main class" not in done.stderr, done.stderr
         lines += [f"$ {command}: {done.returncode}", *re.sub(" +", " ", re.sub(CHANCE, "", done.stdout + done.stderr)).splitlines()]
     return lines
 

@@ -122,9 +122,9 @@ def kafkas_tools_manage_acls_users_and_tokens(cluster: Cluster) -> list[str]:
     cluster.create("orders", replicas=1)
     output(cluster.kafka("AclCommand", "--add", "--allow-principal", "User:carol", "--consumer", "--topic", "orders", "--group", "g"))
     entity = ("--entity-type", "users", "--entity-name", "carol")
-    output(cluster.kafka("kafka.admin.ConfigCommand", "--alter", *entity, "--add-config", "SCRAM-SHA-256=[password=pencil]"))
+    output(cluster.kafka("ConfigCommand", "--alter", *entity, "--add-config", "SCRAM-SHA-256=[password=pencil]"))
     wait_on_every_broker(cluster, 4, "user", "list")
-    assert "SCRAM-SHA-256=iterations=4096" in output(cluster.kafka("kafka.admin.ConfigCommand", "--describe", *entity))
+    assert "SCRAM-SHA-256=iterations=4096" in output(cluster.kafka("ConfigCommand", "--describe", *entity))
     assert "orders" in output(security.run(security.client("carol", "pencil"), "topic", "list"))
 
     created = output(cluster.kafka("DelegationTokenCommand", "--create", "--max-life-time-period", "-1", "--owner-principal", "User:carol"))

@@ -176,8 +176,8 @@ def quota_responses_equal_apache_kafkas(cluster: Cluster) -> list[str]:
 def kafka_configs_manages_quotas_of_a_mixed_cluster(cluster: Cluster) -> list[str]:
     entity = ["--entity-type", "clients", "--entity-name", "writer"]
     cluster.excluded = [cluster.node(3)]
-    done = cluster.kafka("kafka.admin.ConfigCommand", "--alter", "--add-config", f"{PRODUCE}=1000", *entity, seconds=300)
-    shown = cluster.kafka("kafka.admin.ConfigCommand", "--describe", *entity, seconds=300)
+    done = cluster.kafka("ConfigCommand", "--alter", "--add-config", f"{PRODUCE}=1000", *entity, seconds=300)
+    shown = cluster.kafka("ConfigCommand", "--describe", *entity, seconds=300)
     problems = [] if "client-id 'writer' are producer_byte_rate=1000.0" in shown.stdout else [f"kafka-configs: {done} {shown}"]
     set_quota(cluster.node(3), "reader", FETCH, 5)
     if not wait_for(lambda: describe(cluster.node(2)) == describe(cluster.node(3)), 60):

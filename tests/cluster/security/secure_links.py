@@ -179,7 +179,7 @@ def secured_apache_cluster_moves_node_by_node(cluster: Cluster) -> list[str]:
         "AclCommand", "--add", "--allow-principal", "User:alice", "--producer", "--topic", "orders", seconds=180
     ).check_returncode()
     quota = ["--alter", "--entity-type", "users", "--entity-name", "alice", "--add-config", "producer_byte_rate=1048576"]
-    cluster.kafka("kafka.admin.ConfigCommand", *quota, seconds=180).check_returncode()
+    cluster.kafka("ConfigCommand", *quota, seconds=180).check_returncode()
     before = described_security(cluster)
     problems = [] if all("alice" in json.dumps(part) for part in before) else [f"Apache Kafka describes {before}"]
     done = cluster.run("cluster", "preflight")
