@@ -23,12 +23,32 @@ struct undelete_writer {
     bool has_failed;
 };
 
-static struct undelete_writer undelete_writer_of(struct controller *controller, struct uuid id)
+static struct undelete_writer undelete_writer_of(struct controller *controller, const struct deleted_topic *topic)
+{
+    const char *name = arena_string(controller->arena, topic->resource->name, strlen(topic->resource->name));
+    return (struct undelete_writer){controller, slice_from_string(name), .has_failed = name == NULL};
+}
+
+/* An earlier topic of the same request may have taken the name. */
+static bool undelete_is_free(const struct controller *controller, struct slice name)
+{
+    for (int i = 0; i < controller->records.count; i++) {
+        const struct meta_record *record = &controller->records.items[i];
+        if (record->type == META_CONFIG && slice_equal(record->config.resource_name, name))
+            return false;
+    }
+    return image_resource_of(controller->image, CONFIG_RESOURCE_BROKER, name) == NULL;
+}
+
+static struct undelete_writer undelete_new_writer(struct controller *controller, struct uuid id)
 {
     char *name = arena_alloc(controller->arena, DELETED_TOPIC_RESOURCE_SIZE);
-    if (name != NULL)
-        deleted_topic_resource_name(id, name);
-    return (struct undelete_writer){controller, slice_from_string(name), .has_failed = name == NULL};
+    for (int slot = 0; name != NULL && slot < DELETED_TOPIC_SLOTS; slot++) {
+        deleted_topic_resource_name(id, slot, name);
+        if (undelete_is_free(controller, slice_from_string(name)))
+            return (struct undelete_writer){controller, slice_from_string(name), .has_failed = false};
+    }
+    return (struct undelete_writer){controller, .has_failed = true};
 }
 
 static void undelete_put(struct undelete_writer *writer, const char *key, const char *value)
@@ -115,7 +135,11 @@ static enum err undelete_keep(struct controller *controller, const struct image_
     if (err != ERR_OK || !undelete_is_possible(controller->image, topic))
         return err;
     int64_t keep_ms = controller->image->config->ringmain_topic_undelete_ms;
-    struct undelete_writer writer = undelete_writer_of(controller, topic->id);
+    struct undelete_writer writer =
+        has_earlier ? undelete_writer_of(controller, &earlier) : undelete_new_writer(controller, topic->id);
+    char id[UUID_TEXT_SIZE];
+    uuid_format(topic->id, id);
+    undelete_put(&writer, "id", arena_string(controller->arena, id, strlen(id)));
     undelete_put(&writer, "name", topic->name);
     undelete_put_number(&writer, "partition.count", topic->partition_count);
     undelete_put_number(&writer, "deleted.ms", wall_ms);
@@ -239,7 +263,7 @@ static struct verdict undelete_add_topic(struct controller *controller, const st
         verdict = undelete_add_partitions(controller, topic);
     if (is_bad(verdict))
         return verdict;
-    struct undelete_writer writer = undelete_writer_of(controller, topic->id);
+    struct undelete_writer writer = undelete_writer_of(controller, topic);
     undelete_put(&writer, "undeleted", "true");
     if (topic->until_ms < wall_ms + UNDELETE_LINGER_MS)
         undelete_put_number(&writer, "until.ms", wall_ms + UNDELETE_LINGER_MS);

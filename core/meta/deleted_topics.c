@@ -5,10 +5,19 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-void deleted_topic_resource_name(struct uuid id, char name[DELETED_TOPIC_RESOURCE_SIZE])
+#define DELETED_TOPIC_RESOURCE "-20"
+
+static void deleted_topics_prefix(uint64_t key, char prefix[DELETED_TOPIC_RESOURCE_SIZE])
 {
-    snprintf(name, DELETED_TOPIC_RESOURCE_SIZE, DELETED_TOPIC_RESOURCE "%016llx%016llx",
-             (unsigned long long)get_u64(id.bytes), (unsigned long long)get_u64(id.bytes + 8));
+    snprintf(prefix, DELETED_TOPIC_RESOURCE_SIZE, DELETED_TOPIC_RESOURCE "%07u", (unsigned)(key % 10000000));
+}
+
+void deleted_topic_resource_name(struct uuid id, int slot, char name[DELETED_TOPIC_RESOURCE_SIZE])
+{
+    ASSERT(slot >= 0 && slot < DELETED_TOPIC_SLOTS);
+    deleted_topics_prefix(deleted_topic_key(id), name);
+    name[DELETED_TOPIC_RESOURCE_SIZE - 2] = (char)('0' + slot);
+    name[DELETED_TOPIC_RESOURCE_SIZE - 1] = '\0';
 }
 
 /* The index of the first broker resource whose name is not below the prefix. */
@@ -42,18 +51,6 @@ static int64_t deleted_topic_number(const struct config_settings *settings, cons
     return number < 0 || end == text || *end != '\0' ? -1 : number;
 }
 
-static bool deleted_topic_read_id(const char *hex, struct uuid *id)
-{
-    char half[17] = "";
-    if (strspn(hex, "0123456789abcdef") != 32 || hex[32] != '\0')
-        return false;
-    for (size_t i = 0; i < 2; i++) {
-        memcpy(half, hex + 16 * i, 16);
-        put_u64(id->bytes + 8 * i, strtoull(half, NULL, 16));
-    }
-    return true;
-}
-
 static bool deleted_topic_read(const struct image *image, int32_t at, struct deleted_topic *topic)
 {
     const struct image_resource *resource = &image->resources[at];
@@ -72,17 +69,20 @@ static bool deleted_topic_read(const struct image *image, int32_t at, struct del
     int64_t limit_ms = deleted_topic_number(image->layers.cluster, "ringmain.topic.undelete.ms");
     if (limit_ms >= 0 && limit_ms < topic->until_ms - topic->deleted_ms && !topic->is_undeleted)
         topic->until_ms = topic->deleted_ms + limit_ms;
-    return deleted_topic_read_id(resource->name + strlen(DELETED_TOPIC_RESOURCE), &topic->id);
+    const char *id = config_setting(settings, "id");
+    return id != NULL && uuid_parse(id, &topic->id);
 }
 
 bool deleted_topic_find(const struct image *image, struct uuid id, struct deleted_topic *topic)
 {
-    char name[DELETED_TOPIC_RESOURCE_SIZE];
+    char prefix[DELETED_TOPIC_RESOURCE_SIZE];
     if (!deleted_topics_match(image, deleted_topics_seek(image, DELETED_TOPIC_RESOURCE), DELETED_TOPIC_RESOURCE))
         return false;
-    deleted_topic_resource_name(id, name);
-    int32_t at = deleted_topics_seek(image, name);
-    return deleted_topics_match(image, at, name) && deleted_topic_read(image, at, topic);
+    deleted_topics_prefix(deleted_topic_key(id), prefix);
+    for (int32_t at = deleted_topics_seek(image, prefix); deleted_topics_match(image, at, prefix); at++)
+        if (deleted_topic_read(image, at, topic) && uuid_equal(topic->id, id))
+            return true;
+    return false;
 }
 
 bool deleted_topic_next(const struct image *image, int32_t *at, struct deleted_topic *topic)
@@ -105,8 +105,12 @@ bool deleted_topic_may_return(const struct image *image, struct uuid id)
 bool deleted_topics_have_key(const struct image *image, uint64_t key)
 {
     char prefix[DELETED_TOPIC_RESOURCE_SIZE];
-    snprintf(prefix, sizeof prefix, DELETED_TOPIC_RESOURCE "%016llx", (unsigned long long)key);
-    return deleted_topics_match(image, deleted_topics_seek(image, prefix), prefix);
+    struct deleted_topic topic;
+    deleted_topics_prefix(key, prefix);
+    for (int32_t at = deleted_topics_seek(image, prefix); deleted_topics_match(image, at, prefix); at++)
+        if (deleted_topic_read(image, at, &topic) && deleted_topic_key(topic.id) == key)
+            return true;
+    return false;
 }
 
 /* ---- partitions -------------------------------------------------------------------------------------------------- */

@@ -1,10 +1,11 @@
 /* core/meta/deleted_topics.h -- what the metadata keeps of a deleted topic, so that it can be undeleted.
  *
- * An entry is the configuration of a broker resource whose name is no node's id. Apache Kafka and every release of
- * Ringmain store such ConfigRecords and ignore them, and no request can read or alter them.
+ * An entry is the configuration of a negative broker id. Apache Kafka and every release of Ringmain store such
+ * ConfigRecords and ignore them, and no request can read or alter them. The id must be a 32-bit integer without leading
+ * zeros: Apache Kafka's ConfigurationControlManager.replay ends the node otherwise.
  *
- *   ringmain.deleted.topic.<the topic id as 32 hex digits>
- *     name, partition.count, deleted.ms, until.ms
+ *   -20<7 digits of the topic id><a slot from 0 to 9, for topics that share those digits>
+ *     id, name, partition.count, deleted.ms, until.ms
  *     files.ms       the time in the names of its -delete directories; it stays if the topic is deleted again
  *     undeleted      present once the topic is back; the entry then tells the brokers where the files are
  *     partitions.N   for each partition "leader epoch/partition epoch/replicas/in sync/adding/removing "
@@ -18,10 +19,9 @@
 #include "core/meta/image.h"
 #include "io/base/arena.h"
 
-#define DELETED_TOPIC_RESOURCE "ringmain.deleted.topic."
-#define DELETED_TOPIC_CONFIG   "config."
+#define DELETED_TOPIC_CONFIG "config."
 
-enum { DELETED_TOPIC_RESOURCE_SIZE = sizeof DELETED_TOPIC_RESOURCE + 32 };
+enum { DELETED_TOPIC_RESOURCE_SIZE = sizeof "-2012345670", DELETED_TOPIC_SLOTS = 10 };
 
 struct deleted_topic {
     struct uuid id;
@@ -33,7 +33,7 @@ struct deleted_topic {
     const struct image_resource *resource;
 };
 
-void deleted_topic_resource_name(struct uuid id, char name[DELETED_TOPIC_RESOURCE_SIZE]);
+void deleted_topic_resource_name(struct uuid id, int slot, char name[DELETED_TOPIC_RESOURCE_SIZE]);
 bool deleted_topic_find(const struct image *image, struct uuid id, struct deleted_topic *topic) MUST_CHECK;
 /* Walks all entries; *at starts as 0. */
 bool deleted_topic_next(const struct image *image, int32_t *at, struct deleted_topic *topic) MUST_CHECK;

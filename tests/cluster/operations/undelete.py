@@ -5,7 +5,7 @@ from __future__ import annotations
 import shutil
 
 from tests.harness.checks import PATIENCE, must, require, require_equal
-from tests.harness.nodes import Cluster, Node, wait_for
+from tests.harness.nodes import Cluster, Node, Plan, wait_for
 from tests.harness.numbered_topic import numbers
 from tests.harness.scenario import Tier, scenario
 from tests.harness.topics import produce
@@ -77,5 +77,21 @@ def an_undelete_is_refused_while_apache_kafka_runs_which_reads_its_records(clust
     must(cluster, "topic", "undelete", "orders")
     apache.start()
     cluster.wait_for_isr("orders", 3)
+    require_records(cluster, 50)
+    return []
+
+
+@scenario(Tier.ALL, nodes="Rbc", settings=SETTINGS)
+def a_controller_of_apache_kafka_replays_deleted_and_undeleted_topics(cluster: Cluster) -> list[str]:
+    (node,) = cluster.nodes
+    for name in ("orders", "other"):
+        cluster.assign(name, [node.id])
+    require(produce(cluster, "orders", numbers(1, 50)), "the records are acknowledged")
+    must(cluster, "topic", "delete", "orders", "other")
+    must(cluster, "topic", "undelete", "orders")
+    node.stop()
+    node.plan = Plan("A", "bc")
+    node.start()
+    cluster.wait_for_leader("orders")
     require_records(cluster, 50)
     return []
