@@ -53,13 +53,20 @@ static bool budget_is_exempt(const struct image_topic *topic)
            (topic->is_internal || strcmp(topic->name, REGISTRY_TOPIC) == 0 || strcmp(topic->name, CATALOG_TOPIC) == 0);
 }
 
+/* A reassignment counts with the larger of its two replication factors, so that it can always start and be canceled. */
+static size_t budget_factor(const struct image_partition *partition)
+{
+    return (size_t)partition->replica_count -
+           size_min((size_t)partition->adding_count, (size_t)partition->removing_count);
+}
+
 /* Each replica counts as if it were in every list, so that a change of the ISR does not change the size. */
 static int64_t budget_topic_bytes(const struct image_topic *topic)
 {
     size_t bytes = sizeof *topic + topic->name_length + BUDGET_TOPIC_INDEX_BYTES;
     for (int32_t i = 0; i < topic->partition_count; i++)
         bytes += sizeof(struct image_partition) +
-                 (size_t)topic->partitions[i].replica_count * (3 * sizeof(int32_t) + sizeof(struct uuid));
+                 budget_factor(&topic->partitions[i]) * (3 * sizeof(int32_t) + sizeof(struct uuid));
     return (int64_t)bytes;
 }
 
@@ -208,7 +215,7 @@ const char *metadata_excess_message(const struct metadata_excess *excess, struct
     if (excess->broker_id >= 0)
         return arena_printf(arena,
                             "Broker %d would have more than %lld replicas (%s, which by default follows from "
-                            "ringmain.memory.bytes). Delete topics, add brokers or raise the limit.",
+                            "ringmain.memory.bytes). Delete topics, move replicas to other brokers or raise the limit.",
                             (int)excess->broker_id, (long long)excess->limit, excess->setting);
     return arena_printf(arena,
                         "The %s would exceed their share of the %lld bytes of metadata (%s, which by default follows "

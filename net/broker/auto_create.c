@@ -48,13 +48,26 @@ static struct client_name creation_client(const struct creation *creation)
     return creation->asked->request == NULL ? (struct client_name){0} : request_client_name(creation->asked->request);
 }
 
+/* All names have the same settings, and each further one would cost the controller another image. */
+static void creation_refuse_rest(struct creation *creation)
+{
+    creation->asked->refused_from = creation->next - 1;
+}
+
+static bool creation_is_over(const struct creation *creation)
+{
+    return creation->next >= creation->asked->count || creation->next > creation->asked->refused_from;
+}
+
 static bool creation_admit(struct metadata_change *change, const struct image *before, const struct image *after)
 {
     struct creation *creation = CONTAINER_OF(change, struct creation, change);
     struct metadata_excess excess = controller_check_budget(&creation->control->member.active, before, after);
-    if (excess.what != NULL)
-        control_change_log_excess(creation->control->shard->io, &excess, creation_client(creation));
-    return excess.what == NULL;
+    if (excess.what == NULL)
+        return true;
+    control_change_log_excess(creation->control->shard->io, &excess, creation_client(creation));
+    creation_refuse_rest(creation);
+    return false;
 }
 
 static void changed(struct metadata_change *change)
@@ -62,8 +75,8 @@ static void changed(struct metadata_change *change)
     create_next(CONTAINER_OF(change, struct creation, change));
 }
 
-/* Clients are only told that the topic, or their coordinator, is not there. */
-static void tell_refused(const struct creation *creation, const struct create_topics_response *response)
+/* A Metadata response has no place for the reason. */
+static void tell_refused(struct creation *creation, const struct create_topics_response *response)
 {
     struct io *io = creation->control->shard->io;
     struct slice name = creation->asked->names[creation->next - 1];
@@ -72,6 +85,8 @@ static void tell_refused(const struct creation *creation, const struct create_to
     int16_t error = response->topics.count == 1 ? response->topics.items[0].error_code : KAFKA_ERROR_NONE;
     if (error == KAFKA_ERROR_NONE || error == KAFKA_ERROR_TOPIC_ALREADY_EXISTS)
         return;
+    if (error == KAFKA_ERROR_POLICY_VIOLATION)
+        creation_refuse_rest(creation);
     const char *setting = "";
     if (error == KAFKA_ERROR_INVALID_REPLICATION_FACTOR)
         setting = slice_equal_string(name, CONTROLLER_GROUP_TOPIC) ? " setting=offsets.topic.replication.factor"
@@ -105,8 +120,7 @@ static bool creation_is_throttled(const struct creation *creation)
     const struct auto_create *asked = creation->asked;
     const struct image *image = metadata_latest(creation->control->metadata);
     struct quota_mutations mutations;
-    if (asked->request == NULL || creation->next == asked->count ||
-        image_topic_by_name(image, asked->names[creation->next]) != NULL)
+    if (asked->request == NULL || image_topic_by_name(image, asked->names[creation->next]) != NULL)
         return false;
     quota_mutations_init(&mutations, creation->control, asked->request);
     return !mutations.quota.admit(&mutations.quota, image->config->num_partitions);
@@ -130,7 +144,7 @@ static void ask_next(struct creation *creation)
     struct control *control = creation->control;
     arena_reset(&creation->arena);
     struct controller controller = {.image = metadata_latest(control->metadata), .arena = &creation->arena};
-    if (creation->next == creation->asked->count || creation_is_throttled(creation) ||
+    if (creation_is_over(creation) || creation_is_throttled(creation) ||
         creation_next_request(creation, &controller) != ERR_OK) {
         finish(creation);
         return;
@@ -156,7 +170,7 @@ static void create_next(struct creation *creation)
         ask_next(creation);
         return;
     }
-    while (creation->next < creation->asked->count && !creation_is_throttled(creation)) {
+    while (!creation_is_over(creation) && !creation_is_throttled(creation)) {
         struct topic_ids ids;
         struct create_topics_response response;
         arena_reset(&creation->arena);
@@ -174,11 +188,8 @@ static void create_next(struct creation *creation)
                                                     .admit = creation_admit,
                                                     .records = controller.records.items,
                                                     .count = controller.records.count};
-        err = metadata_change(control->metadata, &creation->change);
-        if (err == ERR_OK)
+        if (metadata_change(control->metadata, &creation->change) == ERR_OK)
             return;
-        if (err == ERR_LIMIT) /* each further name would cost another image */
-            break;
     }
     finish(creation);
 }
@@ -202,6 +213,7 @@ static void arrived(struct io_msg *msg, struct io *io)
 void auto_create_topics(struct shard *shard, struct auto_create *create)
 {
     create->shard = shard;
+    create->refused_from = create->count;
     create->_creation = NULL;
     create->_away_count = 1;
     create->_msg.run = arrived;

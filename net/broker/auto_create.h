@@ -20,6 +20,7 @@ struct auto_create {
     const struct request *request; /* whose controller_mutation_rate the topics count against; NULL: nobody's */
     struct create_topics_request_creatable_topic_config *settings; /* of each topic; may be NULL */
     int32_t setting_count;
+    int refused_from; /* result: a limit or a policy refused this name, and the later ones were not tried; or `count` */
     struct shard *shard;
     struct io_msg _msg, _cancel;
     struct creation *_creation; /* the control shard's; NULL: it is not at work */

@@ -136,6 +136,8 @@ static bool fill_named(struct request *request, const struct metadata_request *a
         struct slice name = by_id ? SLICE_NULL : want->name;
         if (is_denied(request, asked, topic, name))
             fill_error(out, name, want->topic_id, KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED);
+        else if (topic == NULL && was_missing && next_made > made->refused_from)
+            fill_error(out, name, want->topic_id, KAFKA_ERROR_POLICY_VIOLATION);
         else if (topic == NULL)
             fill_error(out, name, want->topic_id, missing_error(request, want));
         else if (was_missing)

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from tests.harness import monitoring
+from tests.harness import monitoring, wire
 from tests.harness.checks import must, require, require_equal, wait_until
 from tests.harness.nodes import Cluster
 from tests.harness.scenario import Tier, scenario
 
 SMALL_BYTES = 32 << 20
 SETTINGS = monitoring.SMALL | {"ringmain.memory.bytes": str(256 << 20)}
+POLICY_VIOLATION = 44
 LONG_NAME = "g" * 30000
 
 
@@ -42,4 +43,18 @@ def the_smallest_broker_limits_the_metadata(cluster: Cluster) -> list[str]:
     wait_until(lambda: monitoring.metrics(small).get("ringmain_metadata_bytes", 0) > SMALL_BYTES // 40, "the metrics show the size")
     require_equal("the limit", monitoring.metrics(small)["ringmain_metadata_limit_bytes"], SMALL_BYTES // 16)
     must(cluster, "topic", "create", "another")
+    return []
+
+
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS)
+def a_broker_is_drained_while_the_metadata_is_beyond_its_limit(cluster: Cluster) -> list[str]:
+    """Broker 2 is not the controller, so its automatic creation is refused by another node."""
+    cluster.assign("orders", [2], partitions=4)
+    must(cluster, "config", "alter", "broker", "", "--set", "ringmain.metadata.max.bytes=500")
+    second = cluster.node(2)
+    response = wire.call((second.host, second.port), "Metadata", {"Topics": [{"Name": "a"}, {"Name": "b"}], "AllowAutoTopicCreation": True})
+    require_equal("automatic creation", [topic["ErrorCode"] for topic in response["Topics"]], [POLICY_VIOLATION] * 2)
+    said = refusal(cluster, "topic", "alter", "orders", "--replication-factor", "2")
+    require("ringmain.metadata.max.bytes" in said, f"the refusal of more replicas: {said}")
+    must(cluster, "cluster", "drain", "2", "--execute")
     return []
