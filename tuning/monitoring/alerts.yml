@@ -323,6 +323,16 @@ groups:
         annotations:
           summary: 'Shard {{ $labels.shard }} of {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory.'
           runbook: docs/monitoring.md#resources
+      # Topics are refused at seven eighths of the metadata's limit.
+      - alert: RingmainTooManyTopics
+        expr: >-
+          ringmain_metadata_bytes / ringmain_metadata_limit_bytes > 0.7
+          or sum without (shard) (ringmain_partitions) / ringmain_replica_limit > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has {{ $value | humanizePercentage }} of the metadata or replicas that it may have.'
+          runbook: docs/monitoring.md#resources
       # Connections are refused when they use three quarters of the descriptors.
       - alert: RingmainDescriptorsRunningOut
         expr: ringmain_descriptors_open / ringmain_descriptors_limit > 0.7

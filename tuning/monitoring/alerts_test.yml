@@ -77,6 +77,12 @@ tests:
       - {series: 'ringmain_memory_used_bytes{job="bad",instance="n1",shard="0"}', values: '81+0x60'}
       - {series: 'ringmain_memory_limit_bytes{job="good",instance="n1",shard="0"}', values: '100+0x60'}
       - {series: 'ringmain_memory_limit_bytes{job="bad",instance="n1",shard="0"}', values: '100+0x60'}
+      - {series: 'ringmain_metadata_bytes{job="good",instance="n1"}', values: '69+0x60'}
+      - {series: 'ringmain_metadata_bytes{job="bad",instance="n1"}', values: '71+0x60'}
+      - {series: 'ringmain_metadata_limit_bytes{job="good",instance="n1"}', values: '100+0x60'}
+      - {series: 'ringmain_metadata_limit_bytes{job="bad",instance="n1"}', values: '100+0x60'}
+      - {series: 'ringmain_partitions{job="good",instance="n1",shard="0"}', values: '79+0x60'}
+      - {series: 'ringmain_replica_limit{job="good",instance="n1"}', values: '100+0x60'}
       - {series: 'ringmain_descriptors_open{job="good",instance="n1"}', values: '69+0x60'}
       - {series: 'ringmain_descriptors_open{job="bad",instance="n1"}', values: '73+0x60'}
       - {series: 'ringmain_descriptors_limit{job="good",instance="n1"}', values: '100+0x60'}
@@ -153,6 +159,7 @@ tests:
           - {labels: '{job="bad",alertname="RingmainSlowEventLoop"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainSlowFsync"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainMemoryRunningOut"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainTooManyTopics"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainDescriptorsRunningOut"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainTuningDrift"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainVoterOffline"}', value: 1}
