@@ -3,7 +3,8 @@
 #include "io/base/duration.h"
 #include "io/base/hash.h"
 
-enum { ID_SOURCE_HALF_LIFE_MS = 60000 };
+enum { ID_SOURCE_HALF_LIFE_MS = 60000, ID_SOURCE_FIRST_COUNT = 8 };
+enum { ID_SCOPE_ALL, ID_SCOPE_FIRST };
 
 static void id_sources_halve(struct id_sources *sources, int64_t now_ns)
 {
@@ -48,18 +49,37 @@ struct id_origin id_sources_find(struct id_sources *sources, struct client_name 
     return origin;
 }
 
-void id_sources_add(struct id_sources *sources, struct id_origin *origin, uint64_t id)
+void id_sources_add(struct id_sources *sources, struct id_origin *origin, uint64_t id, uint32_t weight)
 {
     for (int kind = 0; kind < ID_SOURCE_KINDS; kind++) {
         struct id_source *source = &sources->_slots[kind][origin->_keys[kind] % ID_SOURCE_SLOTS];
         if (source->count == 0) {
-            *source = (struct id_source){.key = origin->_keys[kind], .last_id = id, .count = 1};
+            *source = (struct id_source){.key = origin->_keys[kind], .last_id = id, .count = weight};
         } else if (source->key != origin->_keys[kind]) {
-            source->count--;
+            source->count -= (uint32_t)size_min(weight, source->count);
         } else {
-            source->count += source->last_id != id && source->count < UINT32_MAX;
+            source->count += source->last_id != id ? (uint32_t)size_min(weight, UINT32_MAX - source->count) : 0;
             source->last_id = id;
         }
     }
     id_sources_read(sources, origin);
+}
+
+enum id_flood id_sources_find_flood(struct id_sources *sources, struct client_name name, int64_t now_ns)
+{
+    if (id_sources_find(sources, name, ID_SCOPE_ALL, now_ns).client_count >= ID_SOURCE_FLOOD_MIN)
+        return ID_FLOOD_OF_CLIENT;
+    bool is_flood = id_sources_find(sources, name, ID_SCOPE_FIRST, now_ns).host_count >= ID_SOURCE_FLOOD_MIN;
+    return is_flood ? ID_FLOOD_OF_HOST : ID_FLOOD_NONE;
+}
+
+void id_sources_add_kept(struct id_sources *sources, struct client_name name, uint64_t id, uint32_t weight,
+                         int64_t now_ns)
+{
+    struct id_origin all = id_sources_find(sources, name, ID_SCOPE_ALL, now_ns);
+    if (all.client_count < ID_SOURCE_FIRST_COUNT) {
+        struct id_origin first = id_sources_find(sources, name, ID_SCOPE_FIRST, now_ns);
+        id_sources_add(sources, &first, id, (uint32_t)size_min(weight, ID_SOURCE_FIRST_COUNT));
+    }
+    id_sources_add(sources, &all, id, weight);
 }

@@ -36,7 +36,14 @@ struct id_origin {
 
 /* name has an address. Ids of different scopes, such as topics, are counted separately. */
 struct id_origin id_sources_find(struct id_sources *sources, struct client_name name, uint64_t scope, int64_t now_ns);
-/* Counts an id, and updates the origin. */
-void id_sources_add(struct id_sources *sources, struct id_origin *origin, uint64_t id);
+/* Counts an id `weight` times, and updates the origin. */
+void id_sources_add(struct id_sources *sources, struct id_origin *origin, uint64_t id, uint32_t weight);
+
+/* For ids that cannot be forgotten, so that a flood with changing client ids and connections must be refused too. A
+ * host counts only the first ids of each client, so that one client cannot stop the others of its host. */
+enum id_flood { ID_FLOOD_NONE, ID_FLOOD_OF_CLIENT, ID_FLOOD_OF_HOST };
+enum id_flood id_sources_find_flood(struct id_sources *sources, struct client_name name, int64_t now_ns);
+void id_sources_add_kept(struct id_sources *sources, struct client_name name, uint64_t id, uint32_t weight,
+                         int64_t now_ns);
 
 #endif

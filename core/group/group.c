@@ -33,18 +33,22 @@ struct slice group_copy(struct arena *arena, struct slice from)
     return copy == NULL ? SLICE_LITERAL("") : slice_of(copy, from.length);
 }
 
+static bool group_admit(struct group_machine *machine, bool has_room)
+{
+    bool may = has_room && !machine->refuses_growth;
+    machine->refused_count += !may;
+    machine->has_grown |= may;
+    return may;
+}
+
 bool group_may_grow(struct group_machine *machine)
 {
-    bool may = machine_may_grow(machine->mem);
-    machine->refused_count += !may;
-    return may;
+    return group_admit(machine, machine_may_grow(machine->mem));
 }
 
 bool group_may_add(struct group_machine *machine)
 {
-    bool may = machine_may_add_id(machine->mem);
-    machine->refused_count += !may;
-    return may;
+    return group_admit(machine, machine_may_add_id(machine->mem));
 }
 
 bool group_slots_take(struct group_machine *machine, uint32_t count)

@@ -133,6 +133,8 @@ struct group_machine {
     int64_t offset_count;
     int64_t append_count;  /* on their way to the log */
     int64_t refused_count; /* out: calls and offsets for which there was no room */
+    bool has_grown;        /* out: something was given room since the caller has cleared this */
+    bool refuses_growth;   /* in: there is no room for the present call, whatever memory is left */
     bool resigned;
 };
 

@@ -80,20 +80,37 @@ struct machine_marker {
  * member, an offset of another partition, a transactional id) only while its memory is at most half full, and what
  * comes and goes (offsets and partitions of a transaction) a little longer; what replaces something may always. The
  * other half is for what is on its way to the log and has to be applied then, and for monitoring. */
+static inline size_t machine_used_bytes(const struct mem *mem)
+{
+    return mem->used - mem->monitoring;
+}
+
 static inline bool machine_may_grow(const struct mem *mem)
 {
-    return mem->used - mem->monitoring <= mem->limit / 2;
+    return machine_used_bytes(mem) <= mem->limit / 2;
 }
 
 /* A new group or transactional id is refused a little earlier, so that existing groups can still take new members. */
 static inline bool machine_may_add_id(const struct mem *mem)
 {
-    return mem->used - mem->monitoring <= mem->limit / 2 - mem->limit / 32;
+    return machine_used_bytes(mem) <= mem->limit / 2 - mem->limit / 32;
+}
+
+/* A client that has recently added much is refused earlier still, so that others can go on: first its new ids, and
+ * then the growth of its groups. */
+static inline size_t machine_flood_id_bytes(const struct mem *mem)
+{
+    return mem->limit / 2 - mem->limit / 16;
+}
+
+static inline size_t machine_flood_growth_bytes(const struct mem *mem)
+{
+    return machine_flood_id_bytes(mem) + mem->limit / 64;
 }
 
 static inline bool machine_may_borrow(const struct mem *mem)
 {
-    return mem->used - mem->monitoring <= mem->limit / 8 * 5;
+    return machine_used_bytes(mem) <= mem->limit / 8 * 5;
 }
 
 /* ---- deadlines: a heap of what is to happen when, on a clock that the caller gives ------------------------------- */

@@ -206,7 +206,7 @@ int16_t producer_budget_admit(struct partition *partition, struct partition_appe
         producer_remove(&partition->producers, entry);
         return error;
     }
-    id_sources_add(&budget->sources, &origin, (uint64_t)entry->id);
+    id_sources_add(&budget->sources, &origin, (uint64_t)entry->id, 1);
     entry->crowd = (uint8_t)(producer_crowd_bits(partition->producers.entries.count) +
                              producer_crowd_bits(origin.host_count) + producer_crowd_bits(origin.client_count));
     size_t before = producer_state_count(&partition->producers);

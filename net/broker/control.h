@@ -37,7 +37,7 @@ struct control {
     struct metadata *metadata;
     struct groups *groups;
     struct txns *txns;
-    struct id_sources transactional_id_sources;
+    struct id_sources transactional_id_sources, group_sources, group_growth_sources;
     struct shares *shares;               /* the share coordinator */
     struct share_service *share_service; /* owns it; net/broker/share/service.h */
     struct metadata_publisher publisher;

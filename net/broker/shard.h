@@ -47,7 +47,7 @@ struct shard {
     struct fetch_session_cache fetch_sessions; /* data shards; made by the first fetch that wants a session */
     struct io_timer fetch_session_timer;       /* runs while there are sessions */
     struct watch_sets watch_sets;              /* data shards: of fetching connections and share sessions */
-    struct budget_account kept_watch_bytes; /* data shards */
+    struct budget_account kept_watch_bytes, waiting_fetch_bytes; /* data shards */
     struct fetch_holds fetch_holds;            /* data shards */
     uint64_t fetch_count;                      /* data shards: numbers their Fetch requests */
     struct producer_ids producer_ids;          /* data shards */
@@ -79,6 +79,7 @@ struct broker {
     struct request_hooks hooks; /* the authorizer and the quota; none by default */
     struct node_limits limits;  /* the data shards change these at any time */
     struct budget kept_watch_bytes; /* what consumers' connections keep between fetches (fetch_watches.c) */
+    struct budget waiting_fetch_bytes; /* of consumers' fetches of many partitions (fetch_rounds.c) */
     _Atomic bool registry_checks_produce; /* to _schemas; the control shard changes it (net/broker/registry.h) */
     /* The control shard increments this when a schema is deleted, which invalidates all schema_verdicts. */
     _Atomic(uint32_t) schema_generation;

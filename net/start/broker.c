@@ -433,6 +433,7 @@ static enum err open_data_shard(struct boot *boot, struct io *io, int i)
     metrics_init(&shard->metrics, io_mem(shard->io));
     watch_sets_init(&shard->watch_sets, shard->io);
     budget_account_open(&shard->kept_watch_bytes, &broker->kept_watch_bytes, 0);
+    budget_account_open(&shard->waiting_fetch_bytes, &broker->waiting_fetch_bytes, 0);
     fetch_holds_init(&shard->fetch_holds, shard->io);
     struct shard_data_options data = {.dirs = broker->dirs,
                                       .config = boot->config,
@@ -637,8 +638,9 @@ enum err broker_boot(const struct broker_options *options, struct broker **out, 
     broker->data_shards = options->count - 1;
     node_limits_init(&broker->limits, broker->data_shards, dirty_total(options->dirty_room),
                      options->config->max_incremental_fetch_session_cache_slots);
-    /* An eighth of the node's memory, of which the control shard may use half (mem_join_node). */
+    /* Each is an eighth of the node's memory, of which the control shard may use half (mem_join_node). */
     budget_init(&broker->kept_watch_bytes, (int64_t)mem->limit / 4, broker->data_shards);
+    budget_init(&broker->waiting_fetch_bytes, (int64_t)mem->limit / 4, broker->data_shards);
     broker->node_id = options->config->node;
     uint64_t high = io_random(io);
     broker->incarnation = uuid_from_random(high, io_random(io));

@@ -1,10 +1,13 @@
 #include "net/broker/share/partition.h"
 
+#include "core/clients/client_name.h"
 #include "core/wire/error.h"
 #include "core/wire/text.h"
 #include "io/base/array.h"
 #include "io/base/duration.h"
 #include "io/reactor/diag.h"
+
+#include <stdio.h>
 
 #define SHARE_PARTITION_OF(link) CONTAINER_OF(link, struct share_partition, _link)
 
@@ -131,6 +134,18 @@ static bool share_follow_epoch(struct share_partition *partition, const struct p
     return true;
 }
 
+/* The client's error cannot say it, because the Java consumer throws an exception for codes that it does not expect. */
+static void share_log_no_room(const struct share_shard *shard, const struct share_key *key)
+{
+    struct io *io = shard->shard->io;
+    char group[128], action[192];
+    snprintf(action, sizeof action, "refused a partition of share group %s",
+             text_quotable(key->group_id, group, sizeof group));
+    struct client_limit limit = {"memory for share partitions", "ringmain.memory.bytes", (int64_t)io_mem(io)->limit / 2,
+                                 action};
+    client_limit_log(io, &limit, (struct client_name){0});
+}
+
 struct share_partition *share_partition_get(struct share_shard *shard, const struct share_key *key,
                                             uint64_t known_serial, int16_t *error)
 {
@@ -147,6 +162,7 @@ struct share_partition *share_partition_get(struct share_shard *shard, const str
     if (partition == NULL && (partition = share_new(shard, key, log->leader_epoch)) != NULL)
         share_load(partition, BATCHES_AT_FIRST);
     if (partition == NULL) {
+        share_log_no_room(shard, key);
         *error = KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
         return NULL;
     }

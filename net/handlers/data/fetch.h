@@ -79,6 +79,7 @@ struct fetch {
     struct io_timer timer;
     int64_t deadline_ns;
     int64_t wait_ns; /* when the last wait began */
+    int64_t waiting_bytes; /* what the present wait counts against the broker's waiting_fetch_bytes */
     bool timed_out, has_read;
 };
 

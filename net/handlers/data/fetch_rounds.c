@@ -2,9 +2,13 @@
 #include "core/wire/error.h"
 #include "io/base/duration.h"
 #include "net/broker/endpoints.h"
+#include "net/conn/request_client.h"
+#include "net/conn/request_hooks.h"
 #include "net/handlers/data/fetch.h"
 
 #include <stdlib.h>
+
+enum { FETCH_WIDE_BYTES = 32 << 10, FETCH_PAUSE_MAX_MS = 500 };
 
 static void fetch_wait(struct fetch *fetch, int64_t missing_bytes);
 
@@ -183,6 +187,39 @@ void fetch_round_read_done(struct fetch *fetch)
 
 /* ---- waiting ----------------------------------------------------------------------------------------------------- */
 
+/* A consumer's fetch of many partitions holds far more memory than its request has bytes. */
+static bool fetch_take_room(struct fetch *fetch)
+{
+    struct request *request = fetch->request;
+    if (LIKELY(request->arena.total < FETCH_WIDE_BYTES) || fetch->replica_id >= 0)
+        return true;
+    int64_t bytes = (int64_t)(request->arena.total + watch_set_bytes(fetch->watches));
+    bool has_room = budget_take(&request->shard->waiting_fetch_bytes, bytes);
+    fetch->waiting_bytes = has_room ? bytes : 0;
+    return has_room;
+}
+
+static void fetch_return_room(struct fetch *fetch)
+{
+    if (UNLIKELY(fetch->waiting_bytes > 0))
+        budget_give(&fetch->request->shard->waiting_fetch_bytes, fetch->waiting_bytes);
+    fetch->waiting_bytes = 0;
+}
+
+/* The connection waits in place of the fetch, so that its consumer does not ask again at once. */
+static void fetch_skip_wait(struct fetch *fetch)
+{
+    struct request *request = fetch->request;
+    int64_t left_ms = (fetch->deadline_ns - io_now_ns(request->io)) / NS_PER_MS;
+    struct client_limit limit = {"memory of waiting fetches", "ringmain.memory.bytes",
+                                 budget_total(&request->shard->broker->waiting_fetch_bytes),
+                                 "responded without waiting"};
+    client_limit_log(request->io, &limit, request_client_name(request));
+    if (fetch->total_bytes == 0 && left_ms > 0)
+        request_mute(request, left_ms < FETCH_PAUSE_MAX_MS ? (int32_t)left_ms : FETCH_PAUSE_MAX_MS);
+    fetch_answer(fetch);
+}
+
 static void fetch_wait_done(struct watch_wait *wait)
 {
     struct fetch *fetch = CONTAINER_OF(wait, struct fetch, wait);
@@ -190,6 +227,7 @@ static void fetch_wait_done(struct watch_wait *wait)
     metrics_subtract(metrics, METRIC_FETCH_WAITING, 1);
     metrics_time(metrics, METRIC_TIME_FETCH_WAIT, io_now_ns(fetch->request->io) - fetch->wait_ns);
     io_timer_stop(fetch->request->io, &fetch->timer);
+    fetch_return_room(fetch);
     fetch_round_begin(fetch);
 }
 
@@ -232,9 +270,14 @@ static void fetch_relist_stale_watches(struct fetch *fetch)
 static void fetch_wait(struct fetch *fetch, int64_t missing_bytes)
 {
     struct request *request = fetch->request;
+    if (!fetch_take_room(fetch)) {
+        fetch_skip_wait(fetch);
+        return;
+    }
     fetch_watches_note_wait(fetch);
     fetch->timer.fire = fetch_timed_out;
     if (io_timer_start(request->io, &fetch->timer, fetch->deadline_ns) != ERR_OK) {
+        fetch_return_room(fetch);
         fetch_answer(fetch);
         return;
     }

@@ -88,7 +88,7 @@ void handle_consumer_group_heartbeat(struct request *request)
     state->exchange.make_viewer = authorize_is_on(request) ? consumer_viewer_make : NULL;
     int16_t error = consumer_heartbeat_admit(request, &state->exchange);
     if (error == KAFKA_ERROR_NONE)
-        error = group_request_enter(request, state->exchange.request.group_id, &machine);
+        error = group_request_enter(&state->base, state->exchange.request.group_id, &machine);
     if (error != KAFKA_ERROR_NONE) {
         consumer_heartbeat_respond(state, error);
         return;

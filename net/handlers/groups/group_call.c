@@ -44,11 +44,61 @@ int16_t group_request_enter_typed(const struct request *request, enum group_type
                                 : groups_enter(request_groups(request), group_id, machine);
 }
 
-int16_t group_request_enter(struct request *request, struct slice group_id, struct group_machine **machine)
+/* ---- clients that add much --------------------------------------------------------------------------------------- */
+
+static size_t group_request_flood_bytes(const struct group_request *group_request, const struct mem *mem)
 {
-    int16_t error = groups_enter(request_groups(request), group_id, machine);
-    request->created_count = error == KAFKA_ERROR_NONE && !group_exists(*machine, group_id);
-    return error;
+    return group_request->is_new_group ? machine_flood_id_bytes(mem) : machine_flood_growth_bytes(mem);
+}
+
+/* Growth counts for each group, so that it never keeps the client's host out of other groups. */
+static struct id_origin group_request_find_growth(const struct request *request, struct slice group_id)
+{
+    return id_sources_find(&request->shard->control->group_growth_sources, request_client_name(request),
+                           hash_bytes(group_id.data, group_id.length, 0), io_now_ns(request->io));
+}
+
+static bool group_request_is_flood(const struct group_request *group_request, struct slice group_id)
+{
+    const struct request *request = group_request->request;
+    if (!group_request->is_new_group)
+        return group_request_find_growth(request, group_id).host_count >= ID_SOURCE_FLOOD_MIN;
+    return id_sources_find_flood(&request->shard->control->group_sources, request_client_name(request),
+                                 io_now_ns(request->io)) != ID_FLOOD_NONE;
+}
+
+/* Each KiB counts like an id. It includes the records that are not yet written. */
+static void group_request_count_growth(const struct group_request *group_request, const struct mem *mem,
+                                       struct slice group_id)
+{
+    const struct request *request = group_request->request;
+    struct control *control = request->shard->control;
+    size_t bytes = size_max(machine_used_bytes(mem), group_request->used_bytes) - group_request->used_bytes;
+    uint32_t weight = (uint32_t)(bytes / 1024 + 1);
+    uint64_t id = group_request->call.random[0];
+    if (group_request->is_new_group) {
+        id_sources_add_kept(&control->group_sources, request_client_name(request), id, weight, io_now_ns(request->io));
+        return;
+    }
+    struct id_origin origin = group_request_find_growth(request, group_id);
+    id_sources_add(&control->group_growth_sources, &origin, id, weight);
+}
+
+/* ---- entering and leaving ---------------------------------------------------------------------------------------- */
+
+int16_t group_request_enter(struct group_request *group_request, struct slice group_id, struct group_machine **machine)
+{
+    int16_t error = groups_enter(request_groups(group_request->request), group_id, machine);
+    if (error != KAFKA_ERROR_NONE)
+        return error;
+    const struct mem *mem = (*machine)->mem;
+    group_request->is_new_group = !group_exists(*machine, group_id);
+    group_request->request->created_count = group_request->is_new_group;
+    group_request->used_bytes = machine_used_bytes(mem);
+    (*machine)->has_grown = false;
+    (*machine)->refuses_growth = group_request->used_bytes > group_request_flood_bytes(group_request, mem) &&
+                                 group_request_is_flood(group_request, group_id);
+    return KAFKA_ERROR_NONE;
 }
 
 static struct client_limit group_size_limit(const struct request *request, const struct group_machine *machine,
@@ -74,15 +124,23 @@ static struct client_limit group_size_limit(const struct request *request, const
 void group_request_leave(const struct group_request *group_request, struct group_machine *machine,
                          struct slice group_id)
 {
-    const struct request *request = group_request->request;
+    struct request *request = group_request->request;
     if (machine->refused_count > 0) {
+        request->created_count = 1;
         struct client_limit limit = {"memory for more groups, members and offsets", "ringmain.memory.bytes",
                                      (int64_t)machine->mem->limit / 2, "refused the request"};
+        if (machine->refuses_growth) {
+            limit.what = "memory for more groups, members and offsets of one client";
+            limit.value = (int64_t)group_request_flood_bytes(group_request, machine->mem);
+        }
         client_limit_log(request->shard->io, &limit, request_client_name(request));
         machine->refused_count = 0;
     } else if (group_request->call.error == KAFKA_ERROR_GROUP_MAX_SIZE_REACHED) {
         struct client_limit limit = group_size_limit(request, machine, group_id);
         client_limit_log(request->shard->io, &limit, request_client_name(request));
     }
+    if (machine->has_grown && group_request->used_bytes > 0)
+        group_request_count_growth(group_request, machine->mem, group_id);
+    machine->refuses_growth = false;
     groups_leave(machine);
 }

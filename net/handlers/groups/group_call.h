@@ -16,6 +16,8 @@
 struct group_request {
     struct group_call call;
     struct request *request;
+    size_t used_bytes; /* of the machine's memory at group_request_enter; 0 after groups_enter */
+    bool is_new_group;
     char host[IO_ADDRESS_TEXT_SIZE + 1]; /* "/127.0.0.1", as Kafka writes it down */
 };
 
@@ -32,9 +34,11 @@ bool group_request_refuse(struct request *request) MUST_CHECK; /* false */
 /* groups_enter for an API of one type of group: also UNSUPPORTED_VERSION if that type is off, and INVALID_GROUP_ID. */
 int16_t group_request_enter_typed(const struct request *request, enum group_type type, struct slice group_id,
                                   struct group_machine **machine) MUST_CHECK;
-/* groups_enter, which counts a group that does not exist as one that the client creates. */
-int16_t group_request_enter(struct request *request, struct slice group_id, struct group_machine **machine) MUST_CHECK;
-/* groups_leave, which first logs the limit at which the call was refused, if any, with the client's name. */
+/* groups_enter, which counts a group that does not exist as one that the client creates, and leaves no room for a
+ * client that has recently added much while little is left (docs/decisions/budgets.md). */
+int16_t group_request_enter(struct group_request *group_request, struct slice group_id,
+                            struct group_machine **machine) MUST_CHECK;
+/* groups_leave, which first counts what the client has added, or logs the limit at which it was refused. */
 void group_request_leave(const struct group_request *group_request, struct group_machine *machine,
                          struct slice group_id);
 static inline struct group_request *group_request_of(struct group_call *call)

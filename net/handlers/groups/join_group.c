@@ -30,7 +30,7 @@ void handle_join_group(struct request *request)
         return;
     if (request->header.version < FIRST_WITH_REBALANCE_TIMEOUT)
         state->asked.rebalance_timeout_ms = state->asked.session_timeout_ms;
-    int16_t error = group_request_enter(request, state->asked.group_id, &machine);
+    int16_t error = group_request_enter(&state->base, state->asked.group_id, &machine);
     if (error != KAFKA_ERROR_NONE) {
         struct join_group_response response;
         WIRE_DEFAULTS(join_group_response_schema, &response);

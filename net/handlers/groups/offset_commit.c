@@ -177,7 +177,7 @@ void handle_offset_commit(struct request *request)
         finish(state, KAFKA_ERROR_NONE);
         return;
     }
-    int16_t error = group_request_enter(request, state->asked.group_id, &machine);
+    int16_t error = group_request_enter(&state->base, state->asked.group_id, &machine);
     if (error != KAFKA_ERROR_NONE) {
         finish(state, error);
         return;

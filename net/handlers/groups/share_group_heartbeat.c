@@ -55,7 +55,7 @@ void handle_share_group_heartbeat(struct request *request)
         return;
     int16_t error = share_heartbeat_admit(request, &state->asked, &message);
     if (error == KAFKA_ERROR_NONE)
-        error = group_request_enter(request, state->asked.group_id, &machine);
+        error = group_request_enter(&state->base, state->asked.group_id, &machine);
     if (error != KAFKA_ERROR_NONE) {
         share_heartbeat_fail(request, error, slice_from_string(message));
         return;

@@ -183,7 +183,7 @@ void handle_streams_group_heartbeat(struct request *request)
         return;
     int16_t error = streams_heartbeat_admit(request, &state->asked, &message);
     if (error == KAFKA_ERROR_NONE)
-        error = group_request_enter(request, state->asked.group_id, &machine);
+        error = group_request_enter(&state->base, state->asked.group_id, &machine);
     if (error != KAFKA_ERROR_NONE) {
         streams_heartbeat_fail(request, error, slice_from_string(message));
         return;

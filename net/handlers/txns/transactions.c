@@ -53,26 +53,20 @@ static void init_answered(struct txn_call *call)
  * last eighth to the others. If it also changes its client id and connection, its whole host has to wait. */
 static int16_t init_admit_new_id(const struct init *init, const struct txn_machine *machine)
 {
-    /* A host counts only the first ids of each client, so that one client cannot stop it. */
-    enum { ALL_IDS, FIRST_IDS, FIRST_COUNT = 8 };
     const struct request *request = init->base.request;
     struct id_sources *sources = &request->shard->control->transactional_id_sources;
     struct client_name name = request_client_name(request);
-    struct id_origin origin = id_sources_find(sources, name, ALL_IDS, io_now_ns(request->io));
-    struct id_origin host = id_sources_find(sources, name, FIRST_IDS, io_now_ns(request->io));
-    size_t used = machine->mem->used - machine->mem->monitoring, allowed = machine->mem->limit / 2 / 8 * 7;
-    bool is_one_client = origin.client_count >= ID_SOURCE_FLOOD_MIN;
-    if (used <= allowed || (!is_one_client && host.host_count < ID_SOURCE_FLOOD_MIN)) {
+    size_t allowed = machine_flood_id_bytes(machine->mem);
+    enum id_flood flood = id_sources_find_flood(sources, name, io_now_ns(request->io));
+    if (flood == ID_FLOOD_NONE || machine_used_bytes(machine->mem) <= allowed) {
         uint64_t id = hash_bytes(init->asked.transactional_id.data, init->asked.transactional_id.length, 0);
-        if (origin.client_count < FIRST_COUNT)
-            id_sources_add(sources, &host, id);
-        id_sources_add(sources, &origin, id);
+        id_sources_add_kept(sources, name, id, 1, io_now_ns(request->io));
         return KAFKA_ERROR_NONE;
     }
     struct client_limit limit = {"memory for the new transactional ids of one client", "ringmain.memory.bytes",
                                  (int64_t)allowed, "refused the transactional id"};
     client_limit_log(request->io, &limit, name);
-    return is_one_client ? KAFKA_ERROR_THROTTLING_QUOTA_EXCEEDED : KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
+    return flood == ID_FLOOD_OF_CLIENT ? KAFKA_ERROR_THROTTLING_QUOTA_EXCEEDED : KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
 }
 
 static void init_go(struct txns_wait *wait, bool has_ids)

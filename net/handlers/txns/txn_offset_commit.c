@@ -59,7 +59,7 @@ static void answered(struct group_call *call)
 static void commit(struct txn_offset_commit *state)
 {
     struct group_machine *machine;
-    int16_t error = group_request_enter(state->base.request, state->asked.group_id, &machine);
+    int16_t error = group_request_enter(&state->base, state->asked.group_id, &machine);
     if (error != KAFKA_ERROR_NONE) {
         finish(state, error);
         return;

@@ -2,7 +2,7 @@
  * Method: a simulated broker with little memory is filled until it refuses (docs/decisions/budgets.md). */
 #include "core/meta/acl.h"
 #include "net/http/scrape.h"
-#include "tests/support/handler_test.h"
+#include "tests/support/share_test.h"
 
 #include <stdio.h>
 
@@ -156,9 +156,10 @@ static int16_t add_user(struct slice name)
     return response.results.items[0].error_code;
 }
 
-static int16_t commit(struct slice group, const struct topic *topic)
+static int16_t commit_at(struct slice group, const struct topic *topic, int32_t index, struct slice metadata)
 {
-    struct offset_commit_request_offset_commit_request_partition item = {.committed_leader_epoch = -1};
+    struct offset_commit_request_offset_commit_request_partition item = {
+        .partition_index = index, .committed_leader_epoch = -1, .committed_metadata = metadata};
     struct offset_commit_request_offset_commit_request_topic of = {
         .name = topic->name, .topic_id = topic->id, .partitions = {&item, 1}};
     struct offset_commit_request request;
@@ -169,6 +170,11 @@ static int16_t commit(struct slice group, const struct topic *topic)
     request.topics.count = 1;
     handler_ask(API_OFFSET_COMMIT, &request, &response);
     return response.topics.items[0].partitions.items[0].error_code;
+}
+
+static int16_t commit(struct slice group, const struct topic *topic)
+{
+    return commit_at(group, topic, 0, SLICE_NULL);
 }
 
 static int16_t join(const char *group, const char *member)
@@ -223,6 +229,7 @@ static void topics_are_refused_before_they_cannot_be_loaded(void **state)
     limit_line[0] = '\0';
     handler_ask(API_METADATA, &(struct metadata_request){.topics = {&wanted, 1}, .allow_auto_topic_creation = true},
                 &response);
+    assert_int_equal(response.topics.items[0].error_code, KAFKA_ERROR_POLICY_VIOLATION);
     assert_limit_is_logged("topics and partitions", "ringmain.metadata.max.bytes");
     restart();
     assert_int_equal(list_topics(), count + 1);
@@ -347,6 +354,11 @@ static void abandoned_groups_take_neither_the_metrics_nor_the_members_of_others(
         assert_int_equal(commit(name_of("g", i, LONG_NAME_BYTES), &orders), KAFKA_ERROR_NONE);
     struct scrape_text *held = scrape_once(); /* by a slow reader */
     int count = fill_with_groups(100, &orders);
+    assert_limit_is_logged("memory for more groups, members and offsets of one client", "ringmain.memory.bytes");
+    for (int i = 0; i < 100 && strstr(limit_line, "of one client") != NULL; i++) { /* a slow flood is not refused */
+        client_pause(&handler.client, 120000);
+        count = fill_with_groups(count, &orders);
+    }
     assert_limit_is_logged("memory for more groups, members and offsets", "ringmain.memory.bytes");
     scrape_text_release(held);
     assert_in_range(fill_with_groups(count, &orders), count, count + 2); /* the text has not kept any group out */
@@ -367,6 +379,39 @@ static void abandoned_groups_take_neither_the_metrics_nor_the_members_of_others(
     assert_true(says(text, "omitted{kind=\"topics\"} 2\n") && !says(text, "readers"));
     scrape_text_release(text);
     scrape_close(scrape);
+}
+
+/* A consumer that is not a member may commit for any partition of a group without members. */
+static int fill_with_offsets(const char *group, const struct topic *topic)
+{
+    int count = 0;
+    while (commit_at(slice_from_string(group), topic, count, name_of("m", 0, 4000)) == KAFKA_ERROR_NONE)
+        count++;
+    return count;
+}
+
+static void connect_as(const char *client_id)
+{
+    client_close(&handler.client);
+    handler_connect();
+    handler.client._blocking.client_id = slice_from_string(client_id);
+}
+
+/* All clients have the same address. */
+static void floods_of_groups_and_offsets_leave_room_for_other_clients(void **state)
+{
+    struct topic orders = handler_topic("orders", 300, NULL);
+    start_group("readers", &orders);
+    connect_as("leaky");
+    assert_true(fill_with_groups(0, &orders) > 100);
+    assert_non_null(strstr(limit_line, "of one client\" setting=ringmain.memory.bytes value=7340032"));
+    connect_as("greedy");
+    assert_in_range(fill_with_offsets("large", &orders), 20, 200);
+    assert_int_equal(commit_at(SLICE_LITERAL("large"), &orders, 0, name_of("n", 0, 4000)), KAFKA_ERROR_NONE);
+    connect_as("billing");
+    assert_int_equal(commit(SLICE_LITERAL("new"), &orders), KAFKA_ERROR_NONE);
+    assert_int_equal(join("newer", "first"), KAFKA_ERROR_NONE);
+    assert_int_equal(join("readers", "first"), KAFKA_ERROR_NONE);
 }
 
 static void a_scrape_omits_idle_topics_first(void **state)
@@ -405,6 +450,58 @@ static void a_fetch_session_cannot_grow_without_end(void **state)
     assert_int_equal(response.error_code, KAFKA_ERROR_FETCH_SESSION_ID_NOT_FOUND);
     assert_limit_is_logged("partitions in the fetch sessions of one shard", "ringmain.memory.bytes");
     assert_int_equal(handler_fetch(&orders, 0, 0, 0)->error_code, KAFKA_ERROR_NONE);
+}
+
+static void waiting_fetches_of_many_partitions_leave_memory_for_others(void **state)
+{
+    enum { WIDTH = 1500, CONSUMER_COUNT = 50, FIRST_CONNECTION = 100 };
+    struct fetch_request request;
+    struct fetch_response response;
+    struct topic orders = handler_topic("orders", 1, NULL), wide = handler_topic("wide", WIDTH, NULL);
+    handler_fetch_request(&wide, 0, 0, 50000, &request);
+    struct fetch_request_fetch_topic *of = request.topics.items;
+    const struct fetch_request_fetch_partition first = of->partitions.items[0];
+    of->partitions.items = ARENA_ARRAY(&handler.arena, struct fetch_request_fetch_partition, WIDTH);
+    for (of->partitions.count = 0; of->partitions.count < WIDTH; of->partitions.count++) {
+        of->partitions.items[of->partitions.count] = first;
+        of->partitions.items[of->partitions.count].partition = of->partitions.count;
+    }
+    for (int32_t id = FIRST_CONNECTION; id < FIRST_CONNECTION + CONSUMER_COUNT; id++) {
+        assert_int_equal(client_know(&handler.client, id, SLICE_LITERAL("10.0.0.1"), 9092), ERR_OK);
+        assert_int_equal(client_send(&handler.client, id, API_FETCH, &request), ERR_OK);
+        client_pause(&handler.client, 10);
+    }
+    assert_limit_is_logged("memory of waiting fetches", "ringmain.memory.bytes");
+    assert_true(mem_available(io_mem(handler.host.broker->shards[0].io)) > MEMORY_BYTES / 8);
+
+    int64_t began_ns = sim_now_ns(handler.host.sim);
+    for (int i = 0; i < 3; i++)
+        handler_ask(API_FETCH, &request, &response);
+    assert_in_range((sim_now_ns(handler.host.sim) - began_ns) / 1000000, 1000, 1200);
+    assert_int_equal(handler_produce(&orders, 0, handler_text("a"), -1)->error_code, KAFKA_ERROR_NONE);
+    assert_int_equal(handler_produce(&wide, 7, handler_text("a"), -1)->error_code, KAFKA_ERROR_NONE);
+    for (int32_t id = FIRST_CONNECTION; id < FIRST_CONNECTION + CONSUMER_COUNT; id++)
+        assert_int_equal(client_receive(&handler.client, id, &response, &handler.arena), ERR_OK);
+    assert_int_equal(handler.host.broker->shards[0].waiting_fetch_bytes.used, 0);
+    assert_int_equal(handler.host.broker->shards[1].waiting_fetch_bytes.used, 0);
+}
+
+static void a_share_partition_without_room_is_logged(void **state)
+{
+    struct topic orders = handler_topic("orders", 2, NULL);
+    struct share_test_member member;
+    share_test_initialize(&orders, 0, 1, 0);
+    share_test_initialize(&orders, 1, 1, 0);
+    share_test_join(&member, "m", &orders, 2);
+    struct mem *mem = io_mem(handler.host.broker->shards[1].io); /* the session is on the other shard */
+    mem->limit /= 4;
+    void *ballast = mem_alloc(mem, mem->limit / 2);
+    assert_non_null(ballast);
+    const char *result = share_test_fetch(&member);
+    mem_free(mem, ballast, mem->limit / 2);
+    mem->limit *= 4;
+    assert_non_null(strstr(result, "UNKNOWN_SERVER_ERROR"));
+    assert_non_null(strstr(limit_line, "refused a partition of share group g"));
 }
 
 static void produce_batches(const struct topic *topic, int count)
@@ -446,6 +543,9 @@ int main(void)
         cmocka_unit_test_prestate_setup_teardown(a_long_log_of_additions_and_removals_loads, set_up, handler_close,
                                                  no_snapshots),
         BUDGET_TEST(abandoned_groups_take_neither_the_metrics_nor_the_members_of_others),
+        BUDGET_TEST(floods_of_groups_and_offsets_leave_room_for_other_clients),
+        BUDGET_TEST(waiting_fetches_of_many_partitions_leave_memory_for_others),
+        BUDGET_TEST(a_share_partition_without_room_is_logged),
         BUDGET_TEST(a_scrape_omits_idle_topics_first),
         BUDGET_TEST(a_fetch_session_cannot_grow_without_end),
         BUDGET_TEST(tiny_segments_stop_multiplying_while_memory_is_short),
