@@ -1,6 +1,7 @@
 #include "core/config/cordons.h"
 #include "core/config/tiered.h"
 #include "core/controller/guards.h"
+#include "core/controller/undelete.h"
 #include "core/controller/internal.h"
 #include "core/meta/group_config.h"
 #include "io/base/prefix.h"
@@ -105,7 +106,8 @@ static const struct config_key *key_of(const struct alter *alter, struct slice n
 /* AlterConfigs removes the settings that it does not name. A tool that does not know these must not switch them off. */
 static bool is_guard(const struct config_setting *setting)
 {
-    return strcmp(setting->name, PROTECTION_KEY) == 0 || string_starts_with(setting->name, POLICY_KEY_PREFIX);
+    return strcmp(setting->name, PROTECTION_KEY) == 0 || strcmp(setting->name, UNDELETE_KEY) == 0 ||
+           string_starts_with(setting->name, POLICY_KEY_PREFIX);
 }
 
 static struct verdict begin_set(struct alter *alter, int changes, bool keep)
@@ -424,22 +426,29 @@ static enum err add_record(const struct alter *alter, const char *name, const ch
 }
 
 /* LogConfig.validateTurningOffRemoteStorageWithDelete: the records in remote storage are given up only explicitly. */
-static struct verdict check_remote_storage(const struct alter *alter)
+static struct verdict check_remote_storage(const struct controller *controller, const struct image_topic *topic,
+                                           const struct config_settings *settings)
 {
-    struct topic_config before;
-    config_resolve_topic(alter->controller->image->config, alter->before, alter->before_count, &before);
-    if (alter->type != CONFIG_RESOURCE_TOPIC || !before.remote_storage_enable)
-        return GOOD;
-    struct topic_config after;
-    config_resolve_topic(alter->controller->image->config, alter->after, alter->after_count, &after);
-    return after.remote_storage_enable || after.remote_log_delete_on_disable
+    struct topic_config before, after;
+    config_resolve_topic(controller->image->config, topic->overrides, topic->override_count, &before);
+    config_resolve_topic(controller->image->config, settings->items, settings->count, &after);
+    return !before.remote_storage_enable || after.remote_storage_enable || after.remote_log_delete_on_disable
                ? GOOD
-               : refuse(alter->controller->arena, KAFKA_ERROR_INVALID_CONFIG,
+               : refuse(controller->arena, KAFKA_ERROR_INVALID_CONFIG,
                         "It is invalid to disable remote storage without deleting remote data. If you want to keep the "
                         "remote data and turn to read only, please set "
                         "`remote.storage.enable=true,remote.log.copy.disable=true`. If you want to disable remote "
                         "storage and delete all remote data, please set "
                         "`remote.storage.enable=false,remote.log.delete.on.disable=true`.");
+}
+
+struct verdict check_topic_transition(const struct controller *controller, const struct image_topic *topic,
+                                      const struct config_settings *after)
+{
+    struct verdict verdict = protection_check_settings(controller, topic, after);
+    if (!is_bad(verdict))
+        verdict = policy_check_settings(controller, topic, after);
+    return is_bad(verdict) ? verdict : check_remote_storage(controller, topic, after);
 }
 
 /* A setting that another version has committed and that is not valid here, such as message.format.version from Kafka 3,
@@ -463,9 +472,7 @@ static struct verdict check_topic_change(const struct alter *alter)
     struct verdict verdict = check_topic_settings(arena, image->config, checked, count);
     const struct image_topic *topic = image_topic_by_name(image, alter->name);
     const struct config_settings after = {.items = checked, .count = count};
-    if (!is_bad(verdict))
-        verdict = protection_check_settings(alter->controller, topic, &after);
-    return is_bad(verdict) ? verdict : policy_check_settings(alter->controller, topic, &after);
+    return is_bad(verdict) ? verdict : check_topic_transition(alter->controller, topic, &after);
 }
 
 static struct verdict check_broker_change(const struct alter *alter)
@@ -486,13 +493,23 @@ static struct verdict check_group_settings(const struct alter *alter)
                : refuse(alter->controller->arena, KAFKA_ERROR_INVALID_CONFIG, "%s", why);
 }
 
+/* The operator would rely on an undelete, and learn only after a deletion that the topic was not kept. */
+static struct verdict check_undelete(const struct alter *alter)
+{
+    int at = find_setting(alter->after, alter->after_count, SLICE_LITERAL(UNDELETE_KEY));
+    if (alter->type != CONFIG_RESOURCE_BROKER || at < 0 || !is_changed(alter, &alter->after[at]) ||
+        strtoll(alter->after[at].value, NULL, 10) <= 0 || controller_has_elr(alter->controller->image))
+        return GOOD;
+    return (struct verdict){KAFKA_ERROR_INVALID_CONFIG, UNDELETE_KEY " needs " CONTROLLER_ELR_FEATURE "=1."};
+}
+
 static struct verdict finish(const struct alter *alter)
 {
     struct verdict verdict = alter->type == CONFIG_RESOURCE_TOPIC   ? check_topic_change(alter)
                              : alter->type == CONFIG_RESOURCE_GROUP ? check_group_settings(alter)
                                                                     : check_broker_change(alter);
     if (!is_bad(verdict))
-        verdict = check_remote_storage(alter);
+        verdict = check_undelete(alter);
     for (int i = 0; i < alter->before_count && !is_bad(verdict); i++) {
         struct slice name = slice_from_string(alter->before[i].name);
         if (find_setting(alter->after, alter->after_count, name) < 0)

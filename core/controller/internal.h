@@ -41,11 +41,15 @@ int64_t controller_next_offset(const struct controller *controller);
 /* topics.c: as for a topic that is to be created. */
 struct verdict controller_check_new_name(const struct controller *controller, struct slice name);
 struct verdict controller_check_new_settings(struct controller *controller,
-                                             const struct create_topics_request_creatable_topic *topic);
+                                             const struct create_topics_request_creatable_topic *topic,
+ struct config_settings *settings);
 
 /* Checks one value against its key and, for topics, the whole set against each other. */
 struct verdict check_topic_settings(struct arena *arena, const struct broker_config *broker,
                                     const struct config_setting *settings, int count);
+/* Whether the topic may get these valid settings in place of its own. */
+struct verdict check_topic_transition(const struct controller *controller, const struct image_topic *topic,
+                                      const struct config_settings *after);
 /* A NULL value deletes the setting. The record points to the strings. */
 enum err add_config_record(struct controller *controller, int8_t type, struct slice resource, const char *name,
                            const char *value) MUST_CHECK;

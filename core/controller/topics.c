@@ -291,11 +291,11 @@ static struct verdict read_settings(struct controller *controller,
 }
 
 struct verdict controller_check_new_settings(struct controller *controller,
-                                             const struct create_topics_request_creatable_topic *topic)
+                                             const struct create_topics_request_creatable_topic *topic,
+ struct config_settings *settings)
 {
-    struct config_setting *settings;
-    int count;
-    return read_settings(controller, topic, &settings, &count);
+    *settings = (struct config_settings){0};
+    return read_settings(controller, topic, &settings->items, &settings->count);
 }
 
 /* Version 5 tells every effective setting of the new topic. */

@@ -127,6 +127,11 @@ static bool undelete_is_possible(const struct image *image, const struct image_t
            strcmp(topic->name, REGISTRY_TOPIC) != 0;
 }
 
+bool controller_cannot_keep_deleted(const struct image *image)
+{
+    return image->config->ringmain_topic_undelete_ms > 0 && image->feature_count > 0 && !controller_has_elr(image);
+}
+
 static enum err undelete_keep(struct controller *controller, const struct image_topic *topic, int64_t wall_ms)
 {
     struct deleted_topic earlier;
@@ -215,6 +220,25 @@ static struct verdict undelete_add_partitions(struct controller *controller, con
     return GOOD;
 }
 
+/* A setting of the request is checked like a change of the topic as it was. */
+static struct verdict undelete_check_settings(struct controller *controller, const struct deleted_topic *topic,
+                                              const struct create_topics_request_creatable_topic *all)
+{
+    const struct config_settings *saved = &topic->resource->settings;
+    struct config_setting *overrides = ARENA_ARRAY(controller->arena, struct config_setting, (size_t)saved->count);
+    struct image_topic was = {.name = topic->name, .name_length = strlen(topic->name), .overrides = overrides};
+    struct config_settings after;
+    if (overrides == NULL)
+        return NO_MEMORY;
+    for (int i = 0; i < saved->count; i++)
+        if (string_starts_with(saved->items[i].name, DELETED_TOPIC_CONFIG))
+            overrides[was.override_count++] = (struct config_setting){
+                .name = saved->items[i].name + strlen(DELETED_TOPIC_CONFIG), .value = saved->items[i].value};
+    config_resolve_topic(controller->image->config, overrides, was.override_count, &was.config);
+    struct verdict verdict = controller_check_new_settings(controller, all, &after);
+    return is_bad(verdict) ? verdict : check_topic_transition(controller, &was, &after);
+}
+
 /* Settings that were accepted once are checked again only if the request changes some. */
 static struct verdict undelete_add_settings(struct controller *controller, const struct deleted_topic *topic,
                                             const struct create_topics_request_creatable_topic *wanted)
@@ -233,7 +257,7 @@ static struct verdict undelete_add_settings(struct controller *controller, const
                 .value = slice_from_string(saved->items[i].value)};
     for (int32_t i = 0; i < wanted_count; i++)
         all.configs.items[all.configs.count++] = wanted->configs.items[i];
-    struct verdict verdict = wanted_count == 0 ? GOOD : controller_check_new_settings(controller, &all);
+    struct verdict verdict = wanted_count == 0 ? GOOD : undelete_check_settings(controller, topic, &all);
     for (int32_t i = 0; i < all.configs.count && !is_bad(verdict); i++) {
         struct meta_record *record = meta_records_add(&controller->records, controller->arena, META_CONFIG);
         if (record == NULL)

@@ -13,9 +13,13 @@
 #include "core/controller/controller.h"
 #include "core/meta/deleted_topics.h"
 
+#define UNDELETE_KEY "ringmain.topic.undelete.ms"
+
 /* Beyond either, the oldest entries are removed. */
 enum { UNDELETE_TOPICS_MAX = 1000, UNDELETE_PARTITIONS_MAX = 200000 };
 
+/* UNDELETE_KEY is set, but has no effect at the cluster's feature levels. */
+bool controller_cannot_keep_deleted(const struct image *image);
 /* Adds the entries for the topics that controller->records remove. ERR_LIMIT: more than UNDELETE_TOPICS_MAX. */
 enum err controller_keep_deleted(struct controller *controller, int64_t wall_ms) MUST_CHECK;
 /* The request has ringmain_undelete_id, and one topic. Its configs replace those that the topic had. */

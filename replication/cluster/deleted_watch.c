@@ -39,6 +39,11 @@ void deleted_watch_prepare(struct deleted_watch *watch, const struct image *imag
             log_dirs_keep_found(watch->_node->dirs, slice_from_string(topic.name), i, topic.id, stamp);
     }
     watch->_has_image = true;
+    bool warns = controller_cannot_keep_deleted(image);
+    if (warns && !watch->_has_warned)
+        DIAG(watch->_node->io, DIAG_WARN, UNDELETE_KEY " has no effect, and deletions are final", "reason=\"%s\"",
+             "it needs " CONTROLLER_ELR_FEATURE "=1; see `ringmain features upgrade`");
+    watch->_has_warned = warns;
 }
 
 /* ---- entries ----------------------------------------------------------------------------------------------------- */

@@ -17,7 +17,7 @@ struct deleted_watch {
     struct log_dirs_policy _policy;
     struct io_timer _timer;
     struct metadata_change _change;
-    bool _has_image, _is_changing, _is_stopping;
+    bool _has_image, _is_changing, _is_stopping, _has_warned;
 };
 
 void deleted_watch_init(struct deleted_watch *watch, const struct cluster_node *node);

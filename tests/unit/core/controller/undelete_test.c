@@ -7,8 +7,6 @@
 
 enum { TIME_MS = 1000 };
 
-#define UNDELETE_KEY "ringmain.topic.undelete.ms"
-
 static void commit_record(struct cluster *cluster, struct meta_record record)
 {
     cluster_commit(cluster, &(struct meta_records){&record, 1, 1});
@@ -92,12 +90,63 @@ static void each_entry_has_its_own_negative_broker_id_of_32_bits(void **state)
     assert_false(deleted_topics_have_key(cluster->image, 5));
 }
 
+static void the_settings_of_an_undelete_are_checked_like_a_change(void **state)
+{
+    struct cluster *cluster = *state;
+    struct uuid id = create(cluster, "a");
+    store(cluster, CONFIG_RESOURCE_BROKER, "", UNDELETE_KEY, "60000");
+    store(cluster, CONFIG_RESOURCE_BROKER, "", "ringmain.policy.min.retention.ms", "1000");
+    store(cluster, CONFIG_RESOURCE_TOPIC, "a", "retention.ms", "100");
+    store(cluster, CONFIG_RESOURCE_TOPIC, "a", "remote.storage.enable", "true");
+    delete_together(cluster, &id, 1);
+    assert_int_equal(undelete(cluster, "a", id, "remote.storage.enable", "false"), KAFKA_ERROR_INVALID_CONFIG);
+    assert_int_equal(undelete(cluster, "a", id, NULL, NULL), KAFKA_ERROR_NONE);
+    store(cluster, CONFIG_RESOURCE_TOPIC, "a", "remote.storage.enable", NULL);
+    delete_together(cluster, &id, 1);
+    assert_int_equal(undelete(cluster, "a", id, "retention.ms", "99"), KAFKA_ERROR_POLICY_VIOLATION);
+    assert_int_equal(undelete(cluster, "a", id, "retention.ms", "101"), KAFKA_ERROR_NONE);
+    assert_int_equal(image_topic_by_id(cluster->image, id)->config.retention_ms, 101);
+}
+
+/* AlterConfigs, which replaces the settings of the cluster with this one and min.insync.replicas. */
+static int16_t replace_defaults(struct cluster *cluster, const char *key, const char *value)
+{
+    struct controller controller = cluster_controller(cluster);
+    struct alter_configs_request_alterable_config configs[] = {
+        {.name = slice_from_string(key), .value = slice_from_string(value)},
+        {.name = SLICE_LITERAL("min.insync.replicas"), .value = SLICE_LITERAL("2")}};
+    struct alter_configs_request_alter_configs_resource resource = {
+        .resource_type = CONFIG_RESOURCE_BROKER, .resource_name = SLICE_LITERAL(""), .configs = {configs, 2}};
+    struct alter_configs_request request = {.resources = {&resource, 1}};
+    struct alter_configs_response response;
+    assert_int_equal(controller_alter_configs(&controller, &request, &response), ERR_OK);
+    cluster_commit(cluster, &controller.records);
+    return response.responses.items->error_code;
+}
+
+static void deletions_do_not_become_final_unnoticed(void **state)
+{
+    struct cluster *cluster = *state;
+    assert_int_equal(replace_defaults(cluster, UNDELETE_KEY, "60000"), KAFKA_ERROR_NONE);
+    assert_int_equal(replace_defaults(cluster, "log.retention.ms", "5000"), KAFKA_ERROR_NONE);
+    assert_int_equal(cluster->image->config->ringmain_topic_undelete_ms, 60000);
+    assert_false(controller_cannot_keep_deleted(cluster->image));
+    commit_record(cluster, (struct meta_record){.type = META_FEATURE_LEVEL,
+                                                .feature_level.name = SLICE_LITERAL(CONTROLLER_ELR_FEATURE)});
+    assert_true(controller_cannot_keep_deleted(cluster->image));
+    assert_int_equal(replace_defaults(cluster, "log.retention.ms", "6000"), KAFKA_ERROR_NONE);
+    assert_int_equal(replace_defaults(cluster, UNDELETE_KEY, "70000"), KAFKA_ERROR_INVALID_CONFIG);
+    assert_int_equal(replace_defaults(cluster, UNDELETE_KEY, "0"), KAFKA_ERROR_NONE);
+}
+
 #define UNDELETE_TEST(name) cmocka_unit_test_setup_teardown(name, cluster_set_up, cluster_tear_down)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         UNDELETE_TEST(each_entry_has_its_own_negative_broker_id_of_32_bits),
+        UNDELETE_TEST(the_settings_of_an_undelete_are_checked_like_a_change),
+        UNDELETE_TEST(deletions_do_not_become_final_unnoticed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
