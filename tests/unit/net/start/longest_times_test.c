@@ -28,7 +28,8 @@ static void produce_and_wait(const char *setting)
     struct io *io = sim_broker_other_io(&handler.host);
     assert_int_equal(client_open_on(&handler.client, io, turn_within_limit, SIM_BROKER_ADDRESS, 60000), ERR_OK);
     arena_init(&handler.arena, test_mem(), 1 << 20);
-    struct topic topic = handler_topic("t", 1, NULL);
+    bool is_policy = strstr(setting, "ringmain.policy.") == setting; /* it allows only an unlimited retention */
+    struct topic topic = handler_topic("t", 1, is_policy ? "retention.ms=-1" : NULL);
     for (int i = 0; i < 2; i++) {
         assert_int_equal(handler_produce(&topic, 0, handler_text("value"), -1)->error_code, KAFKA_ERROR_NONE);
         client_pause(&handler.client, 1000);

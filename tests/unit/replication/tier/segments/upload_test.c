@@ -243,6 +243,7 @@ static void internal_topics_are_not_tiered_whatever_their_settings(void **state)
     abort_transaction(begin_transaction());
     for (size_t i = 0; i < COUNT_OF(names); i++) {
         topic.name = slice_from_string(names[i]);
+        alter(SETTINGS("ringmain.protected=false"));
         alter(SETTINGS(TIERED, "cleanup.policy=delete", "segment.ms=1000", "local.retention.ms=1"));
     }
     topic = tiered;
