@@ -56,13 +56,10 @@ static bool say_topic(struct image_differ *differ, const struct image_topic *bef
     uuid_format(after->id, id);
     struct deleted_topic entry;
     const struct image *image = CONTAINER_OF(differ, struct say_changes, differ)->image;
-    if (before == NULL && deleted_topic_find(image, after->id, &entry))
-        DIAG(io, DIAG_INFO, "a topic was undeleted", "topic=%s id=%s partitions=%d", after->name, id,
-             (int)after->partition_count);
-    else if (before == NULL)
+    if (before == NULL && !deleted_topic_find(image, after->id, &entry)) /* the change log has an undelete */
         DIAG(io, DIAG_INFO, "a topic was created", "topic=%s id=%s partitions=%d", after->name, id,
              (int)after->partition_count);
-    else if (after->partition_count != before->partition_count)
+    else if (before != NULL && after->partition_count != before->partition_count)
         DIAG(io, DIAG_INFO, "partitions were added to a topic", "topic=%s id=%s partitions=%d before=%d", after->name,
              id, (int)after->partition_count, (int)before->partition_count);
     say_idle(io, before, after);

@@ -1,5 +1,6 @@
 #include "replication/cluster/change_log.h"
 
+#include "core/meta/deleted_topics.h"
 #include "core/meta/quotas.h"
 #include "io/base/page.h"
 #include "io/reactor/diag_change.h"
@@ -14,6 +15,7 @@ enum { CHANGE_LOG_KEY_SIZE = 128, CHANGE_LOG_NUMBER_SIZE = 32 };
 struct change_log {
     struct image_differ differ;
     struct io *io;
+    const struct image *after;
     const char *cause;
 };
 
@@ -31,7 +33,7 @@ static void change_log_quotas(const struct change_log *log, const struct quota_r
 
 void change_log_write(struct io *io, const struct image *before, const struct image *after, const char *cause)
 {
-    struct change_log log = {.differ.topic = change_log_topic, .io = io, .cause = cause};
+    struct change_log log = {.differ.topic = change_log_topic, .io = io, .after = after, .cause = cause};
     image_diff(before, after, &log.differ);
     if (before->resources != after->resources)
         change_log_resources(&log, before, after);
@@ -125,10 +127,29 @@ static struct image_resource change_log_resource_of(const struct image_topic *to
     return (struct image_resource){CONFIG_RESOURCE_TOPIC, topic->name, settings};
 }
 
+/* An undelete can set keys, but removes none. */
+static void change_log_undelete(const struct change_log *log, const struct image_topic *topic,
+                                const struct deleted_topic *entry)
+{
+    struct image_resource resource = change_log_resource_of(topic);
+    char id[UUID_TEXT_SIZE], key[CHANGE_LOG_KEY_SIZE];
+    uuid_format(topic->id, id);
+    DIAG_CHANGE(log->io, DIAG_INFO, "a topic was undeleted", "topic=%s id=%s partitions=%d %s", topic->name, id,
+                (int)topic->partition_count, log->cause);
+    for (int32_t i = 0; i < topic->override_count; i++) {
+        const struct config_setting *new = &topic->overrides[i];
+        snprintf(key, sizeof key, DELETED_TOPIC_CONFIG "%s", new->name);
+        const char *old = config_setting(&entry->resource->settings, key);
+        if (old == NULL || strcmp(old, new->value) != 0)
+            change_log_setting(log, &resource, new->name, old, new->value);
+    }
+}
+
 static bool change_log_topic(struct image_differ *differ, const struct image_topic *before,
                              const struct image_topic *after)
 {
     const struct change_log *log = CONTAINER_OF(differ, struct change_log, differ);
+    struct deleted_topic entry;
     if (after == NULL) {
         char id[UUID_TEXT_SIZE];
         uuid_format(before->id, id);
@@ -137,6 +158,8 @@ static bool change_log_topic(struct image_differ *differ, const struct image_top
     } else if (before != NULL) {
         struct image_resource old = change_log_resource_of(before), new = change_log_resource_of(after);
         change_log_settings(log, &old, &new);
+    } else if (deleted_topic_find(log->after, after->id, &entry)) {
+        change_log_undelete(log, after, &entry);
     }
     return true;
 }

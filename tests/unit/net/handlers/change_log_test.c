@@ -87,6 +87,28 @@ static void each_setting_is_logged_with_both_values_and_the_client(void **state)
     assert_null(strstr(lines, "swordfish"));
 }
 
+static void an_undelete_is_logged_with_the_client_and_the_settings_that_it_changes(void **state)
+{
+    struct topic topic = handler_topic("t", 1, "retention.ms=5000");
+    struct delete_topics_request_delete_topic_state deleted = {.topic_id = topic.id};
+    struct create_topics_request_creatable_topic_config config = {.name = SLICE_LITERAL("retention.ms"),
+                                                                  .value = SLICE_LITERAL("-1")};
+    struct create_topics_request_creatable_topic asked = {.name = topic.name, .configs = {&config, 1}};
+    assert_int_equal(alter(CONFIG_RESOURCE_TOPIC, "t", "segment.ms", "60000"), 0);
+    assert_int_equal(alter(CONFIG_RESOURCE_BROKER, "", "ringmain.topic.undelete.ms", "60000"), 0);
+    forget_lines();
+    handler_ask(API_DELETE_TOPICS, &(struct delete_topics_request){.topics = {&deleted, 1}, .timeout_ms = 1000},
+                &(struct delete_topics_response){0});
+    handler_ask(
+        API_CREATE_TOPICS,
+        &(struct create_topics_request){.topics = {&asked, 1}, .timeout_ms = 1000, .ringmain_undelete_id = topic.id},
+        &(struct create_topics_response){0});
+    assert_one_line("a topic was undeleted", CLIENT);
+    assert_one_line("resource=topic name=t key=retention.ms old=\"5000\" new=\"-1\"", CLIENT);
+    assert_int_equal(count_lines("a setting was changed", ""), 1);
+    assert_int_equal(count_lines("a topic was created", ""), 0);
+}
+
 static void long_text_is_truncated_inside_its_quotes(void **state)
 {
     char out[16];
@@ -284,6 +306,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         HANDLER_TEST(each_setting_is_logged_with_both_values_and_the_client),
+        HANDLER_TEST(an_undelete_is_logged_with_the_client_and_the_settings_that_it_changes),
         cmocka_unit_test(long_text_is_truncated_inside_its_quotes),
         HANDLER_TEST(a_quota_is_logged_with_both_values),
         HANDLER_TEST(each_of_many_deleted_topics_is_logged),
