@@ -7,6 +7,8 @@
 enum {
     UNSENT_LARGE_BYTES = 128 << 10,
     UNSENT_BURST_COUNT = 8,
+    UNSENT_SLOW_MS = 1000,
+    UNSENT_BRIEF_WAIT_MS = 100,
     UNSENT_WATCH_MS = 1000,
     UNSENT_SHORTAGE_MS = 2 * UNSENT_STALL_MS, /* for so long after a shortage of descriptors, they count as needed */
 };
@@ -54,6 +56,12 @@ static bool unsent_is_costly(const struct conn *conn, const struct request *requ
     return (conn->unsent._large_apis & unsent_api_bit(request)) != 0 || conn->request_count >= UNSENT_BURST_COUNT;
 }
 
+static bool unsent_has_waited_enough(const struct conn *conn, const struct request *request)
+{
+    return !conn->unsent._is_slow && conn->request_count < UNSENT_BURST_COUNT &&
+           io_now_ns(conn->server->io) - request->received_ns >= UNSENT_BRIEF_WAIT_MS * NS_PER_MS;
+}
+
 /* The table of unsent.h. promised_bytes: what requests that have just started will probably add. */
 static bool unsent_has_room(const struct conn *conn, const struct request *request, int64_t promised_bytes)
 {
@@ -63,9 +71,11 @@ static bool unsent_has_room(const struct conn *conn, const struct request *reque
         return free > total / 2 && mem_available(io_mem(conn->server->io)) / 2 > conn->unsent.bytes;
     if (free > total / 4 || conn->server->_stopping)
         return true;
-    if (unsent_is_costly(conn, request))
-        return false;
-    return free > 0 || unsent->_class_bytes[conn->peer_class] < UNSENT_LARGE_BYTES;
+    bool holds_little = unsent->_class_bytes[conn->peer_class] < UNSENT_LARGE_BYTES;
+    bool was_small = (conn->unsent._used_apis & unsent_api_bit(request)) != 0;
+    if (!unsent_is_costly(conn, request))
+        return free > (was_small ? -total / 2 : 0) || holds_little;
+    return unsent_has_waited_enough(conn, request) && (free > 0 || (holds_little && promised_bytes == 0));
 }
 
 static void unsent_log(const struct request *request, const char *what, const char *setting, int64_t value,
@@ -109,7 +119,15 @@ bool unsent_admits(struct conn *conn, const struct request *request)
     return false;
 }
 
-/* A response that another shard makes is counted only later, so the connection's last one stands in for it. */
+/* A response is counted only when it exists, so an earlier one stands in for it. */
+static size_t unsent_expected_bytes(const struct conn *conn)
+{
+    if (conn->unsent._last_bytes > 0)
+        return conn->unsent._last_bytes;
+    return size_max(UNSENT_LARGE_BYTES,
+                    conn->request_count >= UNSENT_BURST_COUNT ? conn->server->unsent._large_bytes : 0);
+}
+
 static void unsent_retry(struct io_timer *timer)
 {
     struct conn_server *server = CONTAINER_OF(timer, struct conn_server, unsent._retry);
@@ -124,7 +142,7 @@ static void unsent_retry(struct io_timer *timer)
             list_push_front(&passed_over, link);
             continue;
         }
-        promised_bytes += (int64_t)(conn->unsent._last_bytes > 0 ? conn->unsent._last_bytes : UNSENT_LARGE_BYTES);
+        promised_bytes += (int64_t)unsent_expected_bytes(conn);
         conn->unsent._has_turn = true;
         list_push_back(&admitted, link);
     }
@@ -169,9 +187,12 @@ void unsent_add(struct conn *conn, struct request *request)
     conn->unsent.bytes += bytes;
     if (conn->unsent.is_exempt)
         return;
+    conn->unsent._used_apis |= unsent_api_bit(request);
     conn->unsent._large_apis &= ~unsent_api_bit(request);
-    if (UNLIKELY(own_bytes >= UNSENT_LARGE_BYTES))
+    if (UNLIKELY(own_bytes >= UNSENT_LARGE_BYTES)) {
         conn->unsent._large_apis |= unsent_api_bit(request);
+        unsent->_large_bytes = own_bytes;
+    }
     conn->unsent._last_bytes = bytes;
     unsent->_class_bytes[conn->peer_class] += bytes;
     if (!budget_take(&unsent->account, (int64_t)bytes) && !budget_overdraw(&unsent->account, (int64_t)bytes, INT64_MAX))
@@ -189,6 +210,8 @@ static void unsent_give_back(struct conn *conn, size_t bytes)
 void unsent_remove(struct conn *conn, struct request *request)
 {
     conn->unsent.bytes -= request->_response_bytes;
+    if (UNLIKELY(request->_response_bytes >= UNSENT_LARGE_BYTES))
+        conn->unsent._is_slow = io_recent_ns(conn->server->io) - request->_answered_ns > UNSENT_SLOW_MS * NS_PER_MS;
     if (!conn->unsent.is_exempt)
         unsent_give_back(conn, request->_response_bytes);
 }

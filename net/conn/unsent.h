@@ -7,7 +7,13 @@
  *   used, from        what waits
  *   half              the requests of connections that have an unsent response, as always in Kafka
  *   three quarters    also a burst of requests, and one whose API last gave this connection a large response
- *   all               every request, unless its client's address holds next to nothing on this shard
+ *   all               also one whose API has given this connection no response yet
+ *   one and a half    every request
+ *
+ * The last two do not apply to a client whose address holds next to nothing on this shard.
+ *
+ * A connection that has read its last large response quickly waits only briefly at three quarters, because slow readers
+ * may hold that much for minutes.
  *
  * Produce requests never wait for the budget, because their responses are smaller than they are. The connections of
  * followers and of the controller listener do not count against it.
@@ -39,6 +45,7 @@ struct unsent {
     struct budget_account account;
     _Atomic(uint32_t) *descriptor_shortages; /* of core/partition/node_limits.h; may be NULL */
     size_t _class_bytes[FAIR_CLASSES];
+    size_t _large_bytes;        /* of the last large response to any connection */
     struct fair_queue _waiting; /* connections that have no response of their own to wait for */
     struct io_timer _retry, _watch;
     uint32_t _shortage_count;
@@ -51,7 +58,9 @@ struct unsent_conn {
     bool is_exempt;       /* from the node's budget */
     struct list waiting;  /* in `_waiting`, or alone */
     bool _has_turn;       /* its wait has just ended */
+    bool _is_slow;        /* to read its last large response */
     uint64_t _large_apis; /* a bit for each API key modulo 64 */
+    uint64_t _used_apis;  /* likewise: those that have given it a response */
     size_t _last_bytes;   /* of its last response */
     size_t _left_bytes;   /* of the send in flight, */
     int64_t _left_ns;     /* since then */

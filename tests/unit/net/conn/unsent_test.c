@@ -105,6 +105,44 @@ static void clients_that_never_read_are_closed_and_delay_nobody_else(void **stat
     close_server();
 }
 
+/* The other connections have not been stalled for long enough to be closed. */
+static void a_client_that_reads_quickly_gets_large_responses_beside_slow_ones(void **state)
+{
+    const char *const settings[] = {"ringmain.response.memory.bytes=2000000"};
+    open_server(1, settings, 1);
+    struct client *quick = send_burst(0, API_METADATA, 1);
+    begin_reading(quick);
+    respond_for_ms(100);
+    for (int i = 1; respond_for_ms(5) < 1500000; i++)
+        send_burst(i, API_METADATA, 20);
+    for (int i = 2; i < 5; i++) {
+        send_bytes(quick, bytes, make_frame(bytes, API_METADATA, i, 0));
+        assert_in_range(respond_for_ms(500), 1500000, 2000000 + MOST_HELD_BYTES);
+        assert_int_equal(quick->in_length, i * (RESPONSE_BYTES + 8));
+    }
+    assert_int_equal(server.closed_count, 0);
+    close_server();
+}
+
+/* All clients have the same address. */
+static void a_request_that_had_a_small_response_does_not_wait_for_a_full_budget(void **state)
+{
+    const char *const settings[] = {"ringmain.response.memory.bytes=2000000"};
+    open_server(1, settings, 1);
+    struct client *member = send_burst(0, API_HEARTBEAT, 1);
+    answer(0);
+    for (int i = 1; respond_for_ms(5) < 2000000; i++)
+        send_burst(i, API_METADATA, 1);
+    send_bytes(member, bytes, make_frame(bytes, API_HEARTBEAT, 1, 0));
+    run_ms(20);
+    assert_int_equal(taken_count, 1);
+    answer(0);
+    send_bytes(member, bytes, make_frame(bytes, API_METADATA, 2, 0));
+    run_ms(1000);
+    assert_int_equal(taken_count, 0);
+    close_server();
+}
+
 static void a_follower_does_not_count_against_the_budget(void **state)
 {
     const char *const settings[] = {"ringmain.response.memory.bytes=100000"};
@@ -157,6 +195,8 @@ int main(void)
         cmocka_unit_test(a_connection_starts_no_request_while_its_responses_exceed_its_limit),
         cmocka_unit_test(a_burst_beyond_the_budget_waits_and_is_served),
         cmocka_unit_test(clients_that_never_read_are_closed_and_delay_nobody_else),
+        cmocka_unit_test(a_client_that_reads_quickly_gets_large_responses_beside_slow_ones),
+        cmocka_unit_test(a_request_that_had_a_small_response_does_not_wait_for_a_full_budget),
         cmocka_unit_test(a_follower_does_not_count_against_the_budget),
         cmocka_unit_test(a_consumer_that_does_not_read_is_closed_when_logs_lack_descriptors),
         cmocka_unit_test(a_producer_that_does_not_read_is_closed_when_requests_lack_memory),
