@@ -448,16 +448,17 @@ def removed_acl_ends_the_use_of_a_cached_schema(cluster: Cluster) -> list[str]:
 
 
 @contextlib.contextmanager
-def source_registry(versions: list[dict[str, Any]], levels: dict[str, str]) -> Iterator[str]:
+def source_registry(versions: list[dict[str, Any]], levels: dict[str, Any]) -> Iterator[str]:
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self) -> None:
             path, _, query = self.path.partition("?")
-            routes: dict[str, Any] = {route: {"compatibilityLevel": level} for route, level in levels.items()}
+            routes: dict[str, Any] = {route: {"compatibilityLevel": level} if isinstance(level, str) else level for route, level in levels.items()}
             shown = [each for each in versions if query == "deleted=true" or not each["gone"]]
             routes["/subjects"] = sorted({each["subject"] for each in shown})
             for each in shown:
                 routes.setdefault(f"/subjects/{each['subject']}/versions", []).append(each["version"])
-                routes[f"/subjects/{each['subject']}/versions/{each['version']}"] = each
+                if not each.get("disabled"):  # Apicurio lists such a version, but does not return it
+                    routes[f"/subjects/{each['subject']}/versions/{each['version']}"] = each
             self.send_response(200 if unquote(path) in routes else 404)
             self.end_headers()
             self.wfile.write(json.dumps(routes.get(unquote(path), {"error_code": 40401})).encode())
@@ -478,8 +479,16 @@ def version(subject: str, number: int, schema_id: int, text: object, kind: str =
     return schema_body(text, kind, subject=subject, version=number, id=schema_id, references=references, gone=gone)
 
 
+def incomplete_import(cluster: Cluster, url: str, *options: str) -> Any:
+    """The result, with `names` for what is left out."""
+    done = cluster.run("schema", "import", "--from", url, "--json", *options)
+    require(done.returncode == 1 and "Left out" in done.stderr, f"it lists what is left out and exits with 1: {done}")
+    result = json.loads(done.stdout)
+    return result | {"names": [line.partition(": ")[0] for line in result["left_out"]]}
+
+
 @scenario(Tier.CI, nodes="Rbc", settings=SETTINGS, start=False)
-def import_keeps_ids_resumes_and_fails_on_conflicts(cluster: Cluster) -> list[str]:
+def import_keeps_ids_and_goes_on_past_conflicts(cluster: Cluster) -> list[str]:
     registry, box = start_registries(cluster)[0], avro_record("Box", order="Order")
     versions = [
         version("box", 1, 7, box, uses=2, gone=True),
@@ -493,11 +502,12 @@ def import_keeps_ids_resumes_and_fails_on_conflicts(cluster: Cluster) -> list[st
     ]
     with source_registry(versions, {"/config": "FULL", "/config/z/order": "NONE"}) as url:
         words = ("import", "--from", url)
-        require_equal("a dry run", (schema(cluster, *words, "--dry-run")["imported"], registry.get("/subjects")), (8, []))
-        fails(cluster, 1, "incomplete", "schema", *words)
-        require_equal("the mode meanwhile", registry.get("/mode")["mode"], "IMPORT")
+        for options, subjects in ((["--dry-run"], []), ([], ["box", "twice", "z/order"])):
+            result = incomplete_import(cluster, url, *options)
+            require_equal("the first run", (result["imported"], result["names"]), (7, ["version 1 of proto, with id 10"]))
+            require_equal("the subjects and the mode", (registry.get("/subjects"), registry.get("/mode")["mode"]), (subjects, "READWRITE"))
         versions[3]["schema"] = FORMATS["protobuf"][1]
-        require_equal("the second and third run", [schema(cluster, *words)["imported"] for _ in range(2)], [3, 0])
+        require_equal("the second and third run", [schema(cluster, *words)["imported"] for _ in range(2)], [1, 0])
         versions.append(version("other", 1, 21, ORDER))
         require_equal("a known id", schema(cluster, *words)["imported"], 1)
         for query, wanted in (("true", versions), ("false", [each for each in versions if not each["gone"]])):
@@ -506,10 +516,37 @@ def import_keeps_ids_resumes_and_fails_on_conflicts(cluster: Cluster) -> list[st
         require_equal("the levels", [registry.get(path)["compatibilityLevel"] for path in ("/config", "/config/z%2Forder")], ["FULL", "NONE"])
         require_equal("the next id", registry.register("own", '"long"'), 22)
         for conflict in (version("new", 1, 22, '"float"'), version("own", 1, 22, '"float"'), version("own", 1, 23, '"long"')):
-            versions[9:] = [conflict, version("harmless", 1, 30, '"bytes"')]
-            fails(cluster, 1, "Conflict", "schema", *words)
-        del versions[9]
-        schema(cluster, "compatibility", "z/order", "--set", "FORWARD")
-        fails(cluster, 1, "Conflict in /config/", "schema", *words)
-    require_equal("after conflicts", ("harmless" in registry.get("/subjects"), registry.get("/mode")["mode"]), (False, "READWRITE"))
+            referrer = version("referrer", 1, 24, '"int"') | {"references": [{"name": "x", "subject": conflict["subject"], "version": 1}]}
+            versions[9:] = [conflict, referrer, version("harmless", 1, 30, '"bytes"')]
+            left_out = [f"version 1 of {each['subject']}, with id {each['id']}" for each in (conflict, referrer)]
+            require_equal("what is left out", incomplete_import(cluster, url)["names"], left_out)
+    require_equal("after conflicts", ("harmless" in registry.get("/subjects"), registry.get("/mode")["mode"]), (True, "READWRITE"))
+    return []
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SETTINGS, start=False)
+def import_lowers_no_level_and_frees_no_id(cluster: Cluster) -> list[str]:
+    registry, versions = start_registries(cluster)[0], [version("a", 1, 1, '"string"')]
+    levels: dict[str, Any] = {"/config": "FORWARD", "/config/a": "NONE"}  # Apicurio's response for a subject without a rule
+
+    def level(path: str) -> str:
+        return str(registry.get(f"{path}?defaultToGlobal=true")["compatibilityLevel"])
+
+    with source_registry(versions, levels) as url:
+        fails(cluster, 0, "has 1 version in 1 subject.", "schema", "import", "--from", url, "--dry-run")
+        require("NONE" in schema(cluster, "import", "--from", url)["warnings"][0], "the doubtful level is named")
+        require_equal("the level of the subject", level("/config/a"), "FORWARD")
+        versions.append(version("b", 1, 2, '"int"'))
+        levels["/config"] = {"compatibilityLevel": "BACKWARD", "alias": "x", "normalize": True}
+        left_out = ["compatibilityLevel=NONE of /config/a", "compatibilityLevel=BACKWARD of /config", "alias=x of /config"]
+        require_equal("what is left out", incomplete_import(cluster, url)["names"], left_out)
+        require_equal("the settings", (level("/config/a"), registry.get("/config")), ("FORWARD", {"compatibilityLevel": "FORWARD", "normalize": True}))
+        levels |= {"/config": "FULL", "/config/a": "FULL_TRANSITIVE"}
+        schema(cluster, "import", "--from", url)
+        require_equal("the higher levels", (level("/config"), level("/config/a")), ("FULL", "FULL_TRANSITIVE"))
+        for number, bad in enumerate((version("c", 1, 9, "{"), version("c", 1, 9, '"long"') | {"disabled": True}), 3):
+            versions[2:] = [bad, version(f"d{number}", 1, number, '"long"')]
+            result = incomplete_import(cluster, url)
+            require_equal("the result", (result["imported"], len(result["names"]), registry.get("/mode")["mode"]), (1, 1, "IMPORT"))
+            require("ringmain schema mode --set READWRITE" in result["warnings"][0], "the way out is named")
     return []

@@ -47,4 +47,12 @@ static inline long long schema_member_number(const json_t *object, const char *n
     return json_integer_value(json_object_get(object, name));
 }
 
+static inline bool schema_array_has(const json_t *array, const json_t *value)
+{
+    for (size_t i = 0; i < json_array_size(array); i++)
+        if (json_equal(json_array_get(array, i), value))
+            return true;
+    return false;
+}
+
 #endif

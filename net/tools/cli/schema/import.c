@@ -1,129 +1,99 @@
 /* `ringmain schema import`. It keeps no state of its own, so a second run does whatever the first has left.
  *
- *   read the source -> compare -> mode IMPORT -> register -> soft-delete -> set levels -> compare -> mode READWRITE
+ *   read the source -> compare -> mode IMPORT -> set levels -> register -> soft-delete -> compare -> mode READWRITE
+ *
+ * The levels come first, because one that applies to schemas is not lowered any more.
  */
-#include "io/base/array.h"
-#include "net/tools/cli/schema/command.h"
+#include "net/tools/cli/schema/import.h"
 
-#include <stdlib.h>
+#include "core/wire/text.h"
+#include "io/base/prefix.h"
 
-enum { IMPORT_DEPTH_MAX = 1000 };
+#include <stdarg.h>
 
-struct import_version {
-    const char *subject;
-    long long number;
-    json_t *source;
-    bool is_deleted, is_ordered;
-    bool needs_registration, needs_deletion;
-};
+enum { IMPORT_LINE_SIZE = 8192 };
 
-struct import_level {
-    const char *target, *value;
-    bool is_global, needs_change;
-};
+/* ---- what is left out ---- */
 
-struct import_counts {
-    int registrations, deletions, levels, conflicts;
-};
+bool import_leave_out(struct import *import, const char *format, ...)
+{
+    char line[IMPORT_LINE_SIZE];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(line, sizeof line, format, arguments);
+    va_end(arguments);
+    if (!names_contain(&import->left_out, line))
+        names_add(&import->left_out, import->arena, arena_printf(import->arena, "%s", line));
+    return true;
+}
 
-struct import {
-    struct schema_session *source, *target;
-    struct arena *arena;
-    struct import_version *versions; /* by subject and number */
-    int *order;                      /* their indexes, each after those that it references */
-    struct import_level *levels;
-    int subject_count, version_count, order_count, level_count;
-    struct import_counts left; /* at the last comparison */
-};
+const char *import_printable(struct import *import, const char *text)
+{
+    char quotable[IMPORT_LINE_SIZE];
+    const char *copy =
+        arena_printf(import->arena, "%s", text_printable(slice_from_string(text), quotable, sizeof quotable));
+    return copy == NULL ? "" : copy;
+}
+
+/* Registries respond with 500 to a stored schema that they cannot parse. */
+bool import_is_refusal(const struct registry_reply *reply)
+{
+    return reply->status >= 400 && reply->status <= 500 && reply->status != 408 && reply->status != 429;
+}
+
+bool import_refused(struct import *import, const struct schema_session *session, const char *what)
+{
+    const struct registry_reply *reply = session->reply;
+    if (what == NULL)
+        return cli_out_of_memory();
+    if (reply->status == 200)
+        return import_leave_out(import, "%s: the %s has sent an unexpected response", what, session->name);
+    if (!import_is_refusal(reply) || (reply->status == 500 && session == import->target))
+        return schema_session_fail(session);
+    return import_leave_out(import, "%s: the %s responded with error %lld: %s", what, session->name,
+                            reply->code != 0 ? (long long)reply->code : reply->status, reply->why);
+}
 
 static const char *import_path(const struct import *import, const struct import_version *version)
 {
     return schema_session_escape(import->target, version->subject);
 }
 
-/* ---- the source ---- */
-
-static bool import_read_level(struct import *import, const char *target)
+static long long import_id(const struct import_version *version)
 {
-    if (target == NULL)
-        return cli_out_of_memory();
-    const json_t *config = SCHEMA_GET(import->source, "%s", target);
-    struct import_level level = {.target = target,
-                                 .value = schema_member_text(config, "compatibilityLevel"),
-                                 .is_global = strcmp(target, "/config") == 0};
-    if (config == NULL && !registry_reply_is_missing(import->source->reply))
-        return schema_session_fail(import->source);
-    if (level.value[0] != '\0')
-        ARRAY_APPEND(import->arena, import->levels, import->level_count, &level);
-    return true;
+    return schema_member_number(version->source, "id");
 }
 
-static bool import_read_subject(struct import *import, const char *subject)
+/* Returns its name for the list. */
+static const char *import_drop(struct import *import, struct import_version *version)
 {
-    json_t *versions = json_array();
-    bool is_read = schema_session_versions(import->source, subject, versions);
-    for (size_t i = 0; i < json_array_size(versions); i++) {
-        json_t *source = json_array_get(versions, i);
-        const struct import_version version = {.subject = subject,
-                                               .number = schema_member_number(source, "version"),
-                                               .source = source,
-                                               .is_deleted = json_is_true(json_object_get(source, "deleted"))};
-        ARRAY_APPEND(import->arena, import->versions, import->version_count, &version);
-    }
-    json_decref(versions);
-    return is_read && import_read_level(import, arena_printf(import->arena, "/config/%s",
-                                                             schema_session_escape(import->source, subject)));
+    version->is_left_out = true;
+    version->needs_registration = version->needs_deletion = false;
+    const char *name = arena_printf(import->arena, "version %lld of %s, with id %lld", version->number,
+                                    import_printable(import, version->subject), import_id(version));
+    return name == NULL ? "" : name;
 }
 
-static int import_compare_names(const void *left, const void *right)
+static bool import_skip(struct import *import, struct import_version *version, const char *why)
 {
-    const struct import_version *a = left, *b = right;
-    int order = strcmp(a->subject, b->subject);
-    return order != 0 ? order : (a->number > b->number) - (a->number < b->number);
+    return import_leave_out(import, "%s: %s", import_drop(import, version), why);
 }
 
-/* A reference that the source lacks, or a cycle, is left to the target, which refuses it. */
-static bool import_order(struct import *import, int index, int depth)
+static bool import_version_refused(struct import *import, struct import_version *version)
 {
-    struct import_version *version = &import->versions[index];
+    return import_refused(import, import->target, import_drop(import, version));
+}
+
+/* A version that has the same name here may be another schema, which would change what the referrer's id names. */
+static bool import_lacks_reference(struct import *import, struct import_version *version)
+{
     const json_t *references = json_object_get(version->source, "references");
-    if (version->is_ordered)
-        return true;
-    if (depth == IMPORT_DEPTH_MAX)
-        return cli_error("The source has a chain of more than %d references.", IMPORT_DEPTH_MAX);
-    version->is_ordered = true;
     for (size_t i = 0; i < json_array_size(references); i++) {
-        const struct import_version key = {.subject = schema_member_text(json_array_get(references, i), "subject"),
-                                           .number = schema_member_number(json_array_get(references, i), "version")};
-        const struct import_version *used =
-            bsearch(&key, import->versions, (size_t)import->version_count, sizeof key, import_compare_names);
-        if (used != NULL && !import_order(import, (int)(used - import->versions), depth + 1))
-            return false;
+        const struct import_version *used = import_find_reference(import, version, json_array_get(references, i));
+        if (used == NULL || used->is_left_out)
+            return import_skip(import, version, "it references a version that is missing or left out");
     }
-    ARRAY_APPEND(import->arena, import->order, import->order_count, &index);
-    return true;
-}
-
-static bool import_read(struct import *import)
-{
-    const json_t *subjects = SCHEMA_GET(import->source, "/subjects?deleted=true");
-    if (!json_is_array(subjects))
-        return schema_session_fail(import->source);
-    import->subject_count = (int)json_array_size(subjects);
-    if (import->subject_count == 0)
-        return cli_error("The source registry lists no subject. Check its URL and the rights of its user.");
-    for (size_t i = 0; i < json_array_size(subjects); i++) {
-        const char *subject = json_string_value(json_array_get(subjects, i));
-        if (subject == NULL)
-            return cli_error("The source registry lists a subject that is not a string.");
-        if (!import_read_subject(import, subject))
-            return false;
-    }
-    import->version_count = ARRAY_SORT_UNIQUE(import->versions, import->version_count, import_compare_names);
-    for (int i = 0; i < import->version_count; i++)
-        if (!import_order(import, i, 0))
-            return false;
-    return import_read_level(import, "/config") && (!import->arena->failed || cli_out_of_memory());
+    return false;
 }
 
 /* ---- comparing ---- */
@@ -154,86 +124,76 @@ static bool import_is_identical(const json_t *left, const json_t *right)
            strcmp(types[0][0] == '\0' ? "AVRO" : types[0], types[1][0] == '\0' ? "AVRO" : types[1]) == 0;
 }
 
-/* Always true: the comparison goes on, so that all conflicts are listed. */
-static bool import_conflict(struct import *import, const struct import_version *version, const char *what)
+static void import_use_id(struct import *import, const struct import_version *version)
 {
-    import->left.conflicts++;
-    cli_error("Conflict in version %lld of %s, with id %lld: %s.", version->number, import_path(import, version),
-              schema_member_number(version->source, "id"), what);
-    return true;
+    struct import_context *context = &import->contexts[version->context];
+    if (import_id(version) > context->highest_id)
+        context->highest_id = import_id(version);
 }
 
 /* Registries spell a schema differently, so the target is asked to look it up under a subject that has its id. */
-static bool import_compare_id(struct import *import, const struct import_version *version)
+static bool import_compare_id(struct import *import, struct import_version *version)
 {
     struct schema_session *target = import->target;
-    long long id = schema_member_number(version->source, "id");
-    const json_t *present = SCHEMA_GET(target, "/schemas/ids/%lld", id);
-    if (present == NULL)
-        return registry_reply_is_missing(target->reply) || schema_session_fail(target);
+    const char *context = schema_session_escape(target, import->contexts[version->context].prefix);
+    const char *query = version->context == 0 ? "" : "&subject=";
+    long long id = import_id(version);
+    const json_t *owners = SCHEMA_GET(target, "/schemas/ids/%lld/subjects?deleted=true%s%s", id, query, context);
+    if (owners == NULL)
+        return registry_reply_is_missing(target->reply) || import_version_refused(import, version);
+    const char *owner = version->needs_registration ? json_string_value(json_array_get(owners, 0)) : version->subject;
+    const json_t *present = SCHEMA_GET(target, "/schemas/ids/%lld?deleted=true%s%s", id, query, context);
+    if (present == NULL || owner == NULL)
+        return import_version_refused(import, version);
+    import_use_id(import, version);
     if (import_is_identical(present, version->source))
         return true;
-    const char *owner = version->subject;
-    if (version->needs_registration)
-        owner = json_string_value(json_array_get(SCHEMA_GET(target, "/schemas/ids/%lld/subjects?deleted=true", id), 0));
-    if (owner == NULL)
-        return schema_session_fail(target);
     const json_t *found = schema_session_send(target, IO_HTTP_POST, import_body(version), "/subjects/%s?deleted=true",
                                               schema_session_escape(target, owner));
     if (found == NULL && !registry_reply_is_missing(target->reply) && target->reply->status != 422)
-        return schema_session_fail(target);
-    return import_is_identical(present, found) || import_conflict(import, version, "the id names another schema here");
+        return import_version_refused(import, version);
+    return import_is_identical(present, found) || import_skip(import, version, "the id names another schema here");
 }
 
 static bool import_compare_version(struct import *import, struct import_version *version)
 {
     struct schema_session *target = import->target;
+    if (version->is_left_out || import_lacks_reference(import, version))
+        return true;
     const json_t *live =
         SCHEMA_GET(target, "/subjects/%s/versions/%lld", import_path(import, version), version->number);
     if (live == NULL && !registry_reply_is_missing(target->reply))
-        return schema_session_fail(target);
+        return import_version_refused(import, version);
     const json_t *present = live != NULL ? live : schema_session_version(target, version->subject, version->number);
     if (present == NULL && !registry_reply_is_missing(target->reply))
-        return schema_session_fail(target);
+        return import_version_refused(import, version);
     version->needs_registration = present == NULL;
     version->needs_deletion = version->is_deleted && (present == NULL || live != NULL);
-    import->left.registrations += version->needs_registration;
-    import->left.deletions += version->needs_deletion;
-    if (present != NULL && schema_member_number(present, "id") != schema_member_number(version->source, "id"))
-        return import_conflict(import, version, "the version has another id here");
+    if (present != NULL && schema_member_number(present, "id") != import_id(version))
+        return import_skip(import, version, "the version has another id here");
     if (present != NULL && live == NULL && !version->is_deleted)
-        return import_conflict(import, version, "the version is soft-deleted here");
+        return import_skip(import, version, "the version is soft-deleted here");
     return import_compare_id(import, version);
 }
 
-/* The global level BACKWARD is the default, so it counts as not set. */
-static bool import_compare_level(struct import *import, struct import_level *level)
+static bool import_compare(struct import *import, bool is_dry_run)
 {
-    const json_t *config = SCHEMA_GET(import->target, "%s", level->target);
-    const char *present = schema_member_text(config, "compatibilityLevel");
-    if (config == NULL && !registry_reply_is_missing(import->target->reply))
-        return schema_session_fail(import->target);
-    level->needs_change = strcmp(present, level->value) != 0;
-    import->left.levels += level->needs_change;
-    if (level->needs_change && present[0] != '\0' && !(level->is_global && strcmp(present, "BACKWARD") == 0)) {
-        import->left.conflicts++;
-        cli_error("Conflict in %s: the compatibility level is %s in the source and %s here.", level->target,
-                  schema_session_escape(import->target, level->value), schema_session_escape(import->target, present));
-    }
-    return true;
-}
-
-static bool import_compare(struct import *import)
-{
-    bool is_read = true;
     import->left = (struct import_counts){0};
-    for (int i = 0; is_read && i < import->version_count; i++) {
-        is_read = import_compare_version(import, &import->versions[i]);
+    for (int i = 0; i < import->order_count; i++) {
+        struct import_version *version = &import->versions[import->order[i]];
+        if (!import_compare_version(import, version))
+            return false;
+        const char *why = is_dry_run && version->needs_registration ? import_check_schema(import, version) : NULL;
+        if (why != NULL)
+            import_skip(import, version, why);
+        import->left.registrations += version->needs_registration;
+        import->left.deletions += version->needs_deletion;
         json_array_clear(import->target->responses);
     }
-    for (int i = 0; is_read && i < import->level_count; i++)
-        is_read = import_compare_level(import, &import->levels[i]);
-    return is_read && import->left.conflicts == 0;
+    for (int i = 0; i < import->level_count; i++)
+        if (!import_compare_level(import, &import->levels[i]))
+            return false;
+    return !import->arena->failed || cli_out_of_memory();
 }
 
 /* ---- writing ---- */
@@ -243,91 +203,203 @@ static bool import_has_work(const struct import *import)
     return import->left.registrations + import->left.deletions + import->left.levels > 0;
 }
 
-static bool import_put(struct import *import, const char *target, const char *name, const char *value)
+static bool import_write_level(struct import *import, struct import_level *level, struct import_counts *done)
 {
-    return schema_session_send(import->target, IO_HTTP_PUT, json_pack("{s:s}", name, value), "%s", target) != NULL ||
-           schema_session_fail(import->target);
+    if (schema_session_send(import->target, IO_HTTP_PUT, json_incref(level->change), "/config%s", level->path) ==
+        NULL) {
+        level->is_left_out = true;
+        return import_refused(import, import->target, import->target->target);
+    }
+    done->levels++;
+    return true;
 }
 
-static bool import_register(struct import *import, const struct import_version *version)
+static bool import_register(struct import *import, struct import_version *version, struct import_counts *done)
 {
+    if (import_lacks_reference(import, version))
+        return true;
     json_t *body = import_body(version);
     json_object_set(body, "id", json_object_get(version->source, "id"));
     json_object_set(body, "version", json_object_get(version->source, "version"));
     if (json_is_string(json_object_get(version->source, "guid")))
         json_object_set(body, "guid", json_object_get(version->source, "guid"));
     if (schema_session_send(import->target, IO_HTTP_POST, body, "/subjects/%s/versions",
-                            import_path(import, version)) != NULL)
+                            import_path(import, version)) == NULL)
+        return import_version_refused(import, version);
+    done->registrations++;
+    return true;
+}
+
+static bool import_delete(struct import *import, struct import_version *version, struct import_counts *done)
+{
+    if (schema_session_send(import->target, IO_HTTP_DELETE, NULL, "/subjects/%s/versions/%lld",
+                            import_path(import, version), version->number) != NULL ||
+        registry_reply_is_gone(import->target->reply)) {
+        done->deletions++;
         return true;
-    schema_session_fail(import->target);
-    return cli_error("Cannot import version %lld of %s.", version->number, import_path(import, version));
+    }
+    version->is_deleted = false;
+    import_use_id(import, version);
+    return import_refused(import, import->target,
+                          arena_printf(import->arena, "the soft delete of version %lld of %s", version->number,
+                                       import_printable(import, version->subject)));
 }
 
 /* A version can be deleted only after those that reference it. */
-static bool import_write(struct import *import)
+static bool import_write(struct import *import, struct import_counts *done)
 {
+    for (int i = 0; i < import->level_count; i++)
+        if (import->levels[i].change != NULL && !import_write_level(import, &import->levels[i], done))
+            return false;
     for (int i = 0; i < import->order_count; i++) {
-        const struct import_version *version = &import->versions[import->order[i]];
-        if (version->needs_registration && !import_register(import, version))
+        struct import_version *version = &import->versions[import->order[i]];
+        if (version->needs_registration && !import_register(import, version, done))
             return false;
     }
     for (int i = import->order_count - 1; i >= 0; i--) {
-        const struct import_version *version = &import->versions[import->order[i]];
-        if (version->needs_deletion &&
-            schema_session_send(import->target, IO_HTTP_DELETE, NULL, "/subjects/%s/versions/%lld",
-                                import_path(import, version), version->number) == NULL &&
-            !registry_reply_is_gone(import->target->reply))
-            return schema_session_fail(import->target);
-    }
-    for (int i = 0; i < import->level_count; i++) {
-        const struct import_level *level = &import->levels[i];
-        if (level->needs_change && !import_put(import, level->target, "compatibility", level->value))
+        struct import_version *version = &import->versions[import->order[i]];
+        if (version->needs_deletion && !import_delete(import, version, done))
             return false;
     }
-    return import_compare(import) &&
+    return import_compare(import, false) &&
            (!import_has_work(import) ||
             cli_error("The registry has accepted everything, but still differs from the source."));
 }
 
-/* The mode stays IMPORT after a failure, so that no other schema gets an id that is still to come. */
-static bool import_apply(struct import *import, const struct schema_import_options *options)
+/* ---- modes ---- */
+
+/* A context that cannot be used here is no obstacle: each of its versions is refused and listed. */
+static bool import_read_modes(struct import *import, bool changes)
 {
-    const char *mode = schema_member_text(SCHEMA_GET(import->target, "/mode"), "mode");
-    bool is_importing = strcmp(mode, "IMPORT") == 0;
-    if (mode[0] == '\0')
-        return schema_session_fail(import->target);
-    if (!is_importing && !import_has_work(import) && !options->keeps_mode)
-        return true;
-    if (!is_importing && strcmp(mode, "READWRITE") != 0)
-        return cli_error("The registry is read-only. Change that with `ringmain schema mode --set READWRITE`.");
-    if (options->is_dry_run)
-        return true;
-    if (!is_importing && !import_put(import, "/mode?force=true", "mode", "IMPORT"))
+    for (int i = 0; i < import->context_count; i++) {
+        struct import_context *context = &import->contexts[i];
+        const char *mode = schema_member_text(SCHEMA_GET(import->target, "/mode%s", context->path), "mode");
+        context->is_importing = strcmp(mode, "IMPORT") == 0;
+        if (mode[0] == '\0' && (i == 0 || !import_is_refusal(import->target->reply)))
+            return schema_session_fail(import->target);
+        if (changes && string_starts_with(mode, "READONLY"))
+            return cli_error("%s%s is read-only. Change that with `ringmain schema mode%s%s --set READWRITE`.",
+                             i == 0 ? "The registry" : "The context ", import_printable(import, context->prefix),
+                             i == 0 ? "" : " ", import_printable(import, context->prefix));
+    }
+    return true;
+}
+
+static bool import_enter_modes(struct import *import)
+{
+    for (int i = 0; i < import->context_count; i++) {
+        struct import_context *context = &import->contexts[i];
+        if (!context->is_importing)
+            context->is_importing =
+                schema_session_send(import->target, IO_HTTP_PUT, json_pack("{s:s}", "mode", "IMPORT"),
+                                    "/mode%s?force=true", context->path) != NULL;
+        if (!context->is_importing && (i == 0 || !import_is_refusal(import->target->reply)))
+            return schema_session_fail(import->target);
+    }
+    return true;
+}
+
+/* New ids are above all that are used. */
+static bool import_has_free_id(const struct import *import, int context)
+{
+    bool has_free_id = import->contexts[context].lacks_id;
+    for (int i = 0; i < import->version_count && !has_free_id; i++)
+        has_free_id = import->versions[i].context == context &&
+                      import_id(&import->versions[i]) > import->contexts[context].highest_id;
+    return has_free_id;
+}
+
+static bool import_end_mode(struct schema_session *target, const struct import_context *context)
+{
+    if (context->prefix[0] == '\0')
+        return schema_session_send(target, IO_HTTP_PUT, json_pack("{s:s}", "mode", "READWRITE"), "/mode") != NULL;
+    return schema_session_send(target, IO_HTTP_DELETE, NULL, "/mode%s", context->path) != NULL ||
+           registry_reply_is_gone(target->reply);
+}
+
+/* The mode stays IMPORT while another schema could get the id of one that was left out. */
+static bool import_leave_modes(struct import *import)
+{
+    for (int i = 0; i < import->context_count; i++) {
+        const struct import_context *context = &import->contexts[i];
+        if (!context->is_importing)
+            continue;
+        if (import_has_free_id(import, i))
+            names_add(&import->warnings, import->arena,
+                      arena_printf(import->arena,
+                                   "The mode stays IMPORT, because a new schema could get the id of one that is left "
+                                   "out. To accept that, run `ringmain schema mode%s%s --set READWRITE`.",
+                                   i == 0 ? "" : " ", import_printable(import, context->prefix)));
+        else if (!import_end_mode(import->target, context))
+            return schema_session_fail(import->target);
+    }
+    return true;
+}
+
+/* The mode also stays IMPORT after a failure, so that no other schema gets an id that is still to come. */
+static bool import_apply(struct import *import, const struct schema_import_options *options, struct import_counts *done)
+{
+    bool changes = import_has_work(import) || options->keeps_mode;
+    if (!import_read_modes(import, changes))
         return false;
-    if ((!import_has_work(import) || import_write(import)) &&
-        (options->keeps_mode || import_put(import, "/mode", "mode", "READWRITE")))
+    if (options->is_dry_run) {
+        *done = import->left;
         return true;
-    return cli_error("The import is incomplete, and the registry stays in the mode IMPORT. Run the command again, or "
-                     "give up with `ringmain schema mode --set READWRITE`.");
+    }
+    if ((!changes || import_enter_modes(import)) && (!import_has_work(import) || import_write(import, done)) &&
+        (options->keeps_mode || import_leave_modes(import)))
+        return true;
+    return import->contexts[0].is_importing &&
+           cli_error("The import is incomplete, and the registry stays in the mode IMPORT. Run the command "
+                     "again, or give up with `ringmain schema mode --set READWRITE`.");
+}
+
+/* ---- the result ---- */
+
+static json_t *import_json_list(const struct names *lines)
+{
+    json_t *list = json_array();
+    for (int i = 0; i < lines->count; i++)
+        json_array_append_new(list, json_string(lines->items[i]));
+    return list;
+}
+
+static const char *import_plural(int count)
+{
+    return count == 1 ? "" : "s";
+}
+
+static bool import_report(const struct import *import, struct import_counts done, bool is_dry_run)
+{
+    if (import->arena->failed)
+        return cli_out_of_memory();
+    if (import->target->cli->json)
+        cli_print_json(json_pack("{s:i,s:i,s:i,s:i,s:i,s:b,s:o,s:o}", "subjects", import->subject_count, "versions",
+                                 import->version_count, "imported", done.registrations, "deleted", done.deletions,
+                                 "levels", done.levels, "dry_run", is_dry_run, "left_out",
+                                 import_json_list(&import->left_out), "warnings", import_json_list(&import->warnings)));
+    else
+        printf("The source has %d version%s in %d subject%s. %s %d version%s, %d soft delete%s and %d compatibility "
+               "level%s.\n",
+               import->version_count, import_plural(import->version_count), import->subject_count,
+               import_plural(import->subject_count), is_dry_run ? "Would import" : "Imported", done.registrations,
+               import_plural(done.registrations), done.deletions, import_plural(done.deletions), done.levels,
+               import_plural(done.levels));
+    fflush(stdout);
+    for (int i = 0; i < import->left_out.count; i++)
+        cli_error("Left out %s%s", import->left_out.items[i],
+                  string_ends_with(import->left_out.items[i], ".") ? "" : ".");
+    for (int i = 0; i < import->warnings.count; i++)
+        cli_error("%s", import->warnings.items[i]);
+    return import->left_out.count == 0;
 }
 
 static bool import_run(struct import *import, const struct schema_import_options *options)
 {
-    if (!import_read(import) || !import_compare(import))
+    struct import_counts done = {0};
+    if (!import_read(import) || !import_compare(import, options->is_dry_run))
         return cli_error("Nothing was changed.");
-    struct import_counts counts = import->left;
-    if (!import_apply(import, options))
-        return false;
-    if (import->target->cli->json)
-        cli_print_json(json_pack("{s:i,s:i,s:i,s:i,s:i,s:b}", "subjects", import->subject_count, "versions",
-                                 import->version_count, "imported", counts.registrations, "deleted", counts.deletions,
-                                 "levels", counts.levels, "dry_run", options->is_dry_run));
-    else
-        printf(
-            "The source has %d versions in %d subjects. %s %d versions, %d soft deletes and %d compatibility levels.\n",
-            import->version_count, import->subject_count, options->is_dry_run ? "Would import" : "Imported",
-            counts.registrations, counts.deletions, counts.levels);
-    return true;
+    return import_apply(import, options, &done) && import_report(import, done, options->is_dry_run);
 }
 
 bool schema_import_run(struct schema_session *target, struct schema_import_options *options)

@@ -91,9 +91,7 @@ bool schema_session_versions(struct schema_session *session, const char *subject
         return schema_session_fail(session);
     for (size_t i = 0; i < json_array_size(all); i++) {
         json_t *version = schema_session_version(session, subject, json_integer_value(json_array_get(all, i)));
-        bool is_live = false;
-        for (size_t k = 0; k < json_array_size(live) && !is_live; k++)
-            is_live = json_equal(json_array_get(live, k), json_array_get(all, i));
+        bool is_live = schema_array_has(live, json_array_get(all, i));
         if (json_object_set_new(version, "deleted", json_boolean(!is_live)) != 0 ||
             json_array_append(versions, version) != 0)
             return schema_session_fail(session);

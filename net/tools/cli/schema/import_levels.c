@@ -1,0 +1,130 @@
+/* The compatibility levels of an import, and the other settings of /config. A level that protects schemas here is
+ * replaced only by one that checks at least as much. */
+#include "io/base/prefix.h"
+#include "net/tools/cli/schema/import.h"
+
+enum { IMPORT_BACKWARD = 1, IMPORT_FORWARD = 2, IMPORT_ALL_BACKWARD = 4, IMPORT_ALL_FORWARD = 8 };
+enum { IMPORT_NO_CONFIG = 40408 };
+
+static const char *import_level_of(const json_t *config)
+{
+    return schema_member_text(config, "compatibilityLevel");
+}
+
+static bool import_level_refused(struct import *import, const struct schema_session *session,
+                                 struct import_level *level)
+{
+    level->is_left_out = true;
+    return import_refused(import, session, arena_printf(import->arena, "/config%s", level->path));
+}
+
+bool import_read_level(struct import *import, struct import_level level)
+{
+    if (import->arena->failed)
+        return cli_out_of_memory();
+    level.source = SCHEMA_GET(import->source, "/config%s", level.path);
+    if (level.source == NULL)
+        return registry_reply_is_missing(import->source->reply) || import_level_refused(import, import->source, &level);
+    ARRAY_APPEND(import->arena, import->levels, import->level_count, &level);
+    return true;
+}
+
+/* Apicurio reports NONE for a subject that has no level of its own, although it enforces the global one there. */
+bool import_drop_doubtful_levels(struct import *import)
+{
+    struct schema_session *source = import->source;
+    if (import->source_reports_unset_levels ||
+        (SCHEMA_GET(source, "/config/__ringmain_absent") == NULL && source->reply->code == IMPORT_NO_CONFIG))
+        return true;
+    if (source->reply->status != 200 && !import_is_refusal(source->reply))
+        return schema_session_fail(source);
+    int count = 0;
+    for (int i = 0; i < import->level_count; i++) {
+        struct import_level *level = &import->levels[i];
+        level->is_left_out = level->is_of_subject && strcmp(import_level_of(level->source), "NONE") == 0;
+        count += level->is_left_out;
+    }
+    if (count > 0)
+        names_add(&import->warnings, import->arena,
+                  arena_printf(import->arena,
+                               "The source reports the level NONE for %d subject%s, which may mean that no level is "
+                               "set. The global level applies there. Where NONE is meant, run `ringmain schema "
+                               "compatibility SUBJECT --set NONE`.",
+                               count, count == 1 ? "" : "s"));
+    return true;
+}
+
+static int import_checks_of(const char *level)
+{
+    bool is_full = string_starts_with(level, "FULL");
+    int checks = (is_full || string_starts_with(level, "BACKWARD") ? IMPORT_BACKWARD : 0) |
+                 (is_full || string_starts_with(level, "FORWARD") ? IMPORT_FORWARD : 0);
+    if (string_ends_with(level, "_TRANSITIVE"))
+        checks |=
+            (checks & IMPORT_BACKWARD ? IMPORT_ALL_BACKWARD : 0) | (checks & IMPORT_FORWARD ? IMPORT_ALL_FORWARD : 0);
+    return checks;
+}
+
+/* A compatibility group exempts versions from the check, so it counts as a lower level. */
+static const char *import_refuse_setting(const char *name, const json_t *value, const json_t *effective,
+                                         bool is_protected)
+{
+    if (strcmp(name, "compatibilityLevel") == 0 && json_is_string(value)) {
+        int lost = import_checks_of(import_level_of(effective)) & ~import_checks_of(json_string_value(value));
+        return is_protected && lost != 0 ? "it would lower the level that applies here" : NULL;
+    }
+    if (strcmp(name, "compatibilityGroup") == 0)
+        return is_protected ? "it would exempt versions from the level" : NULL;
+    return strcmp(name, "normalize") == 0 ? NULL : "this registry has no such setting";
+}
+
+static bool import_is_unset(const json_t *value)
+{
+    return !json_is_true(value) && !json_is_number(value) &&
+           json_string_length(value) + json_array_size(value) + json_object_size(value) == 0;
+}
+
+static bool import_plan_level(struct import *import, struct import_level *level, const json_t *own,
+                              const json_t *effective, bool is_protected)
+{
+    const char *name;
+    json_t *value, *change = json_object();
+    if (json_array_append_new(import->target->responses, change) != 0)
+        return cli_out_of_memory();
+    json_object_foreach((json_t *)level->source, name, value)
+    {
+        if (import_is_unset(value) || json_equal(value, json_object_get(own, name)))
+            continue;
+        const char *why = import_refuse_setting(name, value, effective, is_protected);
+        if (why != NULL)
+            import_leave_out(import, "%s%s%s of /config%s: %s", schema_session_escape(import->target, name),
+                             json_is_string(value) ? "=" : "",
+                             schema_session_escape(import->target, schema_member_text(level->source, name)),
+                             level->path, why);
+        else if (json_object_set(change, strcmp(name, "compatibilityLevel") == 0 ? "compatibility" : name, value) != 0)
+            return cli_out_of_memory();
+    }
+    level->change = json_object_size(change) > 0 ? change : NULL;
+    import->left.levels += level->change != NULL;
+    return true;
+}
+
+/* A level is protected if somebody has chosen it, or if it applies to schemas. The global default is BACKWARD. */
+bool import_compare_level(struct import *import, struct import_level *level)
+{
+    struct schema_session *target = import->target;
+    level->change = NULL;
+    if (level->is_left_out)
+        return true;
+    const json_t *effective = SCHEMA_GET(target, "/config%s?defaultToGlobal=true", level->path);
+    if (effective == NULL)
+        return import_level_refused(import, target, level);
+    const json_t *own = SCHEMA_GET(target, "/config%s", level->path);
+    if (own == NULL && !registry_reply_is_missing(target->reply))
+        return import_level_refused(import, target, level);
+    const json_t *contents = SCHEMA_GET(target, "%s", level->contents);
+    if (contents == NULL && !registry_reply_is_missing(target->reply))
+        return import_level_refused(import, target, level);
+    bool is_chosen = own != NULL && (level->is_of_subject || strcmp(import_level_of(own), "BACKWARD") != 0);
+    return import_plan_level(import, level, own, effective, is_chosen || json_array_size(contents) > 0);
+}

@@ -1,0 +1,248 @@
+/* Reads the source of an import, and orders its versions. */
+#include "core/registry/store/request.h"
+#include "io/base/prefix.h"
+#include "net/tools/cli/schema/import.h"
+
+#include <stdlib.h>
+
+enum { IMPORT_DEPTH_MAX = 1000, IMPORT_PARSE_BYTES = 64 << 20 };
+
+static int import_add_context(struct import *import, const char *subject)
+{
+    const char *end = strncmp(subject, ":.", 2) == 0 ? strchr(subject + 2, ':') : NULL;
+    const char *prefix = end == NULL ? "" : arena_printf(import->arena, "%.*s", (int)(end + 1 - subject), subject);
+    for (int i = 0; prefix != NULL && i < import->context_count; i++)
+        if (strcmp(import->contexts[i].prefix, prefix) == 0)
+            return i;
+    if (prefix == NULL)
+        return -1;
+    const struct import_context context = {
+        .prefix = prefix,
+        .path = end == NULL ? "" : arena_printf(import->arena, "/%s", schema_session_escape(import->source, prefix))};
+    ARRAY_APPEND(import->arena, import->contexts, import->context_count, &context);
+    return import->arena->failed ? -1 : import->context_count - 1;
+}
+
+/* Confluent lists the subjects of all contexts by default, and Karapace would take ":*:" as part of a name. */
+static bool import_list_subjects(struct import *import, json_t *subjects)
+{
+    struct schema_session *source = import->source;
+    json_t *listed = SCHEMA_GET(source, "/subjects?deleted=true");
+    if (json_array_extend(subjects, listed) != 0)
+        return schema_session_fail(source);
+    const json_t *contexts = SCHEMA_GET(source, "/contexts");
+    if (contexts == NULL && !import_is_refusal(source->reply))
+        return schema_session_fail(source);
+    for (size_t i = 0; i < json_array_size(contexts); i++) {
+        const char *name = json_string_value(json_array_get(contexts, i));
+        if (name == NULL || name[0] != '.' || name[1] == '\0')
+            continue;
+        name = schema_session_escape(source, name);
+        listed = SCHEMA_GET(source, "/subjects?deleted=true&subjectPrefix=%%3A%s%%3A", name);
+        if (json_array_extend(subjects, listed) != 0 &&
+            !import_refused(import, source, arena_printf(import->arena, "the context %s", name)))
+            return false;
+    }
+    return true;
+}
+
+static bool import_miss(struct import *import, int context, const char *what)
+{
+    import->contexts[context].lacks_id = true;
+    return import_refused(import, import->source, what);
+}
+
+/* The live versions are listed last, so that one that is registered meanwhile does not seem to be deleted. */
+static bool import_read_versions(struct import *import, const char *subject, int context)
+{
+    struct schema_session *source = import->source;
+    const char *name = schema_session_escape(source, subject), *printable = import_printable(import, subject);
+    const json_t *all = SCHEMA_GET(source, "/subjects/%s/versions?deleted=true", name);
+    const json_t *live = json_is_array(all) ? SCHEMA_GET(source, "/subjects/%s/versions", name) : NULL;
+    if (!json_is_array(all) || (!json_is_array(live) && !registry_reply_is_missing(source->reply)))
+        return import_miss(import, context, arena_printf(import->arena, "the subject %s", printable));
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        struct import_version version = {
+            .subject = subject, .number = json_integer_value(json_array_get(all, i)), .context = context};
+        version.source = schema_session_version(source, subject, version.number);
+        version.is_deleted = !schema_array_has(live, json_array_get(all, i));
+        if (version.source != NULL)
+            ARRAY_APPEND(import->arena, import->versions, import->version_count, &version);
+        else if (!import_miss(import, context,
+                              arena_printf(import->arena, "version %lld of %s", version.number, printable)))
+            return false;
+    }
+    const struct import_level level = {.path = arena_printf(import->arena, "/%s", name),
+                                       .contents = arena_printf(import->arena, "/subjects/%s/versions", name),
+                                       .is_of_subject = true};
+    if (!import_read_level(import, level))
+        return false;
+    import->source_reports_unset_levels |= json_array_size(live) > 0 && registry_reply_is_missing(source->reply);
+    return true;
+}
+
+/* A source that is read-only as a whole has probably been made so for the move. */
+static void import_warn_of_modes(struct import *import, const struct names *subjects)
+{
+    if (strcmp(schema_member_text(SCHEMA_GET(import->source, "/mode"), "mode"), "READWRITE") != 0)
+        return;
+    for (int i = 0; i < subjects->count; i++) {
+        const char *name = schema_session_escape(import->source, subjects->items[i]);
+        if (!string_starts_with(schema_member_text(SCHEMA_GET(import->source, "/mode/%s", name), "mode"), "READONLY"))
+            continue;
+        names_add(&import->warnings, import->arena,
+                  arena_printf(import->arena, "The subject %s is READONLY in the source. Modes are not copied.",
+                               import_printable(import, subjects->items[i])));
+    }
+}
+
+static int import_compare_texts(const void *left, const void *right)
+{
+    return strcmp(*(const char *const *)left, *(const char *const *)right);
+}
+
+static bool import_read_subjects(struct import *import, const json_t *listed)
+{
+    struct names subjects = {0};
+    for (size_t i = 0; i < json_array_size(listed); i++) {
+        const char *subject = json_string_value(json_array_get(listed, i));
+        if (subject == NULL)
+            return cli_error("The source registry lists a subject that is not a string.");
+        names_add(&subjects, import->arena, string_starts_with(subject, ":.:") ? subject + 3 : subject);
+    }
+    import->subject_count = subjects.count = ARRAY_SORT_UNIQUE(subjects.items, subjects.count, import_compare_texts);
+    if (json_array_size(listed) == 0)
+        return cli_error("The source registry lists no subject. Check its URL and the rights of its user.");
+    for (int i = 0; i < subjects.count; i++) {
+        int context = import_add_context(import, subjects.items[i]);
+        if (context < 0)
+            return cli_out_of_memory();
+        if (!import_read_versions(import, subjects.items[i], context))
+            return false;
+    }
+    import_warn_of_modes(import, &subjects);
+    return true;
+}
+
+static int import_compare_names(const void *left, const void *right)
+{
+    const struct import_version *a = left, *b = right;
+    int order = strcmp(a->subject, b->subject);
+    return order != 0 ? order : (a->number > b->number) - (a->number < b->number);
+}
+
+/* A subject without a context is in that of the referrer. */
+struct import_version *import_find_reference(const struct import *import, const struct import_version *referrer,
+                                             const json_t *reference)
+{
+    const char *subject = schema_member_text(reference, "subject");
+    char qualified[2 * REGISTRY_SUBJECT_BYTES_MAX];
+    snprintf(qualified, sizeof qualified, "%s%s",
+             string_starts_with(subject, ":.") ? "" : import->contexts[referrer->context].prefix,
+             string_starts_with(subject, ":.:") ? subject + 3 : subject);
+    const struct import_version key = {.subject = qualified, .number = schema_member_number(reference, "version")};
+    return bsearch(&key, import->versions, (size_t)import->version_count, sizeof key, import_compare_names);
+}
+
+/* A cycle or a longer chain is left to the target, which refuses it. */
+static void import_order(struct import *import, int index, int depth)
+{
+    struct import_version *version = &import->versions[index];
+    const json_t *references = json_object_get(version->source, "references");
+    if (version->is_ordered || depth > IMPORT_DEPTH_MAX)
+        return;
+    version->is_ordered = true;
+    for (size_t i = 0; i < json_array_size(references); i++) {
+        const struct import_version *used = import_find_reference(import, version, json_array_get(references, i));
+        if (used != NULL)
+            import_order(import, (int)(used - import->versions), depth + 1);
+    }
+    ARRAY_APPEND(import->arena, import->order, import->order_count, &index);
+}
+
+bool import_read(struct import *import)
+{
+    json_t *subjects = json_array();
+    if (json_array_append_new(import->source->responses, subjects) != 0 || import_add_context(import, "") < 0)
+        return cli_out_of_memory();
+    if (!import_list_subjects(import, subjects) || !import_read_subjects(import, subjects))
+        return false;
+    import->version_count = ARRAY_SORT_UNIQUE(import->versions, import->version_count, import_compare_names);
+    for (int i = 0; i < import->version_count; i++)
+        import_order(import, i, 0);
+    for (int i = 0; i < import->context_count; i++) {
+        const char *prefix = schema_session_escape(import->source, import->contexts[i].prefix);
+        const struct import_level level = {
+            .path = import->contexts[i].path,
+            .contents = i == 0 ? "/subjects" : arena_printf(import->arena, "/subjects?subjectPrefix=%s", prefix)};
+        if (!import_read_level(import, level))
+            return false;
+    }
+    return import_drop_doubtful_levels(import) && (!import->arena->failed || cli_out_of_memory());
+}
+
+/* ---- a dry run parses each schema as the registry would ---- */
+
+struct import_parse {
+    struct import *import;
+    struct arena arena;
+    struct schema_import *imports;
+    int count;
+};
+
+static struct slice import_text(const struct import_version *version)
+{
+    const json_t *text = json_object_get(version->source, "schema");
+    return slice_of(json_string_value(text), json_string_length(text));
+}
+
+static bool import_has_reference(const struct import_parse *parse, struct schema_import wanted)
+{
+    for (int i = 0; i < parse->count; i++)
+        if (parse->imports[i].text.data == wanted.text.data && slice_equal(parse->imports[i].name, wanted.name))
+            return true;
+    return false;
+}
+
+static bool import_add_references(struct import_parse *parse, const struct import_version *version, int depth)
+{
+    const json_t *references = json_object_get(version->source, "references");
+    for (size_t i = 0; i < json_array_size(references); i++) {
+        const json_t *reference = json_array_get(references, i);
+        const struct import_version *used = import_find_reference(parse->import, version, reference);
+        if (used == NULL || depth == SCHEMA_DEPTH_MAX)
+            return false;
+        const struct schema_import added = {.name = slice_from_string(schema_member_text(reference, "name")),
+                                            .text = import_text(used)};
+        if (import_has_reference(parse, added))
+            continue;
+        if (!import_add_references(parse, used, depth + 1) || parse->count == REGISTRY_IMPORTS_MAX)
+            return false;
+        ARRAY_APPEND(&parse->arena, parse->imports, parse->count, &added);
+    }
+    return true;
+}
+
+const char *import_check_schema(struct import *import, const struct import_version *version)
+{
+    const char *type_name = schema_member_text(version->source, "schemaType");
+    enum schema_type type = SCHEMA_AVRO;
+    while (type < SCHEMA_TYPE_COUNT && strcmp(schema_format_of(type)->name, type_name) != 0)
+        type++;
+    if (type == SCHEMA_TYPE_COUNT)
+        return "its type is not AVRO, PROTOBUF or JSON";
+    if (import_text(version).length > REGISTRY_SCHEMA_BYTES_MAX)
+        return "it is larger than 1 MiB";
+    struct import_parse parse = {.import = import};
+    arena_init(&parse.arena, import->arena->mem, IMPORT_PARSE_BYTES);
+    struct schema_names names = {.arena = &parse.arena};
+    if (!import_add_references(&parse, version, 0))
+        names.why = "its references are missing, cyclic or too many";
+    else
+        schema_format_of(type)->parse(&names, &(struct schema_source){.text = import_text(version),
+                                                                      .imports = parse.imports,
+                                                                      .import_count = parse.count});
+    const char *why = names.why == NULL ? NULL : import_printable(import, names.why);
+    arena_fini(&parse.arena);
+    return why == NULL ? NULL : arena_printf(import->arena, "it is not valid: %s", why);
+}
