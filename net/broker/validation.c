@@ -153,8 +153,9 @@ static bool validation_is_registered(const struct registry_store *store, const s
     const struct registry_subject *subject = registry_store_find_subject(store, slice_from_string(name));
     for (int32_t i = subject == NULL ? 0 : subject->version_count; i-- > 0;) {
         const struct registry_version *version = subject->versions[i];
-        if (!version->is_deleted && (version->id == named->id || (query->schema_bytes == FRAME_GUID_BYTES &&
-                                                                  uuid_equal(version->guid, named->guid))))
+        if (!version->is_deleted && registry_version_is_in(version, REGISTRY_DEFAULT_CONTEXT) &&
+            (version->id == named->id ||
+             (query->schema_bytes == FRAME_GUID_BYTES && uuid_equal(version->guid, named->guid))))
             return true;
     }
     return false;
@@ -168,8 +169,9 @@ static enum verdict validation_decide(struct validation *validation, const struc
     int64_t id = frame_id(slice_of(query->schema, query->schema_bytes));
     struct uuid guid;
     memcpy(guid.bytes, query->schema + 1, sizeof guid.bytes);
-    const struct registry_version *version =
-        id < 0 ? registry_store_find_guid(store, guid) : registry_store_find_id(store, (int32_t)id);
+    const struct registry_version *version = id < 0
+                                                 ? registry_store_find_guid(store, REGISTRY_DEFAULT_CONTEXT, guid)
+                                                 : registry_store_find_id(store, REGISTRY_DEFAULT_CONTEXT, (int32_t)id);
     enum config_strategy strategy = batch->scan.rules[query->part].strategy;
     if (version == NULL)
         return VERDICT_UNKNOWN_SCHEMA;

@@ -11,8 +11,9 @@ static bool deletes_is_unreferenced(struct route *route, const struct registry_v
         bool goes_too = target == NULL ? referrer->subject == route->subject : referrer == target;
         if (!goes_too && (is_permanent || !referrer->is_deleted))
             return ROUTE_FAIL(route, REGISTRY_IS_REFERENCED,
-                              "The schema with the id %d references it, and must be deleted%s first.", referrer->id,
-                              is_permanent ? " permanently" : "");
+                              "The schema with the id %d%s%.*s references it, and must be deleted%s first.",
+                              referrer->id, referrer->schema.context.length > 0 ? " in the context " : "",
+                              SLICE_ARG(referrer->schema.context), is_permanent ? " permanently" : "");
     }
     return true;
 }
@@ -44,7 +45,7 @@ bool route_delete_subject(struct route *route)
     if (is_permanent) {
         for (int32_t i = subject->version_count - 1; i >= 0; i--)
             route_add_tombstones(route, REGISTRY_KEY_SCHEMA, subject->versions[i]->number, subject->versions[i]->keys);
-        route_save_highest_id(route);
+        route_save_highest_id(route, registry_store_context(route->store, route->name));
         return true;
     }
     /* It covers the deleted versions too, because compaction removes the record that has deleted those. */
@@ -74,7 +75,7 @@ bool route_delete_version(struct route *route)
     json_write_int(route->out, version->number);
     if (is_permanent) {
         route_add_tombstones(route, REGISTRY_KEY_SCHEMA, version->number, version->keys);
-        route_save_highest_id(route);
+        route_save_highest_id(route, registry_store_context(route->store, route->name));
         return true;
     }
     struct json_writer *value = route_begin_record(route, REGISTRY_KEY_SCHEMA, route->name, version->number);

@@ -39,6 +39,13 @@ void route_free_arena(struct route *route, struct arena *arena)
     arena_fini(arena);
 }
 
+/* Confluent derives a GUID from the references as they are written, which name other versions in another context. */
+struct registry_version *route_find_guid_owner(const struct registry_store *store, const struct registry_schema *schema,
+                                               struct uuid guid)
+{
+    return registry_store_find_guid(store, registry_is_empty(schema->references) ? SLICE_NULL : schema->context, guid);
+}
+
 static bool forms_check_equal(struct route *route, struct registry_version *known, const struct registry_schema *schema)
 {
     struct uuid digests[2] = {0};
@@ -62,8 +69,9 @@ static bool forms_check_record(struct route *route, const struct registry_store 
                           SLICE_ARG(record->subject), old->id);
     if (old != NULL && uuid_equal(old->schema.text_digest, record->schema.text_digest))
         return true;
-    return forms_check_equal(route, registry_store_find_id(store, record->id), &record->schema) &&
-           forms_check_equal(route, registry_store_find_guid(store, record->guid), &record->schema);
+    return forms_check_equal(route, registry_store_find_id(store, record->schema.context, record->id),
+                             &record->schema) &&
+           forms_check_equal(route, route_find_guid_owner(store, &record->schema, record->guid), &record->schema);
 }
 
 /* Compaction leaves no trace of which ids were deleted permanently, only a bound for them. */
@@ -71,21 +79,23 @@ static bool forms_check_reuse(struct route *route, const struct registry_record 
 {
     const struct registry_store *store = route->store;
     const struct registry_subject *subject = registry_store_find_subject(store, record->subject);
-    if (record->id > store->saved_highest_id || registry_store_find_id(store, record->id) != NULL ||
-        route_mode(&(struct route){.store = store, .subject = subject != NULL ? subject : &store->global}) ==
-            ROUTE_IMPORT)
+    const struct registry_subject *context = registry_store_context(store, record->subject);
+    if (record->id > context->saved_highest_id ||
+        registry_store_find_id(store, record->schema.context, record->id) != NULL ||
+        route_mode(&(struct route){
+            .store = store, .name = record->subject, .subject = subject != NULL ? subject : context}) == ROUTE_IMPORT)
         return true;
     return ROUTE_FAIL(route, REGISTRY_INCOMPATIBLE,
                       "The id %d may have named a deleted schema. Use an id above %d, or the mode IMPORT.", record->id,
-                      store->highest_id);
+                      context->highest_id);
 }
 
 /* What the records of a client's batch have done so far. */
 struct forms_batch {
     struct registry_store added;
-    struct map removed; /* the versions of the route's store that have a tombstone */
-    int32_t saved_highest_id;
-    bool deletes, adds;
+    struct map removed;                   /* the versions of the route's store that have a tombstone */
+    const struct registry_subject *saved; /* the context whose highest id was saved last */
+    bool adds;
 };
 
 static bool forms_is_same(const void *version, const void *other)
@@ -110,8 +120,8 @@ static bool forms_check_referrer(struct route *route, const struct forms_batch *
 {
     struct json_items items = json_items_of(referrer->schema.references);
     struct registry_reference reference;
-    for (struct json_span each;
-         json_next_element(&items, &each) && registry_reference_read(each, &route->arena, &reference);)
+    for (struct json_span each; json_next_element(&items, &each) &&
+                                registry_reference_read(&referrer->schema, each, &route->arena, &reference);)
         if (forms_is_removed(batch, registry_reference_find(route->store, &reference)) &&
             !forms_is_removed(batch, referrer))
             return ROUTE_FAIL(route, REGISTRY_INCOMPATIBLE,
@@ -137,11 +147,22 @@ static bool forms_check_referrers(struct route *route, const struct forms_batch 
 /* A tombstone and a value that cannot be read have the id 0. */
 static bool forms_check_highest_id(struct route *route, struct forms_batch *batch, const struct registry_record *record)
 {
-    if (record->id < batch->saved_highest_id)
+    int32_t stored = registry_store_context(route->store, record->subject)->saved_highest_id;
+    int32_t added = registry_store_context(&batch->added, record->subject)->saved_highest_id;
+    const char *problem;
+    if (record->id < stored || record->id < added)
         return ROUTE_FAIL(route, REGISTRY_INCOMPATIBLE, "A record would lower the highest id, which is %d.",
-                          batch->saved_highest_id);
-    batch->saved_highest_id = record->id;
+                          stored > added ? stored : added);
+    route->lacks_memory |= registry_store_apply(&batch->added, record->key, record->value, 0, &problem) != ERR_OK;
     return true;
+}
+
+static void forms_save_highest_id(struct route *route, struct forms_batch *batch, const struct registry_record *record)
+{
+    const struct registry_subject *context = registry_store_context(route->store, record->subject);
+    if (context != batch->saved)
+        route_save_highest_id(route, context);
+    batch->saved = context;
 }
 
 static bool forms_check_version(struct route *route, struct forms_batch *batch, const struct registry_record *record,
@@ -153,7 +174,7 @@ static bool forms_check_version(struct route *route, struct forms_batch *batch, 
         return known == NULL ||
                ROUTE_FAIL(route, REGISTRY_INCOMPATIBLE, "A record would replace a version, and %s.", problem);
     if (slice_is_null(record->value)) {
-        batch->deletes = true;
+        forms_save_highest_id(route, batch, record);
         if (known != NULL && !forms_is_removed(batch, known))
             route->lacks_memory |= !map_put(&batch->removed, forms_hash(batch, known), known);
         return true;
@@ -174,25 +195,23 @@ static bool forms_check_batch(struct route *route, struct forms_batch *batch)
         struct registry_record record;
         arena_reset(&route->arena);
         const char *problem = registry_record_read(key, value, &route->arena, &record);
-        if (record.type == REGISTRY_KEY_NOOP && slice_equal(record.subject, REGISTRY_HIGHEST_ID_SUBJECT) &&
-            !forms_check_highest_id(route, batch, &record))
+        if (registry_record_is_highest_id(&record) && !forms_check_highest_id(route, batch, &record))
             return false;
         if (record.type == REGISTRY_KEY_SCHEMA && record.version != 0 &&
             !forms_check_version(route, batch, &record, problem))
             return false;
-        batch->deletes |= record.type == REGISTRY_KEY_CLEAR_SUBJECT;
+        if (record.type == REGISTRY_KEY_CLEAR_SUBJECT)
+            forms_save_highest_id(route, batch, &record);
     }
     if (batch->removed.count > 0 &&
         (!forms_check_referrers(route, batch, route->store) || !forms_check_referrers(route, batch, &batch->added)))
         return false;
-    if (batch->deletes)
-        route_save_highest_id(route);
     return !batch->adds || route_has_space(route, batch->added.mem.used);
 }
 
 bool route_check_produced(struct route *route)
 {
-    struct forms_batch batch = {.saved_highest_id = route->store->saved_highest_id};
+    struct forms_batch batch = {0};
     registry_store_init(&batch.added, route->arena.mem, SIZE_MAX / 2, route->store->_seed);
     map_init(&batch.removed, route->arena.mem);
     bool may_append = forms_check_batch(route, &batch);

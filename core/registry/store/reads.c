@@ -25,11 +25,6 @@ bool route_get_types(struct route *route)
     return reads_constant(route, "[\"JSON\",\"PROTOBUF\",\"AVRO\"]");
 }
 
-bool route_get_contexts(struct route *route)
-{
-    return reads_constant(route, "[\".\"]");
-}
-
 /* ---- one schema ---- */
 
 /* A resolved schema shows what its direct and indirect references define. */
@@ -93,6 +88,8 @@ static bool reads_write_schema(struct route *route, const struct registry_versio
     if (version == NULL || !reads_format(route, &version->schema, &text))
         return false;
     json_write_open(route->out, '{');
+    if (version->schema.context.length > 0 && !route_flag(route, REGISTRY_OLD_FIELDS))
+        json_put_string(route->out, "subject", version->schema.context); /* which its references are relative to */
     registry_schema_write(route->out, &version->schema, reads_guid(route, version), text);
     json_write_close(route->out, '}');
     return true;
@@ -107,64 +104,19 @@ static bool reads_write_text(struct route *route, const struct registry_version 
     return true;
 }
 
-/* Read on any subject of the id is enough. A denial does not name the subjects. */
-static const struct registry_version *reads_authorize_id(struct route *route, const struct registry_version *first)
-{
-    if (first == NULL) {
-        ROUTE_FAIL(route, REGISTRY_NO_SCHEMA, "Schema %.*s not found.", SLICE_ARG(route->argument));
-        return NULL;
-    }
-    const struct registry_version *version = first;
-    while (version != NULL && !reads_may(route, REGISTRY_READ, version->subject))
-        version = registry_version_next(first, version);
-    if (route_authorize(route, REGISTRY_READ, (version == NULL ? first : version)->subject->name))
-        return first;
-    ROUTE_FAIL(route, REGISTRY_DENIED, "The user may read no subject that has this schema.");
-    return NULL;
-}
-
-static const struct registry_version *reads_find_id(struct route *route)
-{
-    int32_t id;
-    return reads_authorize_id(route, route_parse_number(route->argument, &id) ? registry_store_find_id(route->store, id)
-                                                                              : NULL);
-}
-
 bool route_get_id(struct route *route)
 {
-    return reads_write_schema(route, reads_find_id(route));
+    return reads_write_schema(route, route_find_id(route));
 }
 
 bool route_get_id_text(struct route *route)
 {
-    return reads_write_text(route, reads_find_id(route));
-}
-
-static const struct registry_version *reads_find_guid(struct route *route)
-{
-    struct uuid guid;
-    bool is_guid = registry_guid_parse(route->argument, &guid);
-    return reads_authorize_id(route, is_guid ? registry_store_find_guid(route->store, guid) : NULL);
+    return reads_write_text(route, route_find_id(route));
 }
 
 bool route_get_guid(struct route *route)
 {
-    return reads_write_schema(route, reads_find_guid(route));
-}
-
-/* The list has one id for each context. */
-bool route_list_guid_ids(struct route *route)
-{
-    const struct registry_version *version = reads_find_guid(route);
-    if (version == NULL)
-        return false;
-    json_write_open(route->out, '[');
-    json_write_open(route->out, '{');
-    json_put_text(route->out, "context", ".");
-    json_put_int(route->out, "id", version->id);
-    json_write_close(route->out, '}');
-    json_write_close(route->out, ']');
-    return true;
+    return reads_write_schema(route, route_find_guid(route));
 }
 
 bool route_has_subject(struct route *route, bool with_deleted)
@@ -301,6 +253,13 @@ static int reads_compare_ids(const void *left, const void *right)
     return (*(const struct registry_version *const *)left)->id - (*(const struct registry_version *const *)right)->id;
 }
 
+static int reads_compare_contexts(const void *left, const void *right)
+{
+    int order = slice_compare((*(const struct registry_version *const *)left)->schema.context,
+                              (*(const struct registry_version *const *)right)->schema.context);
+    return order != 0 ? order : reads_compare_ids(left, right);
+}
+
 static void reads_add(struct route *route, struct route_versions *found, const struct registry_version *version)
 {
     found->items = (const struct registry_version **)array_append(&route->arena, (void *)found->items, &found->count,
@@ -314,18 +273,16 @@ static struct route_versions reads_sort(struct route_versions found, int (*compa
     return found;
 }
 
-/* The last version of each subject that has the prefix, by name. ":*:" stands for all contexts. */
+/* The last version of each subject that has the prefix, by name. */
 static struct route_versions reads_find_subjects(struct route *route, enum registry_right right)
 {
     struct route_versions found = {0};
-    struct slice prefix = route_parameter(route, "subjectPrefix");
-    if (prefix.length >= 3 && (memcmp(prefix.data, ":*:", 3) == 0 || memcmp(prefix.data, ":.:", 3) == 0))
-        prefix = slice_of(prefix.data + 3, prefix.length - 3);
+    struct slice prefix = route_subject_prefix(route);
     MAP_EACH(i, &route->store->subjects)
     {
         const struct registry_subject *subject = route->store->subjects.entries[i].value;
-        struct slice start = slice_of(subject->name.data, size_min(subject->name.length, prefix.length));
-        if (subject->version_count > 0 && slice_compare(start, prefix) == 0 && reads_may(route, right, subject))
+        if (subject->version_count > 0 && route_prefix_matches(prefix, subject->name) &&
+            reads_may(route, right, subject))
             reads_add(route, &found, subject->versions[subject->version_count - 1]);
     }
     return reads_sort(found, reads_compare_names);
@@ -340,6 +297,50 @@ bool route_list_subjects(struct route *route)
     for (int i = 0; i < found.count; i++)
         if (reads_includes(&list, registry_subject_find(found.items[i]->subject, -1) == NULL) && reads_take(&list))
             json_write_string(route->out, found.items[i]->subject->name);
+    return reads_end_list(route);
+}
+
+/* A context is listed if the user may describe one of its subjects, which are adjacent in the order of names. */
+bool route_get_contexts(struct route *route)
+{
+    struct reads_list list;
+    if (!reads_begin_list(route, &list))
+        return false;
+    struct route_versions found = reads_find_subjects(route, REGISTRY_DESCRIBE);
+    struct slice last = REGISTRY_DEFAULT_CONTEXT;
+    if (reads_take(&list))
+        json_write_string(route->out, registry_context_name(last));
+    for (int i = 0; i < found.count; i++) {
+        if (found.items[i]->schema.context.length == 0 || registry_version_is_in(found.items[i], last))
+            continue;
+        last = found.items[i]->schema.context;
+        if (reads_take(&list))
+            json_write_string(route->out, registry_context_name(last));
+    }
+    return reads_end_list(route);
+}
+
+/* The list has one id for each context. */
+bool route_list_guid_ids(struct route *route)
+{
+    struct reads_list list;
+    struct route_versions found = {0};
+    const struct registry_version *first = route_find_guid(route);
+    if (first == NULL || !reads_begin_list(route, &list))
+        return false;
+    for (const struct registry_version *version = first; version != NULL;
+         version = registry_version_next(first, version, REGISTRY_BY_GUID))
+        if (reads_may(route, REGISTRY_READ, version->subject))
+            reads_add(route, &found, version);
+    reads_sort(found, reads_compare_contexts);
+    for (int i = 0; i < found.count; i++) {
+        if ((i > 0 && registry_version_is_in(found.items[i], found.items[i - 1]->schema.context)) || !reads_take(&list))
+            continue;
+        json_write_open(route->out, '{');
+        json_put_string(route->out, "context", registry_context_name(found.items[i]->schema.context));
+        json_put_int(route->out, "id", found.items[i]->id);
+        json_write_close(route->out, '}');
+    }
     return reads_end_list(route);
 }
 
@@ -365,12 +366,13 @@ bool route_list_schemas(struct route *route)
 
 static bool reads_begin_id_list(struct route *route, struct reads_list *list, struct route_versions *found)
 {
-    const struct registry_version *first = reads_find_id(route);
+    const struct registry_version *first = route_find_id(route);
     if (first == NULL || !reads_begin_list(route, list))
         return false;
     for (const struct registry_version *version = first; version != NULL;
-         version = registry_version_next(first, version))
-        if (reads_includes(list, version->is_deleted) && reads_may(route, REGISTRY_DESCRIBE, version->subject))
+         version = registry_version_next(first, version, REGISTRY_BY_ID))
+        if (registry_version_is_in(version, first->schema.context) && reads_includes(list, version->is_deleted) &&
+            reads_may(route, REGISTRY_DESCRIBE, version->subject))
             reads_add(route, found, version);
     reads_sort(*found, reads_compare_names);
     return true;
@@ -410,8 +412,8 @@ static bool reads_references(struct route *route, const struct registry_version 
 {
     struct json_items items = json_items_of(version->schema.references);
     struct registry_reference reference;
-    for (struct json_span each;
-         json_next_element(&items, &each) && registry_reference_read(each, &route->arena, &reference);)
+    for (struct json_span each; json_next_element(&items, &each) &&
+                                registry_reference_read(&version->schema, each, &route->arena, &reference);)
         if (slice_equal(reference.subject, route->name) &&
             (target == NULL || registry_subject_find(route->subject, reference.version) == target))
             return true;
@@ -431,6 +433,7 @@ struct route_versions route_find_referrers(struct route *route, const struct reg
     return reads_sort(found, reads_compare_ids);
 }
 
+/* The response cannot name a context, so it has only the ids of the target's. */
 bool route_list_referrers(struct route *route)
 {
     struct reads_list list;
@@ -439,7 +442,8 @@ bool route_list_referrers(struct route *route)
         return false;
     struct route_versions found = route_find_referrers(route, target);
     for (int i = 0, last_id = -1; i < found.count; i++) {
-        if (!reads_includes(&list, found.items[i]->is_deleted) || found.items[i]->id == last_id)
+        if (!reads_includes(&list, found.items[i]->is_deleted) || found.items[i]->id == last_id ||
+            !registry_version_is_in(found.items[i], target->schema.context))
             continue;
         last_id = found.items[i]->id;
         if (reads_take(&list))

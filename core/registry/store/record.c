@@ -39,13 +39,6 @@ struct json_span registry_property(const struct registry_schema *schema, struct 
     return json_member_named(json_member_named(schema->metadata, SLICE_LITERAL("properties")), name);
 }
 
-bool registry_strip_context(struct slice *subject)
-{
-    if (subject->length >= 3 && memcmp(subject->data, ":.:", 3) == 0)
-        *subject = slice_of(subject->data + 3, subject->length - 3);
-    return subject->length < 2 || memcmp(subject->data, ":.", 2) != 0;
-}
-
 /* ---- digests: GUIDs are derived from them, so they must never change ---- */
 
 static struct uuid record_digest(struct uuid before, struct slice bytes)
@@ -92,7 +85,8 @@ struct uuid registry_text_digest(const struct registry_schema *schema, struct sl
     struct uuid references = {{(uint8_t)schema->type}};
     struct json_items items = json_items_of(schema->references);
     struct registry_reference reference;
-    for (struct json_span each; json_next_element(&items, &each) && registry_reference_read(each, arena, &reference);) {
+    for (struct json_span each;
+         json_next_element(&items, &each) && registry_reference_read(schema, each, arena, &reference);) {
         struct uuid part = UUID_ZERO;
         put_i32(part.bytes, reference.version);
         part = record_digest(record_digest(part, reference.subject), reference.name);
@@ -131,11 +125,12 @@ bool registry_guid_parse(struct slice text, struct uuid *guid)
 
 /* ---- reading ---- */
 
-bool registry_reference_read(struct json_span element, struct arena *arena, struct registry_reference *reference)
+bool registry_reference_read(const struct registry_schema *schema, struct json_span element, struct arena *arena,
+                             struct registry_reference *reference)
 {
     reference->name = registry_string(json_member_named(element, SLICE_LITERAL("name")), arena);
-    reference->subject = registry_string(json_member_named(element, SLICE_LITERAL("subject")), arena);
-    (void)registry_strip_context(&reference->subject); /* one of another context is not found */
+    reference->written_subject = registry_string(json_member_named(element, SLICE_LITERAL("subject")), arena);
+    reference->subject = registry_qualify(schema->context, reference->written_subject, arena);
     return !slice_is_null(reference->name) && !slice_is_null(reference->subject) &&
            registry_number(json_member_named(element, SLICE_LITERAL("version")), -1, &reference->version);
 }
@@ -165,9 +160,10 @@ const char *registry_contract_read(const struct json_index *object, struct arena
     return NULL;
 }
 
-const char *registry_schema_read(const struct json_index *object, struct arena *arena, struct registry_schema *schema)
+const char *registry_schema_read(const struct json_index *object, struct slice context, struct arena *arena,
+                                 struct registry_schema *schema)
 {
-    *schema = (struct registry_schema){.text = REGISTRY_FIELD(object, "schema")};
+    *schema = (struct registry_schema){.context = context, .text = REGISTRY_FIELD(object, "schema")};
     if (schema->text.kind != JSON_KIND_STRING)
         return "the field schema must be a string";
     if (!record_read_type(REGISTRY_FIELD(object, "schemaType"), &schema->type))
@@ -177,7 +173,7 @@ const char *registry_schema_read(const struct json_index *object, struct arena *
     struct json_items items = json_items_of(schema->references);
     struct registry_reference reference;
     for (struct json_span element; json_next_element(&items, &element);)
-        if (!registry_reference_read(element, arena, &reference))
+        if (!registry_reference_read(schema, element, arena, &reference))
             return "a reference needs a name, a subject and a version";
     schema->text_digest = registry_text_digest(schema, registry_string(schema->text, arena), arena);
     return registry_contract_read(object, arena, schema);
@@ -190,22 +186,31 @@ static const char *record_read_key(struct registry_record *record, struct arena 
     if (record->key.length == 0 || !json_scan_indexed(record->key, &key, &fault))
         return "its key is not JSON";
     struct json_span type = REGISTRY_FIELD(&key, "keytype");
+    if (json_span_equals(type, SLICE_LITERAL("CONTEXT"))) { /* the subjects say which contexts there are */
+        record->type = REGISTRY_KEY_NOOP;
+        return NULL;
+    }
     while (record->type < REGISTRY_KEY_TYPE_COUNT &&
            !json_span_equals(type, slice_from_string(record_key_types[record->type])))
         record->type++;
     if (record->type == REGISTRY_KEY_TYPE_COUNT)
         return "its key type is unknown";
     record->subject = registry_string(REGISTRY_FIELD(&key, "subject"), arena);
-    if (!registry_strip_context(&record->subject) && record->type != REGISTRY_KEY_NOOP)
-        return "its subject is not in the default context";
+    record->subject = registry_qualify(REGISTRY_DEFAULT_CONTEXT, record->subject, arena);
     if (record->subject.length == 0)
         record->subject = SLICE_NULL;
     if (!json_span_int64(REGISTRY_FIELD(&key, "seq"), &record->intended_offset))
         record->intended_offset = -1;
-    if (record->type == REGISTRY_KEY_SCHEMA &&
-        (slice_is_null(record->subject) || !registry_number(REGISTRY_FIELD(&key, "version"), 1, &record->version)))
+    if (record->type == REGISTRY_KEY_SCHEMA && (registry_local_name(record->subject).length == 0 ||
+                                                !registry_number(REGISTRY_FIELD(&key, "version"), 1, &record->version)))
         return "its key has no subject or no version";
     return NULL;
+}
+
+bool registry_record_is_highest_id(const struct registry_record *record)
+{
+    return record->type == REGISTRY_KEY_NOOP &&
+           slice_equal(registry_local_name(record->subject), REGISTRY_HIGHEST_ID_SUBJECT);
 }
 
 const char *registry_record_read(struct slice key, struct slice value, struct arena *arena,
@@ -216,7 +221,7 @@ const char *registry_record_read(struct slice key, struct slice value, struct ar
     *record = (struct registry_record){.key = key, .value = value.length == 0 ? SLICE_NULL : value};
     const char *problem = record_read_key(record, arena);
     if (problem != NULL || value.length == 0 ||
-        (record->type == REGISTRY_KEY_NOOP && !slice_equal(record->subject, REGISTRY_HIGHEST_ID_SUBJECT)))
+        (record->type == REGISTRY_KEY_NOOP && !registry_record_is_highest_id(record)))
         return problem;
     if (!json_scan_indexed(value, &fields, &fault) || fields.root.kind != JSON_KIND_OBJECT)
         return "its value is not a JSON object";
@@ -229,7 +234,7 @@ const char *registry_record_read(struct slice key, struct slice value, struct ar
     if (record->type == REGISTRY_KEY_NOOP)
         return NULL;
     record->is_deleted = REGISTRY_FIELD(&fields, "deleted").kind == JSON_KIND_TRUE;
-    problem = registry_schema_read(&fields, arena, &record->schema);
+    problem = registry_schema_read(&fields, registry_context_of(record->subject), arena, &record->schema);
     if (!registry_guid_parse(registry_string(REGISTRY_FIELD(&fields, "guid"), arena), &record->guid))
         record->guid = registry_content_digest(&record->schema);
     return problem;

@@ -8,7 +8,7 @@
 
 #include "core/registry/store/store.h"
 
-/* The subject of the NOOP record whose value is {"id": the highest id}. */
+/* In each context, the subject of the NOOP record whose value is {"id": its highest id}. */
 #define REGISTRY_HIGHEST_ID_SUBJECT SLICE_LITERAL("__ringmain_highest_id")
 #define REGISTRY_FIELD(index, name) json_index_find(index, SLICE_LITERAL(name))
 
@@ -36,17 +36,22 @@ struct registry_record {
 
 struct registry_reference {
     struct slice name, subject;
-    int32_t version; /* -1: the latest */
+    struct slice written_subject; /* before it was qualified */
+    int32_t version;              /* -1: the latest */
 };
 
 /* These return NULL, or what is wrong. */
 const char *registry_record_read(struct slice key, struct slice value, struct arena *arena,
                                  struct registry_record *record);
-const char *registry_schema_read(const struct json_index *object, struct arena *arena, struct registry_schema *schema);
+const char *registry_schema_read(const struct json_index *object, struct slice context, struct arena *arena,
+                                 struct registry_schema *schema);
 /* Only the metadata and the rules, which Confluent calls a data contract. */
 const char *registry_contract_read(const struct json_index *object, struct arena *arena,
                                    struct registry_schema *schema);
-bool registry_reference_read(struct json_span element, struct arena *arena, struct registry_reference *reference);
+bool registry_record_is_highest_id(const struct registry_record *record);
+/* element: of the schema's references. */
+bool registry_reference_read(const struct registry_schema *schema, struct json_span element, struct arena *arena,
+                             struct registry_reference *reference);
 /* The version that it names, or NULL. */
 struct registry_version *registry_reference_find(const struct registry_store *store,
                                                  const struct registry_reference *reference);
@@ -55,8 +60,6 @@ struct slice registry_string(struct json_span span, struct arena *arena);
 bool registry_number(struct json_span span, int32_t least, int32_t *number);
 bool registry_is_empty(struct json_span span); /* missing, null, [] or {} */
 struct json_span registry_property(const struct registry_schema *schema, struct slice name); /* of its metadata */
-/* Removes the name of the default context. False: the subject belongs to another one. */
-bool registry_strip_context(struct slice *subject);
 
 /* The text_digest that the schema would have with this text. */
 struct uuid registry_text_digest(const struct registry_schema *schema, struct slice text, struct arena *arena);

@@ -27,8 +27,8 @@ static bool register_resolve_references(struct register_input *input)
     struct json_items items = json_items_of(input->schema.references);
     struct registry_reference reference;
     json_write_open(out, '[');
-    for (struct json_span each;
-         json_next_element(&items, &each) && registry_reference_read(each, &route->arena, &reference);) {
+    for (struct json_span each; json_next_element(&items, &each) &&
+                                registry_reference_read(&input->schema, each, &route->arena, &reference);) {
         if (!route_authorize(route, REGISTRY_READ, reference.subject))
             return false;
         const struct registry_version *version = registry_reference_find(route->store, &reference);
@@ -38,7 +38,8 @@ static bool register_resolve_references(struct register_input *input)
         input->references_deleted |= version->is_deleted;
         json_write_open(out, '{');
         json_put_string(out, "name", reference.name);
-        json_put_string(out, "subject", reference.subject);
+        json_put_string(out, "subject",
+                        input->schema.context.length > 0 ? reference.written_subject : reference.subject);
         json_put_int(out, "version", version->number);
         json_write_close(out, '}');
     }
@@ -62,7 +63,8 @@ static const char *register_read_parts(struct register_input *input)
     if (latest == NULL || (input->omits_metadata && input->omits_rule_set) ||
         REGISTRY_FIELD(&input->body, "schema").kind > JSON_KIND_NULL ||
         !registry_is_empty(REGISTRY_FIELD(&input->body, "references")))
-        return registry_schema_read(&input->body, &input->route->arena, &input->schema);
+        return registry_schema_read(&input->body, registry_context_of(input->route->name), &input->route->arena,
+                                    &input->schema);
     input->schema = latest->schema;
     return registry_contract_read(&input->body, &input->route->arena, &input->schema);
 }
@@ -185,7 +187,8 @@ static bool register_has_schema(struct register_input *input, struct registry_ve
 /* False only if another registry has given the id to two schemas. */
 static bool register_owns_id(struct register_input *input, const struct registry_version *version)
 {
-    return register_has_schema(input, registry_store_find_id(input->route->store, version->id));
+    return register_has_schema(input,
+                               registry_store_find_id(input->route->store, version->schema.context, version->id));
 }
 
 static bool register_has_contract(const struct register_input *input, const struct registry_version *version)
@@ -219,7 +222,7 @@ static const struct registry_version *register_find_reordered(struct register_in
     return version;
 }
 
-/* A version of any subject whose id this schema keeps. */
+/* A version of any subject of the context whose id this schema keeps. */
 static const struct registry_version *register_find_id(struct register_input *input)
 {
     const struct registry_version *version = register_find(input, true);
@@ -414,14 +417,14 @@ static bool register_import(struct register_input *input, struct registry_versio
     input->omits_metadata = input->omits_rule_set = false; /* it inherits nothing */
     if (guid.length > 0 && !registry_guid_parse(guid, &added->guid))
         return ROUTE_FAIL(route, REGISTRY_BAD_SCHEMA, "Invalid request: the guid is not a UUID.");
-    struct registry_version *same = registry_store_find_id(route->store, added->id);
+    struct registry_version *same = registry_store_find_id(route->store, input->schema.context, added->id);
     if (!register_may_share(input, same) ||
-        !register_may_share(input, registry_store_find_guid(route->store, added->guid)))
+        !register_may_share(input, route_find_guid_owner(route->store, &input->schema, added->guid)))
         return false;
     const struct registry_version *old =
         added->number > 0 ? registry_subject_find(route->subject, added->number) : NULL;
     for (const struct registry_version *each = same; added->number <= 0 && each != NULL;
-         each = registry_version_next(same, each))
+         each = registry_version_next(same, each, REGISTRY_BY_ID))
         if (each->subject == route->subject && !each->is_deleted)
             old = each;
     if (old != NULL && old->id != added->id)

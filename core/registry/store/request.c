@@ -21,7 +21,7 @@ static const struct registry_route request_routes[] = {
     {"GET", "/schemas/ids/#/schema", route_get_id_text, REGISTRY_OPEN, IMMUTABLE},
     {"GET", "/schemas/ids/#/subjects", route_list_id_subjects, REGISTRY_OPEN, JOB},
     {"GET", "/schemas/ids/#/versions", route_list_id_versions, REGISTRY_OPEN, JOB},
-    {"GET", "/schemas/guids/#/ids", route_list_guid_ids, REGISTRY_OPEN, INLINE},
+    {"GET", "/schemas/guids/#/ids", route_list_guid_ids, REGISTRY_OPEN, JOB},
     {"GET", "/schemas/types", route_get_types, REGISTRY_OPEN, IMMUTABLE},
     {"GET", "/schemas", route_list_schemas, REGISTRY_OPEN, JOB},
     {"GET", "/subjects", route_list_subjects, REGISTRY_OPEN, JOB},
@@ -48,7 +48,7 @@ static const struct registry_route request_routes[] = {
     {"GET", "/mode/*", route_get_mode, REGISTRY_DESCRIBE_CONFIGS, INLINE},
     {"PUT", "/mode/*", route_put_mode, REGISTRY_ALTER_CONFIGS, JOB},
     {"DELETE", "/mode/*", route_delete_mode, REGISTRY_ALTER_CONFIGS, JOB},
-    {"GET", "/contexts", route_get_contexts, REGISTRY_OPEN, IMMUTABLE},
+    {"GET", "/contexts", route_get_contexts, REGISTRY_OPEN, JOB},
     {"GET", "", route_get_root, REGISTRY_OPEN, IMMUTABLE},
 };
 
@@ -102,38 +102,79 @@ static bool request_matches(const char *pattern, struct slice path, struct slice
     return *pattern == '\0' && (at == path.length || (at + 1 == path.length && path.data[at] == '/'));
 }
 
-static bool request_refuse_context(struct registry_request *request)
+/* A client's base URL may end with a slash. */
+static void request_trim_slashes(struct slice *path)
 {
-    return registry_request_fail(request, REGISTRY_BAD_SUBJECT, "This registry supports only the default context.");
+    while (slice_starts_with(*path, SLICE_LITERAL("//")))
+        *path = slice_of(path->data + 1, path->length - 1);
 }
 
-static bool request_take_subject(struct registry_request *request, struct slice encoded)
+/* Removes the prefix /contexts/NAME of a route, and returns the encoded name, or null. */
+static struct slice request_split_base(struct slice *path)
 {
-    struct registry_access *access = &request->access;
-    struct slice name = request_decode_percent(encoded, '+', access->subject, sizeof access->subject);
+    struct slice start = SLICE_LITERAL("/contexts/");
+    request_trim_slashes(path);
+    if (!slice_starts_with(*path, start))
+        return SLICE_NULL;
+    struct slice rest = slice_of(path->data + start.length, path->length - start.length);
+    struct slice name = request_split(&rest, '/');
+    if (name.length == 0 || name.data + name.length == path->data + path->length)
+        return SLICE_NULL;
+    *path = slice_of(name.data + name.length, rest.length + 1);
+    request_trim_slashes(path);
+    return name;
+}
+
+static struct slice request_decode_segment(struct slice encoded, struct arena *arena)
+{
+    size_t capacity = size_min(encoded.length, REGISTRY_SUBJECT_BYTES_MAX + 1);
+    uint8_t *to = capacity == 0 ? NULL : arena_reserve(arena, capacity);
+    return to == NULL ? encoded : request_decode_percent(encoded, '+', to, capacity);
+}
+
+/* Clients spell it "staging", ".staging" or ":.staging:". */
+static struct slice request_read_base(struct slice encoded, struct arena *arena)
+{
+    struct slice name = request_decode_segment(encoded, arena);
+    if (name.length > 0 && !registry_is_qualified(name))
+        name = registry_qualify(name.data[0] == '.' ? SLICE_LITERAL(":") : SLICE_LITERAL(":."), name, arena);
+    return registry_qualify(REGISTRY_DEFAULT_CONTEXT, name, arena);
+}
+
+static bool request_is_name(struct slice name)
+{
     bool is_valid = name.length <= REGISTRY_SUBJECT_BYTES_MAX;
-    if (!registry_strip_context(&name))
-        return request_refuse_context(request);
     for (size_t at = 0, length; is_valid && at < name.length; at += length) {
         uint32_t code;
         length = utf8_decode(name.data + at, name.data + name.length, &code);
         is_valid = length > 0 && !utf8_is_control(code);
     }
-    if (!is_valid || name.length == 0)
-        return registry_request_fail(request, REGISTRY_BAD_SUBJECT,
-                                     "A subject has 1 to 1000 bytes of UTF-8, without control characters.");
-    memmove(access->subject, name.data, name.length);
-    access->length = name.length;
-    return true;
+    return is_valid;
 }
 
-/* An id of another context must not resolve to the default context's schema. */
-static bool request_check_context(struct registry_request *request, const char *parameter)
+/* The routes /config and /mode also take a context. Without a subject, they are about that of the prefix. */
+static bool request_take_subject(struct registry_request *request, struct slice encoded_base, struct slice encoded,
+                                 struct arena *arena)
 {
-    uint8_t start[8];
-    struct slice query = request->_query;
-    struct slice name = request_decode_percent(request_find_parameter(&query, parameter), ' ', start, sizeof start);
-    return registry_strip_context(&name) || request_refuse_context(request);
+    struct registry_access *access = &request->access;
+    bool is_setting = access->right == REGISTRY_DESCRIBE_CONFIGS || access->right == REGISTRY_ALTER_CONFIGS;
+    struct slice base = request_read_base(encoded_base, arena), written = request_decode_segment(encoded, arena);
+    struct slice name = slice_is_null(written) ? base : registry_qualify(base, written, arena);
+    if (arena->failed)
+        return registry_request_fail(request, REGISTRY_STORE_FAILED, "There is not enough memory.");
+    if (registry_local_name(base).length > 0)
+        return registry_request_fail(request, REGISTRY_BAD_SUBJECT, "The name of a context has no colon.");
+    bool has_local_name = registry_local_name(name).length > 0;
+    if (!request_is_name(name) || !request_is_name(written) ||
+        (!slice_is_null(written) && !has_local_name && !(is_setting && written.length > 0)))
+        return registry_request_fail(request, REGISTRY_BAD_SUBJECT,
+                                     "A subject has 1 to 1000 bytes of UTF-8, without control characters.");
+    if (has_local_name && slice_equal(registry_context_of(name), REGISTRY_GLOBAL_CONTEXT))
+        return registry_request_fail(request, REGISTRY_BAD_SUBJECT, "The context .__GLOBAL has only settings.");
+    access->length = has_local_name || is_setting ? name.length : 0;
+    if (access->length > 0)
+        memcpy(access->subject, name.data, name.length);
+    return true;
 }
 
 bool registry_request_route(struct registry_request *request)
@@ -141,8 +182,7 @@ bool registry_request_route(struct registry_request *request)
     struct slice query = request->target, path = request_split(&query, '?'), subject;
     bool has_path = false;
     request->_query = query;
-    while (path.length > 1 && path.data[0] == '/' && path.data[1] == '/') /* a client's base URL ends with a slash */
-        path = slice_of(path.data + 1, path.length - 1);
+    struct slice base = request_split_base(&path);
     for (const struct registry_route *route = request_routes; route < request_routes + COUNT_OF(request_routes);
          route++) {
         if (!request_matches(route->path, path, &subject, &request->_argument))
@@ -154,14 +194,28 @@ bool registry_request_route(struct registry_request *request)
         request->access.right = route->right;
         request->is_immutable = route->kind == IMMUTABLE;
         request->needs_job = route->kind == JOB || request_find_parameter(&query, "format").length > 0;
-        return request_check_context(request, "subject") && request_check_context(request, "subjectPrefix") &&
-               (slice_is_null(subject) || request_take_subject(request, subject));
+        struct arena arena;
+        arena_init(&arena, request->out->mem, ROUTE_ARENA_BYTES);
+        bool is_valid = request_take_subject(request, base, subject, &arena);
+        arena_fini(&arena);
+        return is_valid;
     }
     return has_path ? registry_request_fail(request, REGISTRY_BAD_METHOD, "HTTP 405 Method Not Allowed")
                     : registry_request_fail(request, REGISTRY_NO_ROUTE, "HTTP 404 Not Found");
 }
 
 /* ---- a run ---- */
+
+/* The settings of the global context apply to the default one, so they need its right too. */
+static bool request_run_route(struct route *route)
+{
+    struct registry_request *request = route->request;
+    struct slice query = request->target, path = request_split(&query, '?');
+    route->base = request_read_base(request_split_base(&path), &route->arena);
+    return (!slice_equal(route->name, REGISTRY_GLOBAL_CONTEXT) ||
+            route_authorize(route, request->access.right, REGISTRY_DEFAULT_CONTEXT)) &&
+           request->_route->run(route);
+}
 
 void registry_request_run(struct registry_request *request, const struct registry_store *store)
 {
@@ -181,7 +235,7 @@ void registry_request_run(struct registry_request *request, const struct registr
     request->decided.right = REGISTRY_OPEN;
     json_writer_reset(request->out);
     arena_init(&route.arena, request->out->mem, ROUTE_ARENA_BYTES);
-    bool has_succeeded = request->next_produced != NULL ? route_check_produced(&route) : request->_route->run(&route);
+    bool has_succeeded = request->next_produced != NULL ? route_check_produced(&route) : request_run_route(&route);
     ASSERT(has_succeeded == (request->status == 200 && request->outcome == REGISTRY_RESPOND));
     if (route.lacks_memory || route.arena.failed || request->out->failed ||
         (request->records != NULL && request->records->failed))
@@ -251,6 +305,11 @@ bool route_parse_number(struct slice text, int32_t *number)
     struct json_span span;
     struct json_fault fault;
     return text.length > 0 && json_scan(text, &span, &fault) && registry_number(span, -1, number);
+}
+
+bool route_path_has_subject(const struct route *route)
+{
+    return strchr(route->request->_route->path, '*') != NULL;
 }
 
 bool route_read_body(struct route *route, struct json_index *body)
@@ -347,11 +406,11 @@ void route_add_tombstones(struct route *route, enum registry_key_type type, int3
     }
 }
 
-void route_save_highest_id(struct route *route)
+void route_save_highest_id(struct route *route, const struct registry_subject *context)
 {
-    if (route->store->saved_highest_id >= route->store->highest_id)
+    if (context->saved_highest_id >= context->highest_id)
         return;
-    json_put_int(route_begin_record(route, REGISTRY_KEY_NOOP, REGISTRY_HIGHEST_ID_SUBJECT, 0), "id",
-                 route->store->highest_id);
+    struct slice subject = registry_qualify(context->name, REGISTRY_HIGHEST_ID_SUBJECT, &route->arena);
+    json_put_int(route_begin_record(route, REGISTRY_KEY_NOOP, subject, 0), "id", context->highest_id);
     route_end_record(route);
 }

@@ -25,7 +25,8 @@ struct route {
     struct registry_request *request;
     const struct registry_store *store;
     struct json_writer *out;
-    struct slice name;                      /* of the subject in the path; null: there is none */
+    struct slice base;                      /* the context in the prefix /contexts/NAME; null: there is no prefix */
+    struct slice name;                      /* of the subject in the path, or else `base`; null: it is empty */
     const struct registry_subject *subject; /* never NULL: an unknown one is empty, and none is the global one */
     struct slice argument;                  /* the version, id or GUID in the path */
     struct arena arena;
@@ -41,6 +42,7 @@ struct slice route_parameter(struct route *route, const char *name); /* null: it
 struct slice route_next_parameter(struct route *route, struct slice *query, const char *name);
 bool route_flag(struct route *route, const char *name);
 bool route_parse_number(struct slice text, int32_t *number); /* from -1 on; ends nothing */
+bool route_path_has_subject(const struct route *route);
 bool route_read_body(struct route *route, struct json_index *body);
 bool route_authorize(struct route *route, enum registry_right right, struct slice subject);
 bool route_is_writer(struct route *route);
@@ -51,9 +53,19 @@ struct json_writer *route_begin_record(struct route *route, enum registry_key_ty
 void route_end_record(struct route *route);
 void route_add_tombstones(struct route *route, enum registry_key_type type, int32_t version,
                           const struct registry_key *keys);
-void route_save_highest_id(struct route *route);
+void route_save_highest_id(struct route *route, const struct registry_subject *context);
+
+/* contexts.c */
+struct slice route_subject_prefix(struct route *route);
+bool route_prefix_matches(struct slice prefix, struct slice subject);
+/* These return a version of the id or the GUID in the path, in the context that the request means. */
+const struct registry_version *route_find_id(struct route *route);
+const struct registry_version *route_find_guid(struct route *route);
 
 /* forms.c */
+/* A version whose GUID this schema may have only if it is the same schema, or NULL. */
+struct registry_version *route_find_guid_owner(const struct registry_store *store, const struct registry_schema *schema,
+                                               struct uuid guid);
 const void *route_parse(struct route *route, const struct registry_schema *schema,
                         struct schema_names *names); /* ends nothing */
 /* Fills both digests unless they are known. A schema that cannot be parsed gets its text_digest. */

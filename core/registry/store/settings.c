@@ -35,10 +35,12 @@ static enum route_mode settings_parse_mode(struct json_span value)
     return mode;
 }
 
-/* The subject's value, or else the global one. */
+/* The subject's value, or else that of its context, or else that of the global context. */
 static struct json_span settings_find(const struct route *route, enum registry_setting_kind kind, const char *name)
 {
-    const char *objects[] = {route->subject->settings[kind].value, route->store->global.settings[kind].value};
+    const char *objects[] = {route->subject->settings[kind].value,
+                             registry_store_context(route->store, route->name)->settings[kind].value,
+                             registry_store_context(route->store, REGISTRY_GLOBAL_CONTEXT)->settings[kind].value};
     struct json_span root, value = {0};
     struct json_fault fault;
     for (size_t i = 0; i < COUNT_OF(objects) && registry_is_empty(value); i++)
@@ -81,11 +83,16 @@ static bool settings_exists(const struct route *route, enum registry_setting_kin
     return slice_is_null(route->name) || route->subject->settings[kind].value != NULL;
 }
 
+static bool settings_is_visible(struct route *route, enum registry_setting_kind kind)
+{
+    return settings_exists(route, kind) || !route_path_has_subject(route) || route_flag(route, "defaultToGlobal");
+}
+
 /* ---- /config ---- */
 
 bool route_get_config(struct route *route)
 {
-    if (!settings_exists(route, REGISTRY_CONFIG) && !route_flag(route, "defaultToGlobal"))
+    if (!settings_is_visible(route, REGISTRY_CONFIG))
         return ROUTE_FAIL(route, REGISTRY_NO_CONFIG,
                           "Subject '%.*s' does not have subject-level compatibility configured",
                           SLICE_ARG(route->name));
@@ -183,20 +190,31 @@ static bool settings_write_mode(struct route *route, enum route_mode mode)
 
 bool route_get_mode(struct route *route)
 {
-    if (!settings_exists(route, REGISTRY_MODE) && !route_flag(route, "defaultToGlobal"))
+    if (!settings_is_visible(route, REGISTRY_MODE))
         return ROUTE_FAIL(route, REGISTRY_NO_MODE, "Subject '%.*s' has no mode of its own.", SLICE_ARG(route->name));
     return settings_write_mode(route, route_mode(route));
 }
 
-/* An import chooses ids, which all subjects share, so the right on one subject is not enough. */
+static bool settings_covers_versions(const struct route *route)
+{
+    if (registry_local_name(route->name).length > 0)
+        return registry_subject_find(route->subject, -1) != NULL;
+    MAP_EACH(i, &route->store->subjects)
+    {
+        const struct registry_version *latest = registry_subject_find(route->store->subjects.entries[i].value, -1);
+        if (latest != NULL &&
+            (registry_version_is_in(latest, route->name) || slice_equal(route->name, REGISTRY_GLOBAL_CONTEXT)))
+            return true;
+    }
+    return false;
+}
+
+/* An import chooses ids, and new ones in all contexts are above them, so the right on one subject is not enough. */
 static bool settings_may_import(struct route *route)
 {
     if (!slice_is_null(route->name) && !route_authorize(route, REGISTRY_ALTER_CONFIGS, SLICE_LITERAL("")))
         return false;
-    bool is_empty = registry_subject_find(route->subject, -1) == NULL;
-    for (size_t i = 0; slice_is_null(route->name) && is_empty && i < route->store->subjects.capacity; i++)
-        is_empty = registry_subject_find(route->store->subjects.entries[i].value, -1) == NULL;
-    return is_empty || route_mode(route) == ROUTE_IMPORT || route_flag(route, "force") ||
+    return !settings_covers_versions(route) || route_mode(route) == ROUTE_IMPORT || route_flag(route, "force") ||
            ROUTE_FAIL(route, REGISTRY_NOT_PERMITTED, "There are schemas already, so the mode IMPORT needs force=true.");
 }
 

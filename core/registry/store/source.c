@@ -48,7 +48,7 @@ static const char *source_visit(struct source_walk *walk, const struct registry_
     struct json_items items = json_items_of(schema->references);
     struct registry_reference reference;
     for (struct json_span each;
-         json_next_element(&items, &each) && registry_reference_read(each, walk->arena, &reference);) {
+         json_next_element(&items, &each) && registry_reference_read(schema, each, walk->arena, &reference);) {
         const struct registry_version *version = registry_reference_find(walk->store, &reference);
         if (version == NULL)
             return "a version that it references does not exist";

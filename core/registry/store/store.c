@@ -39,32 +39,43 @@ static struct registry_version *store_find(const struct registry_store *store, s
     return map_find(&store->indexes[key.index], store_hash(store, key), store_has_key, &key);
 }
 
-struct registry_version *registry_store_find_id(const struct registry_store *store, int32_t id)
-{
-    return store_find(store, store_id_key(id));
-}
-
-struct registry_version *registry_store_find_guid(const struct registry_store *store, struct uuid guid)
-{
-    return store_find(store, (struct store_key){REGISTRY_BY_GUID, guid});
-}
-
-struct registry_version *registry_store_find_content(const struct registry_store *store,
-                                                     const struct registry_schema *schema)
-{
-    return store_find(store, (struct store_key){REGISTRY_BY_CONTENT, registry_content_digest(schema)});
-}
-
 static struct registry_version *store_ring_next(const struct registry_version *version, enum registry_index index)
 {
     return CONTAINER_OF(version->_rings[index].next - index, struct registry_version, _rings[0]);
 }
 
-const struct registry_version *registry_version_next(const struct registry_version *first,
-                                                     const struct registry_version *version)
+struct registry_version *registry_version_next(const struct registry_version *first,
+                                               const struct registry_version *version, enum registry_index index)
 {
-    const struct registry_version *next = store_ring_next(version, REGISTRY_BY_ID);
+    struct registry_version *next = store_ring_next(version, index);
     return next == first ? NULL : next;
+}
+
+static struct registry_version *store_find_in(const struct registry_store *store, struct slice context,
+                                              struct store_key key)
+{
+    struct registry_version *first = store_find(store, key), *version = first;
+    while (version != NULL && !slice_is_null(context) && !registry_version_is_in(version, context))
+        version = registry_version_next(first, version, key.index);
+    return version;
+}
+
+struct registry_version *registry_store_find_id(const struct registry_store *store, struct slice context, int32_t id)
+{
+    return store_find_in(store, context, store_id_key(id));
+}
+
+struct registry_version *registry_store_find_guid(const struct registry_store *store, struct slice context,
+                                                  struct uuid guid)
+{
+    return store_find_in(store, context, (struct store_key){REGISTRY_BY_GUID, guid});
+}
+
+struct registry_version *registry_store_find_content(const struct registry_store *store,
+                                                     const struct registry_schema *schema)
+{
+    return store_find_in(store, schema->context,
+                         (struct store_key){REGISTRY_BY_CONTENT, registry_content_digest(schema)});
 }
 
 static void store_make_first(struct registry_store *store, struct store_key key, struct registry_version *version)
@@ -114,6 +125,19 @@ static bool store_has_name(const void *subject, const void *name)
 struct registry_subject *registry_store_find_subject(const struct registry_store *store, struct slice name)
 {
     return map_find(&store->subjects, hash_bytes(name.data, name.length, store->_seed), store_has_name, &name);
+}
+
+static struct registry_subject *store_find_context(const struct registry_store *store, struct slice context)
+{
+    return context.length == 0 ? (struct registry_subject *)&store->global
+                               : registry_store_find_subject(store, context);
+}
+
+const struct registry_subject *registry_store_context(const struct registry_store *store, struct slice subject)
+{
+    static const struct registry_subject unknown;
+    const struct registry_subject *context = store_find_context(store, registry_context_of(subject));
+    return context == NULL ? &unknown : context;
 }
 
 /* Of the first version whose number is not lower. */
@@ -189,7 +213,7 @@ static void store_remove_if_empty(struct registry_store *store, struct registry_
 {
     struct slice name = subject->name;
     if (subject == &store->global || subject->version_count > 0 || subject->settings[REGISTRY_CONFIG].value != NULL ||
-        subject->settings[REGISTRY_MODE].value != NULL)
+        subject->settings[REGISTRY_MODE].value != NULL || subject->highest_id > 0)
         return;
     map_remove(&store->subjects, hash_bytes(name.data, name.length, store->_seed), store_has_name, &name);
     store_free_subject(store, subject);
@@ -250,6 +274,7 @@ static struct registry_version *store_new_version(struct registry_store *store, 
                                          .value_length = record->value.length};
     memcpy(version->value, record->value.data, record->value.length);
     struct registry_schema *schema = &version->schema;
+    schema->context = registry_context_of(subject->name);
     struct json_span *spans[] = {&schema->text, &schema->references, &schema->metadata, &schema->rule_set};
     for (size_t i = 0; i < COUNT_OF(spans); i++)
         if (spans[i]->kind != JSON_KIND_MISSING)
@@ -261,7 +286,7 @@ static bool store_put_version(struct registry_store *store, struct registry_subj
                               const struct registry_record *record, int64_t offset, const char **problem)
 {
     struct registry_version *old = registry_subject_find(subject, record->version);
-    struct registry_version *first = registry_store_find_id(store, record->id);
+    struct registry_version *first = registry_store_find_id(store, record->schema.context, record->id);
     bool has_other_text = first != NULL && !uuid_equal(first->schema.text_digest, record->schema.text_digest);
     bool has_other_id = old != NULL && old->id != record->id;
     /* Redpanda discards every record that missed its offset, but in a copy of its topic all of them may have. */
@@ -308,17 +333,23 @@ static void store_remove_deleted(struct registry_store *store, struct registry_s
     for (int32_t i = subject->version_count - 1; i >= 0; i--)
         if (subject->versions[i]->is_deleted)
             store_remove_version(store, subject->versions[i]);
-    if (subject == &store->global)
-        MAP_EACH(i, &store->subjects)
-    store_remove_deleted(store, store->subjects.entries[i].value);
+    if (subject != &store->global)
+        return;
+    MAP_EACH(i, &store->subjects)
+    {
+        struct registry_subject *each = store->subjects.entries[i].value;
+        if (!registry_is_qualified(each->name))
+            store_remove_deleted(store, each);
+    }
 }
 
 static bool store_apply_record(struct registry_store *store, const struct registry_record *record, int64_t offset,
                                const char **problem)
 {
     if (record->type == REGISTRY_KEY_NOOP) {
-        if (slice_equal(record->subject, REGISTRY_HIGHEST_ID_SUBJECT))
-            store->saved_highest_id = record->id;
+        struct registry_subject *context = store_find_context(store, registry_context_of(record->subject));
+        if (context != NULL && registry_record_is_highest_id(record))
+            context->saved_highest_id = record->id;
         return true;
     }
     bool is_tombstone = slice_is_null(record->value), is_applied = true;
@@ -345,6 +376,22 @@ static bool store_apply_record(struct registry_store *store, const struct regist
     return is_applied;
 }
 
+/* The id of a schema that cannot be read is used too. */
+static bool store_count_id(struct registry_store *store, const struct registry_record *record)
+{
+    if (record->id == 0)
+        return true;
+    struct slice name = registry_context_of(record->subject);
+    struct registry_subject *context = store_find_context(store, name);
+    if (context == NULL && (context = store_add_subject(store, name)) == NULL)
+        return false;
+    if (record->id > context->highest_id)
+        context->highest_id = record->id;
+    if (record->id > store->highest_id)
+        store->highest_id = record->id;
+    return true;
+}
+
 enum err registry_store_apply(struct registry_store *store, struct slice key, struct slice value, int64_t offset,
                               const char **problem)
 {
@@ -352,9 +399,8 @@ enum err registry_store_apply(struct registry_store *store, struct slice key, st
     struct registry_record record;
     arena_init(&arena, store->_parent, SIZE_MAX / 2);
     *problem = registry_record_read(key, value, &arena, &record);
-    if (!arena.failed && record.id > store->highest_id) /* the id of a schema that cannot be read is used too */
-        store->highest_id = record.id;
-    bool is_done = !arena.failed && (*problem != NULL || store_apply_record(store, &record, offset, problem));
+    bool is_done = !arena.failed && store_count_id(store, &record) &&
+                   (*problem != NULL || store_apply_record(store, &record, offset, problem));
     arena_fini(&arena);
     return is_done ? ERR_OK : ERR_NO_MEMORY;
 }

@@ -231,8 +231,8 @@ def topic_of_another_registry_loads(cluster: Cluster) -> list[str]:
     subjects = registry.get("/subjects")
     require_equal(
         "the subjects",
-        (subjects[:3], len(subjects)),
-        (["committed", "old", "panda"], count - 1),
+        (subjects[:4], len(subjects)),
+        ([":.other:x", "committed", "old", "panda"], count),
     )
     require_equal(
         "the settings",
@@ -246,7 +246,6 @@ def topic_of_another_registry_loads(cluster: Cluster) -> list[str]:
     require_equal("records with the old key", stored_keys(cluster).count(old_key), 2)
     reasons = (
         "lost a race",
-        "not in the default context",
         "key type is unknown",
         "key is not JSON",
     )

@@ -147,13 +147,149 @@ static void an_id_that_was_given_twice_keeps_its_first_schema(void **state)
     expect("POST", "/subjects/b/versions", BODY("B"), "'version':2,'id':2,");
 }
 
-static void an_unreadable_schema_uses_its_id_and_another_context_does_not(void **state)
+static void an_unreadable_schema_uses_its_id(void **state)
 {
     assert_non_null(apply(KEY("a", 1), "{'id':8,'schemaType':'XML','schema':'<a/>'}"));
-    assert_non_null(apply(KEY(":.c:a", 1), VALUE(50, "A")));
     expect("POST", "/subjects/:.:b/versions", BODY("B"), "'subject':'b','version':1,'id':9,");
-    assert_int_equal(call("GET", "/schemas/ids/9?subject=%3A.c%3Aa", NULL), REGISTRY_BAD_SUBJECT);
-    assert_int_equal(call("POST", "/subjects/:.c:a/versions", BODY("B")), REGISTRY_BAD_SUBJECT);
+}
+
+/* The id 1 names another schema in each context. */
+static void load_three_contexts(void)
+{
+    assert_null(apply("{'keytype':'CONTEXT','context':'.c','magic':0}", "{'context':'.c'}"));
+    assert_null(apply(KEY(":.c:a", 1), VALUE(1, "C")));
+    assert_null(apply(KEY(":.c:only", 1), VALUE(1, "C")));
+    assert_null(apply(KEY("a", 1), VALUE(1, "A")));
+    assert_null(apply(KEY(":.d:a", 1), VALUE(1, "D")));
+}
+
+static void an_id_is_resolved_in_the_context_that_the_request_names(void **state)
+{
+    load_three_contexts();
+    expect("GET", "/schemas/ids/1", NULL, "`A`");
+    expect("GET", "/schemas/ids/1?subject=a", NULL, "`A`");
+    expect("GET", "/schemas/ids/1?subject=other", NULL, "`A`");
+    expect("GET", "/schemas/ids/1?subject=only", NULL, "`C`");
+    expect("GET", "/schemas/ids/1?subject=:.:only", NULL, "`A`");
+    expect("GET", "/schemas/ids/1?subject=:*:only", NULL, "`C`");
+    expect("GET", "/schemas/ids/1?subject=%3A.c%3Aa", NULL, "`C`");
+    expect("GET", "/schemas/ids/1?subject=:.d", NULL, "`D`");
+    expect("GET", "/contexts/d//schemas/ids/1?subject=only", NULL, "`D`");
+    expect("GET", "/contexts/.d/schemas/ids/1?subject=:.c:", NULL, "`C`");
+    expect("GET", "/contexts/:.c:/schemas/ids/1/subjects", NULL, "[':.c:a',':.c:only']");
+    expect("GET", "/contexts/./schemas/ids/1/versions", NULL, "[{'subject':'a','version':1}]");
+    assert_int_equal(call("GET", "/contexts/.e/schemas/ids/1", NULL), REGISTRY_NO_SCHEMA);
+    assert_int_equal(call("GET", "/contexts/c:a/schemas/ids/1", NULL), REGISTRY_BAD_SUBJECT);
+    hidden_subject = "a";
+    assert_int_equal(call("GET", "/schemas/ids/1", NULL), REGISTRY_DENIED);
+}
+
+static void the_id_of_a_record_is_not_resolved_if_it_may_name_several_schemas(void **state)
+{
+    load_three_contexts();
+    expect("GET", "/schemas/ids/1?ringmainSubject=only", NULL, "`C`");
+    assert_int_equal(call("GET", "/schemas/ids/1?ringmainSubject=a", NULL), REGISTRY_INCOMPATIBLE);
+    assert_int_equal(call("GET", "/schemas/ids/1?ringmainSubject=other", NULL), REGISTRY_INCOMPATIBLE);
+    expect("GET", "/contexts/./schemas/ids/1?ringmainSubject=a", NULL, "`A`");
+    assert_null(apply(KEY("b", 1), VALUE(2, "B")));
+    assert_null(apply(KEY(":.c:b", 1), VALUE(2, "B")));
+    assert_null(apply(KEY(":.c:e", 1), VALUE(3, "E")));
+    expect("GET", "/schemas/ids/2?ringmainSubject=b", NULL, "`B`");
+    expect("GET", "/schemas/ids/2?ringmainSubject=other", NULL, "`B`");
+    assert_int_equal(call("GET", "/schemas/ids/3?ringmainSubject=other", NULL), REGISTRY_NO_SCHEMA);
+    hidden_subject = ":.c:b";
+    expect("GET", "/schemas/ids/2?ringmainSubject=b", NULL, "`B`");
+    hidden_subject = "b";
+    expect("GET", "/schemas/ids/2?ringmainSubject=b", NULL, "`B`");
+}
+
+static void lists_have_the_contexts_that_the_prefix_names(void **state)
+{
+    load_three_contexts();
+    expect("GET", "/contexts", NULL, "['.','.c','.d']");
+    expect("GET", "/contexts?offset=1&limit=1", NULL, "['.c']");
+    expect("GET", "/subjects", NULL, "[':.c:a',':.c:only',':.d:a','a']");
+    expect("GET", "/subjects?subjectPrefix=", NULL, "['a']");
+    expect("GET", "/subjects?subjectPrefix=:", NULL, "[]");
+    expect("GET", "/subjects?subjectPrefix=:*:a", NULL, "[':.c:a',':.d:a','a']");
+    expect("GET", "/subjects?subjectPrefix=:.c:o", NULL, "[':.c:only']");
+    expect("GET", "/contexts/.c/subjects", NULL, "[':.c:a',':.c:only']");
+    expect("GET", "/contexts/.c/schemas?subjectPrefix=o", NULL, "[{'subject':':.c:only'");
+    hidden_subject = ":.d:a";
+    expect("GET", "/contexts", NULL, "['.','.c']");
+}
+
+static void a_new_id_is_in_one_context_and_is_never_assigned_again(void **state)
+{
+    expect("POST", "/subjects/a/versions", "{'schema':'`int`'}", "'id':1,");
+    expect("POST", "/contexts/c/subjects/a/versions", "{'schema':'`int`'}", "'subject':':.c:a','version':1,'id':2,");
+    expect("POST", "/subjects/:.c:b/versions", "{'schema':'`int`'}", "'id':2,");
+    assert_int_equal(call("GET", "/schemas/ids/2", NULL), REGISTRY_NO_SCHEMA);
+    expect("GET", "/schemas/guids/eae8dfe6-2a3c-8d65-2de3-aca440238b72/ids", NULL,
+           "[{'context':'.','id':1},{'context':'.c','id':2}]");
+    hidden_subject = "a";
+    assert_int_equal(call("GET", "/schemas/guids/eae8dfe6-2a3c-8d65-2de3-aca440238b72", NULL), 200);
+    assert_int_equal(call("POST", "/subjects/:.c:/versions", BODY("A")), REGISTRY_BAD_SUBJECT);
+    assert_int_equal(call("POST", "/subjects/:.__GLOBAL:a/versions", BODY("A")), REGISTRY_BAD_SUBJECT);
+    assert_int_equal(call("DELETE", "/subjects/:.c:a", NULL), 200);
+    assert_int_equal(call("DELETE", "/subjects/:.c:a?permanent=true", NULL), 200);
+    assert_int_equal(registry_store_context(&store, SLICE_LITERAL(":.c:"))->saved_highest_id, 2);
+    assert_int_equal(store.global.saved_highest_id, 0);
+    assert_null(apply("{'keytype':'NOOP','subject':':.e:__ringmain_highest_id','magic':0}", "{'id':7}"));
+    expect("POST", "/subjects/:.e:a/versions", BODY("A"), "'id':8,");
+}
+
+static void another_registry_may_use_an_id_once_in_each_context(void **state)
+{
+    load_three_contexts();
+    assert_int_equal(produce(KEY(":.c:b", 1), VALUE(1, "A"), NULL, NULL), REGISTRY_INCOMPATIBLE);
+    assert_int_equal(produce(KEY(":.d:b", 1), VALUE(50, "B"), NULL, NULL), 200);
+    assert_null(apply(KEY(":.d:b", 1), VALUE(50, "B")));
+    assert_int_equal(produce(KEY(":.d:b", 1), NULL, KEY("a", 1), NULL), 200);
+    assert_int_equal(produce(KEY(":.d:c", 1), VALUE(2, "E"), NULL, NULL), REGISTRY_INCOMPATIBLE);
+    assert_int_equal(produce(KEY("b", 1), VALUE(2, "B"), KEY(":.c:b", 1), VALUE(2, "E")), 200);
+    assert_int_equal(
+        produce("{'keytype':'NOOP','subject':':.d:__ringmain_highest_id','magic':0}", "{'id':49}", NULL, NULL),
+        REGISTRY_INCOMPATIBLE);
+}
+
+static void a_context_has_its_own_settings(void **state)
+{
+    load_three_contexts();
+    assert_int_equal(call("PUT", "/config", "{'compatibility':'FULL'}"), 200);
+    assert_int_equal(call("PUT", "/contexts/.c/config", "{'compatibility':'NONE'}"), 200);
+    expect("GET", "/config/:.c:", NULL, "NONE");
+    expect("GET", "/contexts/.d/config", NULL, "BACKWARD");
+    assert_int_equal(call("GET", "/config/:.d:", NULL), REGISTRY_NO_CONFIG);
+    assert_int_equal(call("POST", "/subjects/:.c:a/versions", BODY("B")), 200);
+    assert_int_equal(call("POST", "/subjects/:.d:a/versions", BODY("B")), REGISTRY_INCOMPATIBLE);
+    assert_int_equal(call("PUT", "/config/:.__GLOBAL:", "{'compatibility':'FORWARD'}"), 200);
+    expect("GET", "/config/:.d:a?defaultToGlobal=true", NULL, "FORWARD");
+    expect("GET", "/config/:.:", NULL, "FULL");
+    assert_int_equal(call("PUT", "/mode/:.c:", "{'mode':'IMPORT'}"), REGISTRY_NOT_PERMITTED);
+    assert_int_equal(call("PUT", "/mode/:.e:", "{'mode':'IMPORT'}"), 200);
+    expect("POST", "/subjects/:.e:a/versions", "{'schema':'`int`','id':1}", "'id':1,");
+    assert_int_equal(call("POST", "/subjects/:.e:b/versions", "{'schema':'`long`','id':1}"), REGISTRY_NOT_PERMITTED);
+    expect("GET", "/mode", NULL, "READWRITE");
+    hidden_subject = "";
+    assert_int_equal(call("PUT", "/config/:.__GLOBAL:", "{'compatibility':'NONE'}"), REGISTRY_DENIED);
+}
+
+static void a_reference_is_in_the_context_of_its_schema_unless_it_names_one(void **state)
+{
+#define USES(name, subject) "{'schema':'[`" name "`]','references':[{'name':'n','subject':'" subject "','version':1}]}"
+    load_three_contexts();
+    assert_int_equal(call("POST", "/subjects/:.c:b/versions", USES("A", "a")), REGISTRY_BAD_SCHEMA);
+    expect("POST", "/subjects/:.c:b/versions", USES("C", "a"), "'id':2,");
+    expect("POST", "/subjects/:.c:b", USES("C", ":.c:a"), "'id':2,");
+    expect("POST", "/subjects/:.c:e/versions", USES("A", ":.:a"), "'id':3,");
+    expect("GET", "/contexts/c/schemas/ids/3/schema?format=resolved", NULL, "'name':'A'");
+    expect("POST", "/subjects/f/versions", USES("C", ":.c:a"), "'id':4,");
+    expect("GET", "/subjects/:.c:a/versions/1/referencedby", NULL, "[2]");
+    expect("DELETE", "/subjects/a", NULL, "the id 3 in the context :.c: references it");
+    assert_int_equal(call("DELETE", "/subjects/:.d:a", NULL), 200);
+    hidden_subject = ":.c:a";
+    assert_int_equal(call("POST", "/subjects/:.c:g/versions", USES("C", "a")), REGISTRY_DENIED);
 }
 
 static void another_registrys_spelling_is_found_and_its_fields_are_kept(void **state)
@@ -163,7 +299,7 @@ static void another_registrys_spelling_is_found_and_its_fields_are_kept(void **s
                       "`type`: `int`}'}"));
     expect("POST", "/subjects/a", "{'schema':'{`type`:`int`,`b`:2,`a`:1}'}", "'id':4,");
     assert_int_equal(call("DELETE", "/subjects/a/versions/1", NULL), 200);
-    const struct registry_version *version = registry_store_find_id(&store, 4);
+    const struct registry_version *version = registry_store_find_id(&store, REGISTRY_DEFAULT_CONTEXT, 4);
     assert_non_null(memmem(version->value, version->value_length, "\"future\":[1]", 12));
     assert_int_equal(call("GET", "/schemas/guids/01234567-89AB-cdef-0123-456789abcdef", NULL), 200);
     assert_int_equal(call("DELETE", "/subjects/a/versions/1?permanent=true", NULL), 200);
@@ -279,7 +415,7 @@ static void a_batch_may_not_contradict_the_store_or_itself(void **state)
     assert_int_equal(produce(KEY("b", 1), VALUE(2, "B"), KEY("c", 1), VALUE(2, "C")), REGISTRY_INCOMPATIBLE);
     assert_int_equal(produce(KEY("b", 1), VALUE(1, "A"), KEY(":.c:a", 1), VALUE(1, "C")), 200);
     assert_int_equal(produce(KEY("a", 1), NULL, NULL, NULL), 200);
-    assert_int_equal(store.saved_highest_id, 1);
+    assert_int_equal(store.global.saved_highest_id, 1);
     assert_null(apply(KEY("a", 1), NULL));
     assert_int_equal(produce(KEY("b", 1), VALUE(1, "B"), NULL, NULL), REGISTRY_INCOMPATIBLE);
     assert_int_equal(call("PUT", "/mode/b", "{'mode':'IMPORT'}"), 200);
@@ -301,7 +437,7 @@ static void the_highest_id_is_saved_before_an_old_registry_clears_a_subject(void
 {
     assert_null(apply(KEY("a", 1), VALUE(1, "A")));
     assert_int_equal(produce("{'keytype':'CLEAR_SUBJECT','subject':'a','magic':0}", "{}", NULL, NULL), 200);
-    assert_int_equal(store.saved_highest_id, 1);
+    assert_int_equal(store.global.saved_highest_id, 1);
 }
 
 static void a_batch_may_remove_a_referenced_version_only_with_its_referrers(void **state)
@@ -355,7 +491,14 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORE_TEST(a_schema_keeps_its_id_until_its_last_version_is_gone),
         STORE_TEST(an_id_that_was_given_twice_keeps_its_first_schema),
-        STORE_TEST(an_unreadable_schema_uses_its_id_and_another_context_does_not),
+        STORE_TEST(an_unreadable_schema_uses_its_id),
+        STORE_TEST(an_id_is_resolved_in_the_context_that_the_request_names),
+        STORE_TEST(the_id_of_a_record_is_not_resolved_if_it_may_name_several_schemas),
+        STORE_TEST(lists_have_the_contexts_that_the_prefix_names),
+        STORE_TEST(a_new_id_is_in_one_context_and_is_never_assigned_again),
+        STORE_TEST(another_registry_may_use_an_id_once_in_each_context),
+        STORE_TEST(a_context_has_its_own_settings),
+        STORE_TEST(a_reference_is_in_the_context_of_its_schema_unless_it_names_one),
         STORE_TEST(another_registrys_spelling_is_found_and_its_fields_are_kept),
         STORE_TEST(a_derived_guid_never_changes),
         STORE_TEST(metadata_and_rules_are_part_of_a_schema),
