@@ -138,6 +138,13 @@ static enum err environment_read_variable(const struct environment_reader *reade
     return environment_set(reader, key, slice_from_string(value));
 }
 
+static enum err environment_report_unreadable(const struct environment_secret *secret, const char *path, enum err err,
+                                              struct arena *arena, struct config_problems *problems)
+{
+    return config_problem_add(problems, arena, true, 0, "%s: cannot read %s: %s", secret->variable, path,
+                              err_text(err));
+}
+
 static enum err environment_read_secret(const struct environment_reader *reader,
                                         const struct environment_secret *secret)
 {
@@ -153,9 +160,10 @@ static enum err environment_read_secret(const struct environment_reader *reader,
     size_t length;
     struct mem *mem = reader->arena->mem;
     enum err err = fs_read_file(reader->fs, mem, path, ENVIRONMENT_PASSWORD_MAX_BYTES, &password, &length);
+    if (err == ERR_NOT_FOUND) /* environment_check_password_files reports it if it is needed */
+        return ERR_OK;
     if (err != ERR_OK)
-        return config_problem_add(reader->problems, reader->arena, true, 0, "%s: cannot read %s: %s", secret->variable,
-                                  path, err_text(err));
+        return environment_report_unreadable(secret, path, err, reader->arena, reader->problems);
     err = environment_set(reader, secret->key, slice_of(password, length));
     mem_free(mem, password, length + 1);
     return err;
@@ -167,6 +175,22 @@ const char *environment_password_file(char *const *variables, int index, struct 
     return file == NULL || !environment_secrets[index].is_password
                ? NULL
                : arena_printf(arena, ENVIRONMENT_SECRETS "/%s", file);
+}
+
+enum err environment_check_password_files(char *const *variables, struct fs *fs, const struct broker_config *config,
+                                          struct arena *arena, struct config_problems *problems)
+{
+    bool uses_tls = false;
+    for (int i = 0; i < config->listener_count; i++)
+        uses_tls |= config_security_uses_tls(config->listeners_parsed[i].security);
+    enum err err = ERR_OK;
+    for (int i = 0; uses_tls && i < ENVIRONMENT_SECRET_COUNT && err == ERR_OK; i++) {
+        struct fs_info info;
+        const char *path = environment_password_file(variables, i, arena);
+        if (path != NULL && fs_info(fs, path, &info) == ERR_NOT_FOUND)
+            err = environment_report_unreadable(&environment_secrets[i], path, ERR_NOT_FOUND, arena, problems);
+    }
+    return err;
 }
 
 static enum err environment_read_log_level(const struct environment_reader *reader)
@@ -301,11 +325,11 @@ static const char *environment_cluster_id(char *const *variables)
     return id;
 }
 
-/* meta.properties has no escapes, and the id appears in log lines. */
+/* Kafka takes any text, and Compose leaves the quotes in `- CLUSTER_ID="id"`. The id appears in log lines. */
 static bool environment_is_cluster_id(const char *id)
 {
     for (const char *c = id; *c != '\0'; c++)
-        if (!isalnum((unsigned char)*c) && strchr("-_.=+/", *c) == NULL)
+        if (!isgraph((unsigned char)*c) || *c == '\\')
             return false;
     return strlen(id) < CHECKPOINT_CLUSTER_ID_SIZE;
 }

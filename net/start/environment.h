@@ -18,6 +18,9 @@
 /* Adds the variables to `settings`, replacing those that are there. `variables` is like environ(7). */
 enum err environment_read(char *const *variables, struct fs *fs, struct arena *arena, struct config_settings *settings,
                           struct config_problems *problems) MUST_CHECK;
+/* A password file that a variable names must exist only if a listener has TLS. */
+enum err environment_check_password_files(char *const *variables, struct fs *fs, const struct broker_config *config,
+                                          struct arena *arena, struct config_problems *problems) MUST_CHECK;
 /* Fills in `listeners`, if it is not set, so that the node can be reached from outside of its container. */
 enum err environment_default_listeners(struct arena *arena, struct config_settings *settings) MUST_CHECK;
 /* Formats the directories if all of them are empty. Returns false after logging an error, also if they belong to a

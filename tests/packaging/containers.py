@@ -156,11 +156,13 @@ def image_defaults_serve_the_host(checks: Results, binary: str, work: Path) -> N
 def invalid_variables_are_refused(checks: Results, binary: str, work: Path) -> None:
     dynamic = {"KAFKA_NODE_ID": "1", "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": "127.0.0.1:9093,127.0.0.2:9093",
                "KAFKA_LISTENERS": "PLAINTEXT://127.0.0.1:9092,C://127.0.0.1:9093", "KAFKA_CONTROLLER_LISTENER_NAMES": "C"}
+    tls = {"KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://localhost:9092,SSL://localhost:9093",
+           "KAFKA_SSL_KEYSTORE_FILENAME": "store.jks", "KAFKA_SSL_KEYSTORE_CREDENTIALS": "missing"}
     cases = [({"KAFKA_NUM_PARTITIONS": "many"}, 2, "num.partitions"),
              ({"KAFKA_ADVERTISED_LISTENERS": "localhost:9092,,://"}, 2, "is not of the form NAME://host:port"),
              ({"KAFKA_BROKER_RACK": "\\u12"}, 2, "invalid"),
              ({"KAFKA_ZOOKEEPER_CONNECT": "zookeeper:2181"}, 2, "set process.roles=broker,controller"),
-             ({"KAFKA_SSL_KEY_CREDENTIALS": "missing"}, 1, "cannot read /etc/kafka/secrets/missing"),  # it may be mounted later
+             (tls, 1, "cannot read /etc/kafka/secrets/missing"),  # it may be mounted later
              ({"CLUSTER_ID": "a\nnode.id=2"}, 1, "CLUSTER_ID"),
              (dynamic, 1, "set KAFKA_CONTROLLER_QUORUM_VOTERS")]
     for variables, code, text in cases:
