@@ -49,8 +49,10 @@ def overlay(folder: Path, *lower: Path) -> Path:
 
 
 class Image:
-    def __init__(self, binary: str, work: Path, base: Path = Path("/"), package: Path | None = None) -> None:
+    def __init__(self, binary: str, work: Path, base: Path = Path("/"), package: Path | None = None,
+                 checkout: Path = TOP) -> None:
         enter_private_mounts()
+        self.checkout = checkout
         self.layers = (work / "image/upper", base)
         self.root, self.package = overlay(work / "image", base), package
         self.variables = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
@@ -67,6 +69,8 @@ class Image:
             shutil.copy(library, self.root / "usr/lib")
         for name in ("etc/passwd", "etc/group"):
             (self.root / name).write_text(re.sub(r"^[^:]*:[^:]*:1000:.*\n", "", Path("/", name).read_text(), flags=re.M))
+        for name in ("tmp/kafka-logs", "tmp/kraft-combined-logs"):  # of a broker that has run on this machine
+            shutil.rmtree(self.root / name, ignore_errors=True)
         (self.root / "etc/nsswitch.conf").write_text("passwd: files\ngroup: files\nhosts: files\n")
 
     def apply(self, instruction: str, argument: str) -> None:
@@ -75,7 +79,7 @@ class Image:
                 shutil.copy(self.package, self.root / argument.split()[-1].lstrip("/"))
         elif instruction == "COPY":
             source, target = argument.split()
-            shutil.copytree(TOP / source, self.root / target.lstrip("/"), dirs_exist_ok=True)
+            shutil.copytree(self.checkout / source, self.root / target.lstrip("/"), dirs_exist_ok=True)
         elif instruction == "RUN":
             if self.package is not None or "apt-get" not in argument:
                 done = run("env", f"PATH={self.variables['PATH']}", "chroot", self.root, "/bin/sh", "-c", argument, seconds=600)
@@ -158,6 +162,23 @@ class Container(Process):
         staged.write_bytes(content.encode() if isinstance(content, str) else content)
         staged.chmod(mode)
         staged.rename(file)
+
+    def mount(self, path: str, source: Path) -> None:
+        """A bind mount of a file or a directory."""
+        target = self.root / path.lstrip("/")
+        (target if source.is_dir() else target.parent).mkdir(parents=True, exist_ok=True)
+        if not source.is_dir():
+            target.touch()
+        mount("--bind", source, target)
+
+    def mount_volume(self, path: str, name: str) -> Path:
+        """As with Docker, a new volume is a copy of the image's directory, or else belongs to root."""
+        volume, directory = self.engine.work / f"volume-{name}", self.root / path.lstrip("/")
+        if not volume.exists():
+            directory.mkdir(parents=True, exist_ok=True)
+            run("cp", "-a", directory, volume).check_returncode()
+        self.mount(path, volume)
+        return volume
 
     def publish(self, port: int, host_port: int = 0) -> int:
         listener = socket.create_server(("127.0.0.1", host_port))

@@ -141,7 +141,6 @@ def image_reads_the_mounted_files_of_bitnami(checks: Results, engine: Engine) ->
 
     def create(name: str, directory: str, variables: dict[str, str]) -> Container:
         node = engine.create(name, variables)
-        (node.root / directory).mkdir(parents=True)
         node.write(f"/{directory}/server.properties", file)
         node.write(f"/{directory}/kafka_jaas.conf", jaas)
         return node

@@ -1,0 +1,270 @@
+"""Definitions in the shapes of public Compose files and StatefulSets for the images of Apache Kafka, Confluent and
+Bitnami, in which only the image is changed."""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+
+from tests.harness.nodes import TOP
+from tests.harness.results import Results
+from tests.harness.runner import Tier
+from tests.packaging.image import Container, Engine, Image
+from tests.packaging.image_users import CLUSTER_ID, CONFLUENT, RUNNING, kafka, scenario
+from tests.packaging.support import WAIT_SECONDS, require, run, test
+
+SINGLE = kafka(node_id=1, process_roles="broker,controller", controller_quorum_voters="1@localhost:9093",
+               controller_listener_names="CONTROLLER", listeners="PLAINTEXT://:9092,CONTROLLER://:9093")
+SERVER = "--bootstrap-server localhost:9092"
+
+
+def bitnami(**keys: object) -> dict[str, str]:
+    return {name.replace("KAFKA_", "KAFKA_CFG_", 1): value for name, value in (SINGLE | kafka(**keys)).items()}
+
+
+def check_starts(checks: Results, node: Container) -> None:
+    node.launch()
+    checks.check(f"{node.name} starts", node.wait_for_line(RUNNING), node.log())
+
+
+def check_refused(checks: Results, node: Container, text: str) -> None:
+    node.launch()
+    checks.check(f"{node.name} is refused with '{text}'", not node.wait_for_line(RUNNING) and node.logged(text),
+                 node.log())
+    node.kill()
+
+
+def check_command(checks: Results, node: Container, command: str, text: str = "", code: int = 0) -> None:
+    done = node.execute("sh", "-ec", command)
+    output = done.stdout + done.stderr
+    checks.check(f"{node.name}: {command}", done.returncode == code and text in output, f"{done.returncode} {output}")
+
+
+def volume_with_a_record(checks: Results, engine: Engine) -> Path:
+    node = engine.create("first", SINGLE)
+    with node:
+        check_command(checks, node, "echo kept | ringmain produce orders")
+        node.stop()
+    return node.data
+
+
+@scenario
+def image_finds_the_data_of_other_images(checks: Results, engine: Engine) -> None:
+    data = volume_with_a_record(checks, engine)
+    cases = [("/bitnami/kafka/data", bitnami(), []), ("/tmp/kafka-logs", SINGLE, []),
+             ("/tmp/kraft-combined-logs", SINGLE, ["start", "--env"])]
+    for number, (path, variables, command) in enumerate(cases):
+        node = engine.create(f"found{number}", variables, command)
+        node.mount(path, data)
+        with node:
+            check_command(checks, node, "ringmain consume orders --exit", "kept")
+            node.stop()
+    controller = engine.create("controller", SINGLE | kafka(
+        process_roles="controller", listeners="CONTROLLER://:9093", metadata_log_dir="/var/log/kafka"))
+    controller.mount_volume("/var/log/kafka", "metadata")
+    for _ in range(2):
+        check_starts(checks, controller)
+        controller.stop()
+
+
+@scenario
+def image_starts_no_new_cluster_beside_data(checks: Results, engine: Engine) -> None:
+    data = volume_with_a_record(checks, engine)
+    cases = [("unknown", {}, ["/kafka/logs"], "/kafka/logs has the data"),
+             ("two", {}, ["/tmp/kafka-logs", "/bitnami/kafka/data"], "/bitnami/kafka/data or /tmp/kafka-logs"),
+             ("named", kafka(log_dirs="/tmp/new"), ["/var/lib/kafka/data"], "but /var/lib/kafka/data has"),
+             ("log4j", kafka(log_dir="/opt/bitnami/kafka/logs"), ["/bitnami/kafka/data"], "but /bitnami/kafka/data")]
+    for name, variables, paths, text in cases:
+        node = engine.create(name, SINGLE | variables)
+        for path in paths:
+            node.mount(path, data)
+        check_refused(checks, node, text)
+    shutil.chown(data, 1001)  # Bitnami's user
+    for name, mode, text in (("read-only", 0o755, "belongs to user 1001"), ("private", 0o700, "Cannot read /bitnami")):
+        data.chmod(mode)
+        node = engine.create(name, bitnami())
+        node.mount("/bitnami/kafka/data", data)
+        check_refused(checks, node, text)
+
+
+@scenario
+def image_writes_to_new_volumes_and_to_the_folders_of_other_images(checks: Results, engine: Engine) -> None:
+    cases = [("/bitnami", bitnami(), "kafka/data"), ("/bitnami/kafka", bitnami(), "data"),
+             ("/bitnami", bitnami(log_dirs="/bitnami/kafka/other"), "kafka/other"), ("/tmp/kafka-logs", SINGLE, ""),
+             ("/var/lib/kafka", SINGLE | kafka(log_dirs="/var/lib/kafka/kraft"), "kraft")]
+    for number, (path, variables, directory) in enumerate(cases):
+        node = engine.create(f"volume{number}", variables)
+        volume = node.mount_volume(path, node.name)
+        with node:
+            checks.check(f"the data is in {path}", (volume / directory / "meta.properties").exists(), node.log())
+    folders = "/opt/kafka{,/config} /var/log/kafka /etc/kafka /opt/bitnami/kafka/config /tmp/kraft-combined-logs"
+    writer = engine.create("writer", command=["sh", "-ec", f"for path in {folders}; do mkdir $path/new; done"])
+    checks.check("the user can write to the folders", writer.exit_code() == 0, writer.log())
+
+
+@scenario
+def image_in_a_stateful_set_for_confluent(checks: Results, engine: Engine) -> None:
+    """It has an emptyDir at /etc/kafka, and names password files although no listener has TLS."""
+    variables = SINGLE | kafka(ssl_key_credentials="absent", ssl_keystore_filename="absent.jks")
+    script = f"export KAFKA_NODE_ID=${{HOSTNAME##*-}}; exec {CONFLUENT}/run"
+    for name, entrypoint in (("kafka-1", ["sh", "-ec", script]), ("default-command", [])):
+        node = engine.create(name, variables, entrypoint=entrypoint)
+        (node.folder / "empty").mkdir()
+        node.mount("/etc/kafka", node.folder / "empty")
+        check_starts(checks, node)
+        check_command(checks, node, f"/usr/bin/kafka-broker-api-versions {SERVER}")
+        node.kill()
+
+
+@scenario
+def image_keeps_the_quotes_of_a_cluster_id(checks: Results, engine: Engine) -> None:
+    for name, cluster_id in (("single", f"'{CLUSTER_ID}'"), ("double", f'"{CLUSTER_ID}"')):
+        node = engine.create(name, SINGLE | {"CLUSTER_ID": cluster_id})
+        for _ in range(2):
+            with node:
+                check_command(checks, node, f"kafka-cluster cluster-id {SERVER}", f"Cluster ID: {cluster_id}\n")
+
+
+@scenario
+def image_runs_or_refuses_mounted_scripts(checks: Results, engine: Engine) -> None:
+    script = engine.work / "script"
+    script.write_text("export KAFKA_BROKER_RACK=mounted\n")
+    node = engine.create("configure", SINGLE)
+    node.mount(f"{CONFLUENT}/configure", script)
+    with node:
+        check_command(checks, node, "ringmain cluster describe --json", '"rack": "mounted"')
+    for number, path in enumerate(("/etc/kafka/docker/configure", f"{CONFLUENT}/kafka.properties.template")):
+        node = engine.create(f"refused{number}", SINGLE)
+        node.mount(path, script)
+        check_refused(checks, node, f"cannot use {path}")
+
+
+@scenario
+def image_in_a_chart_that_formats_and_starts_by_itself(checks: Results, engine: Engine) -> None:
+    file = "/opt/kafka/config/server.properties"
+    node = engine.create("chart", kafka(num_partitions=9), entrypoint=["/bin/sh", "-ec", f"""
+        /opt/kafka/bin/kafka-storage.sh format -t "$(kafka-storage random-uuid)" -c {file} --ignore-formatted
+        exec /opt/kafka/bin/kafka-server-start.sh {file} --override broker.rack=a"""])
+    keys = SINGLE | kafka(log_dirs="/var/lib/kafka/data", num_partitions=2)
+    node.write(file, "".join(f"{name[6:].lower().replace('_', '.')}={value}\n" for name, value in keys.items()))
+    with node:
+        check_command(checks, node, "ringmain topic create new; ringmain topic describe new", "2 partitions")
+        check_command(checks, node, "ringmain cluster describe --json", '"rack": "a"')
+
+
+@scenario
+def image_runs_the_init_services_of_other_images(checks: Results, engine: Engine) -> None:
+    init = engine.create("init", command=["bash", "-ec", """
+        cub kafka-ready -b broker:9092 1 60
+        kafka-topics --create --topic users --if-not-exists --bootstrap-server broker:9092
+        echo ann | kafka-console-producer --bootstrap-server broker:9092 -topic users"""])
+    init.launch()
+    broker = engine.create("broker", SINGLE, ["bash", "-ec", f"""
+        echo "kafka-storage format -t $(kafka-storage random-uuid) -c /etc/kafka/kafka.properties" >>{CONFLUENT}/ensure
+        exec {CONFLUENT}/run"""])
+    configs = f"/opt/kafka/bin/kafka-configs.sh {SERVER}"
+    describe = f"{configs} --describe --topic users"
+    cases = [("ringmain consume users --exit", "ann", 0), ("cub kafka-ready -b localhost:9092 2 0", "found 1", 1),
+             ("cub zk-ready zookeeper:2181 5", "not supported", 2),
+             (f"/opt/bitnami/kafka/bin/kafka-topics.sh {SERVER} --list", "users", 0),
+             (f"/bin/kafka-metadata-quorum {SERVER} describe --status", "", 0),
+             (f"{configs} --alter --entity-type topics --entity-name users "
+              f"--add-config 'cleanup.policy=[compact,delete],retention.ms=7654321'; {describe}", "compact,delete", 0),
+             (f"{describe} | grep 7654321; {configs} --alter --topic users --delete-config retention.ms >/dev/null; "
+              f"! {describe} | grep 7654321", "retention.ms", 0),
+             (f"{configs} --alter --entity-type brokers --entity-default --add-config log.retention.ms=99999", "", 0),
+             (f"{configs} --alter --group jobs --add-config share.auto.offset.reset=earliest", "", 0),
+             (f"{configs} --alter --entity-type users --entity-name bob --add-config "
+              "'SCRAM-SHA-256=[iterations=8192,password=a],SCRAM-SHA-512=[password=b]'; ringmain user list", "8192", 0),
+             (f"{configs} --alter --user bob --add-config producer_byte_rate=1", "only SCRAM", 2),
+             (f"{configs} --alter --topic users --add-config retention.ms=soon", "retention.ms", 1)]
+    with broker:
+        checks.check("the init service succeeds", init.process.wait(WAIT_SECONDS) == 0, init.log())
+        for command, text, code in cases:
+            check_command(checks, broker, command, text, code)
+
+
+def is_admitted(node: Container, port: int, *settings: str) -> bool:
+    node.write("/tmp/client", "\n".join(settings))
+    return node.execute("ringmain", "topic", "list", "--bootstrap", f"localhost:{port}", "--command-config",
+                        "/tmp/client").returncode == 0
+
+
+def logs_in(node: Container, port: int, mechanism: str, user: str, password: str) -> bool:
+    module = "plain.PlainLoginModule" if mechanism == "PLAIN" else "scram.ScramLoginModule"
+    return is_admitted(node, port, "security.protocol=SASL_PLAINTEXT", f"sasl.mechanism={mechanism}",
+                       f'sasl.jaas.config=org.apache.kafka.common.security.{module} required username="{user}" '
+                       f'password="{password}";')
+
+
+@scenario
+def image_has_the_users_of_bitnami(checks: Results, engine: Engine) -> None:
+    variables = bitnami(
+        listeners="CLIENT://:9092,CONTROLLER://:9093,INTERNAL://:9094", inter_broker_listener_name="INTERNAL",
+        listener_security_protocol_map="CLIENT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT,INTERNAL:SASL_PLAINTEXT",
+        sasl_mechanism_inter_broker_protocol="PLAIN", sasl_mechanism_controller_protocol="PLAIN",
+        controller_quorum_voters="1@users:9093") | {"KAFKA_KRAFT_CLUSTER_ID": CLUSTER_ID} | kafka(
+        client_users="ann,bob", client_passwords_file="/tmp/passwords", inter_broker_user="node",
+        inter_broker_password="n", controller_user="voter", controller_password="v",
+        opts="-Djava.security.auth.login.config=/opt/bitnami/kafka/config/kafka_jaas.conf")
+    node = engine.create("users", variables, entrypoint=["/opt/bitnami/scripts/kafka/entrypoint.sh", "/run.sh"])
+    node.write("/tmp/passwords", "a,b\n")
+    cases = [(9092, "PLAIN", "ann", "a", True), (9092, "SCRAM-SHA-256", "bob", "b", True),
+             (9092, "SCRAM-SHA-512", "ann", "a", True), (9094, "PLAIN", "node", "n", True),
+             (9092, "PLAIN", "ann", "b", False), (9092, "PLAIN", "user", "bitnami", False),
+             (9092, "PLAIN", "node", "n", False), (9094, "PLAIN", "voter", "v", False)]
+    with node:
+        for port, mechanism, user, password, expected in cases:
+            checks.check(f"{user}:{password} with {mechanism} at {port}: {expected}",
+                         logs_in(node, port, mechanism, user, password) == expected, node.log())
+        second = engine.create("second", variables | kafka(cfg_node_id=2, cfg_process_roles="broker",
+                                                           cfg_listeners="CLIENT://:9092,INTERNAL://:9094"))
+        second.write("/tmp/passwords", "a,b\n")
+        with second:
+            checks.check("a broker logs in to the controller", logs_in(second, 9092, "SCRAM-SHA-512", "bob", "b"))
+    check_refused(checks, engine.create("no-file", variables), "Cannot read /tmp/passwords")
+    short = engine.create("short", variables)
+    short.write("/tmp/passwords", "a\n")
+    check_refused(checks, short, "a password for each")
+
+
+@scenario
+def image_has_the_certificates_of_bitnami(checks: Results, engine: Engine) -> None:
+    require("openssl", "keytool")
+    certs, inside = engine.work / "certs", "/opt/bitnami/kafka/config/certs"
+    certs.mkdir()
+    key, pem, both = certs / "kafka.keystore.key", certs / "kafka.keystore.pem", certs / "client.pem"
+    run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
+        "/CN=localhost", "-keyout", key, "-out", pem).check_returncode()
+    run("openssl", "pkcs12", "-export", "-inkey", key, "-in", pem, "-passout", "pass:phrase", "-out",
+        certs / "kafka.keystore.jks").check_returncode()
+    run("keytool", "-importcert", "-noprompt", "-file", pem, "-storetype", "JKS", "-storepass", "phrase", "-keystore",
+        certs / "kafka.truststore.jks").check_returncode()
+    shutil.copy(pem, certs / "kafka.truststore.pem")
+    both.write_text(key.read_text() + pem.read_text())
+    run("chmod", "-R", "a+rX", certs)
+    trust = ["security.protocol=SSL", "ssl.truststore.type=PEM", f"ssl.truststore.location={inside}/{pem.name}"]
+    for name, more in (("pem", kafka(tls_type="PEM")), ("jks", kafka(certificate_password="phrase"))):
+        node = engine.create(name, more | bitnami(listeners="SSL://:9092,CONTROLLER://:9093",
+                                                  inter_broker_listener_name="SSL",
+                                                  advertised_listeners="SSL://localhost:9092"))
+        node.mount(inside, certs)
+        with node:
+            checks.check(f"{name}: a client with a certificate is admitted", is_admitted(
+                node, 9092, *trust, "ssl.keystore.type=PEM", f"ssl.keystore.location={inside}/{both.name}"), node.log())
+            checks.check(f"{name}: one without is not", not is_admitted(node, 9092, *trust))
+
+
+@test(Tier.CI)
+def image_builds_from_any_checkout(checks: Results, binary: str, work: Path) -> None:
+    """With the line ends of Git for Windows, and with umask 077."""
+    require("git")
+    shutil.copytree(TOP / "tuning/container", work / "origin/tuning/container")
+    shutil.copy(TOP / ".gitattributes", work / "origin")
+    run("sh", "-ec", f"""cd {work}/origin; git init -q; git add .
+        git -c user.name=a -c user.email=a@example.com commit -qm a
+        umask 077; git clone -q -c core.autocrlf=true . ../clone
+        chmod 755 ../clone/tuning/container/root""").check_returncode()  # COPY does not change the mode of /
+    node = Engine(Image(binary, work, checkout=work / "clone"), work).create("broker")
+    check_starts(checks, node)
+    node.kill()
