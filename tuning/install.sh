@@ -49,8 +49,8 @@ generate 755 "$share/deploy.sh" cat tuning/deploy.sh
 for file in tuning/profiles/* tuning/monitoring/*; do
     [[ $file == *_test.* ]] || generate 644 "$share/${file#tuning/}" cat "$file"
 done
-# All pages, so that the links between them work.
-for file in README.md docs/*.* docs/decisions/*; do
+# All pages, so that the links between them work, and the terms that must accompany the binary.
+for file in README.md LICENSE NOTICE docs/*.* docs/decisions/*; do
     generate 644 "$doc/$file" cat "$file"
 done
 

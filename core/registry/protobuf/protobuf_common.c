@@ -1,5 +1,9 @@
 /* The names and numbers of the built-in files. Serializers do not register these, because every registry has them.
- * Sources: Protobuf's well-known types, googleapis, and the descriptors in Confluent's Python client. */
+ *
+ * They restate the .proto files of other projects without comments and options. NOTICE has the terms of each:
+ *   google/protobuf/  Protocol Buffers, Copyright 2008, 2023 Google Inc. and Google LLC, BSD 3-Clause License
+ *   google/type/      googleapis, Copyright Google LLC, Apache License 2.0
+ *   confluent/        Confluent's Python client, Copyright Confluent Inc., Apache License 2.0 */
 #include "core/registry/protobuf/protobuf_internal.h"
 #include "io/base/prefix.h"
 
