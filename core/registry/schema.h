@@ -59,6 +59,8 @@ struct schema_format {
     void (*compare)(struct schema_names *names, const void *reader, const void *writer,
                     struct schema_differences *differences);
     size_t (*list_names)(struct schema_names *names, const void *schema, const struct schema_record_name **list);
+    /* Whether the outermost object of a value can have this field. message: as for encode. */
+    bool (*has_field)(struct schema_names *names, const void *schema, struct slice message, struct slice name);
     /* The bytes that follow the schema id in a frame. It accepts what decode writes, and the type's standard JSON
      * encoding. message: the full name of a Protobuf message; empty for the first one. */
     struct slice (*encode)(struct schema_names *names, const void *schema, struct slice message,

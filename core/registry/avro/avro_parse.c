@@ -75,12 +75,22 @@ static size_t avro_list_names(struct schema_names *names, const void *schema, co
     return name != NULL;
 }
 
+static bool avro_has_field(struct schema_names *names, const void *schema, struct slice message, struct slice name)
+{
+    const struct avro_type *type = schema;
+    for (size_t i = 0; type->kind == AVRO_UNION && i < type->member_count; i++)
+        if (avro_has_field(names, type->members[i].type, message, name))
+            return true;
+    return type->kind == AVRO_RECORD && avro_member_named(type, name) != NULL;
+}
+
 const struct schema_format avro_format = {
     .name = "AVRO",
     .parse = avro_parse,
     .print = avro_print,
     .compare = avro_compare,
     .list_names = avro_list_names,
+    .has_field = avro_has_field,
     .encode = avro_encode,
     .encode_standard = avro_encode_standard,
     .decode = avro_decode_readable,

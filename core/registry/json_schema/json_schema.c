@@ -69,6 +69,32 @@ static size_t json_schema_list_names(struct schema_names *names, const void *sch
     return name != NULL;
 }
 
+/* It also searches the subschemas that apply to the value itself. */
+static bool json_schema_has_property(struct schema_walk *walk, const struct json_schema *schema, struct slice name)
+{
+    if (schema == NULL || !schema_walk_descend(walk))
+        return false;
+    bool has_property = schema_node_exists(schema_node_find(json_schema_get(schema, KEYWORD_PROPERTIES), name)) ||
+                        schema_node_contains(walk->names, json_schema_get(schema, KEYWORD_REQUIRED),
+                                             &(struct schema_node){.kind = JSON_KIND_STRING, .text = name});
+    for (enum json_keyword keyword = KEYWORD_REF; keyword <= KEYWORD_ONE_OF && schema_step(walk->names, 1); keyword++) {
+        const struct schema_node *value = json_schema_get(schema, keyword);
+        has_property = has_property || json_schema_has_property(walk, value->parsed, name);
+        SCHEMA_EACH (part, value)
+            has_property = has_property || json_schema_has_property(walk, part->parsed, name);
+    }
+    walk->depth--;
+    return has_property;
+}
+
+static bool json_schema_has_field(struct schema_names *names, const void *schema, struct slice message,
+                                  struct slice name)
+{
+    const struct json_document *document = schema;
+    return document->fault == NULL &&
+           json_schema_has_property(&(struct schema_walk){.names = names}, document->root, name);
+}
+
 static struct slice json_schema_encode(struct schema_names *names, const void *schema, struct slice message,
                                        struct json_span value)
 {
@@ -101,6 +127,7 @@ const struct schema_format json_schema_format = {
     .print = json_schema_print,
     .compare = json_schema_compare,
     .list_names = json_schema_list_names,
+    .has_field = json_schema_has_field,
     .encode = json_schema_encode,
     .decode = json_schema_decode,
     .decode_standard = json_schema_decode,

@@ -205,12 +205,23 @@ static size_t protobuf_list_names(struct schema_names *names, const void *parsed
     return names->why == NULL ? count + other_count : 0;
 }
 
+static bool protobuf_has_field(struct schema_names *names, const void *parsed, struct slice message, struct slice name)
+{
+    const struct protobuf_schema *schema = parsed;
+    const struct protobuf_node *type = message.length > 0
+                                           ? protobuf_find_message(schema, message)
+                                           : protobuf_seek(schema->records->first_child, PROTOBUF_ROLE_MESSAGE);
+    return type != NULL && (protobuf_find_named(type, PROTOBUF_BY_NAME, name) != NULL ||
+                            protobuf_find_named(type, PROTOBUF_BY_JSON_NAME, name) != NULL);
+}
+
 const struct schema_format protobuf_format = {
     .name = "PROTOBUF",
     .parse = protobuf_parse,
     .print = protobuf_print,
     .compare = protobuf_compare,
     .list_names = protobuf_list_names,
+    .has_field = protobuf_has_field,
     .encode = protobuf_encode,
     .encode_standard = protobuf_encode_standard,
     .decode = protobuf_decode,

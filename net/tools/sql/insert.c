@@ -24,7 +24,8 @@ enum sql_role {
 struct sql_insert {
     struct sql_query *query;
     const char *name;
-    int columns[SQL_ROLE_COUNT]; /* -1: the query has none */
+    int columns[SQL_ROLE_COUNT];   /* -1: the query has none */
+    bool is_field[SQL_ROLE_COUNT]; /* the value's schema has a field of that name, which the column fills too */
     struct sender *sender;
     struct transaction transaction;
     bool has_uncommitted;
@@ -32,21 +33,46 @@ struct sql_insert {
     struct json_writer value, headers;
 };
 
+static const char *const sql_role_names[] = {"key", "value", "headers", "timestamp", "partition", "offset"};
+/* These columns are not members of the value, unless they are fields of its schema. */
+static const enum sql_role sql_record_roles[] = {SQL_ROLE_KEY, SQL_ROLE_HEADERS, SQL_ROLE_TIMESTAMP};
+
 static enum sql_role sql_role_named(const char *name)
 {
-    static const char *const names[] = {"key", "value", "headers", "timestamp", "partition", "offset"};
     if (strcasecmp(name, "raw_key") == 0 || strcasecmp(name, "raw_value") == 0)
         name += strlen("raw_");
     int role = 0;
-    while (role < SQL_ROLE_COUNT && strcasecmp(name, names[role]) != 0)
+    while (role < SQL_ROLE_COUNT && strcasecmp(name, sql_role_names[role]) != 0)
         role++;
     return (enum sql_role)role;
 }
 
 static bool sql_insert_is_member(const struct sql_insert *insert, int column)
 {
-    return column != insert->columns[SQL_ROLE_KEY] && column != insert->columns[SQL_ROLE_HEADERS] &&
-           column != insert->columns[SQL_ROLE_TIMESTAMP];
+    for (size_t i = 0; i < COUNT_OF(sql_record_roles); i++)
+        if (column == insert->columns[sql_record_roles[i]])
+            return insert->is_field[sql_record_roles[i]];
+    return true;
+}
+
+static bool sql_insert_find_field(struct sql_insert *insert, enum sql_role role)
+{
+    struct sql_query *query = insert->query;
+    const struct registry_encoder *encoder = &query->encoders[FRAME_VALUE];
+    struct schema_names names = {.arena = &insert->encoded};
+    struct registry_value value;
+    if (insert->columns[role] < 0 || insert->columns[SQL_ROLE_VALUE] >= 0 || !encoder->selector.has_id)
+        return true;
+    const char *name = query->columns[insert->columns[role]].name;
+    if (strcasecmp(name, sql_role_names[role]) != 0) /* raw_key */
+        return true;
+    if (registry_client_find(query->registry, NULL, &encoder->selector, &value) != REGISTRY_DONE)
+        return sql_fail(query, "Cannot read the schema of the value: %s.", value.why);
+    const struct schema_format *format = schema_format_of(value.schema->type);
+    insert->is_field[role] =
+        format->has_field(&names, value.schema->parsed, encoder->message, slice_from_string(name)) ||
+        format->has_field(&names, value.schema->parsed, encoder->message, slice_from_string(sql_role_names[role]));
+    return names.why == NULL || sql_fail(query, "Cannot read the schema of the value: %s.", names.why);
 }
 
 static bool sql_insert_assign_columns(struct sql_insert *insert)
@@ -66,8 +92,12 @@ static bool sql_insert_assign_columns(struct sql_insert *insert)
             insert->columns[role] = i;
         else
             unassigned = query->columns[i].name;
-        member_count += sql_insert_is_member(insert, i);
     }
+    for (size_t i = 0; i < COUNT_OF(sql_record_roles); i++)
+        if (!sql_insert_find_field(insert, sql_record_roles[i]))
+            return false;
+    for (int i = 0; i < query->column_count; i++)
+        member_count += sql_insert_is_member(insert, i);
     if (insert->columns[SQL_ROLE_VALUE] >= 0 && unassigned != NULL)
         return sql_fail(query,
                         "A record has no place for the column '%s' beside `value`. Without `value`, the columns "
@@ -326,14 +356,18 @@ bool sql_insert_row(struct sql_insert *insert, const struct sql_value *values)
                      ? sql_insert_object(insert, values)
                      : sql_bytes_of(values[insert->columns[SQL_ROLE_VALUE]], buffers[2]),
         .number = query->session->totals.row_count};
-    if (time.type != SQL_INTEGER && time.type != SQL_NULL)
+    if (time.type != SQL_INTEGER && time.type != SQL_NULL && !insert->is_field[SQL_ROLE_TIMESTAMP])
         return sql_fail(query, "The timestamp of row %lld is not a whole number of milliseconds.",
                         (long long)record.number);
     json_writer_reset(&insert->headers);
-    if (!slice_is_null(headers) && !sql_headers_from_json(&insert->headers, headers, &record.header_count))
-        return sql_fail(query,
-                        "The headers of row %lld are neither like {\"name\": \"text\"} nor like the column headers.",
-                        (long long)record.number);
+    if (!slice_is_null(headers) && !sql_headers_from_json(&insert->headers, headers, &record.header_count)) {
+        if (!insert->is_field[SQL_ROLE_HEADERS])
+            return sql_fail(
+                query, "The headers of row %lld are neither like {\"name\": \"text\"} nor like the column headers.",
+                (long long)record.number);
+        insert->headers.length = 0;
+        record.header_count = 0;
+    }
     if (insert->headers.failed || insert->value.failed)
         return sql_fail_memory(query);
     arena_reset(&insert->encoded);
