@@ -385,10 +385,19 @@ static const struct avro_type *avro_define(struct avro_parser *parser, struct sl
     return type;
 }
 
+/* The type of an object. In {"type": {"type": "long"}, "logicalType": ...} that is "long". */
+static const struct schema_node *avro_inner_type(const struct schema_node *json)
+{
+    const struct schema_node *inner = schema_node_get(json, "type"), *wrapped = schema_node_get(inner, "type");
+    bool wraps_primitive = inner->count == 1 && wrapped->kind == JSON_KIND_STRING &&
+                           avro_kind_named(wrapped->text) < COUNT_OF(avro_primitives);
+    return wraps_primitive && schema_node_exists(schema_node_get(json, "logicalType")) ? wrapped : inner;
+}
+
 static const struct avro_type *avro_parse_complex(struct avro_parser *parser, struct slice scope,
                                                   const struct schema_node *json)
 {
-    const struct schema_node *inner = schema_node_get(json, "type");
+    const struct schema_node *inner = avro_inner_type(json);
     enum avro_kind kind = inner->kind == JSON_KIND_STRING ? avro_kind_named(inner->text) : AVRO_UNDEFINED;
     if (schema_node_is(inner, "error"))
         kind = AVRO_RECORD;

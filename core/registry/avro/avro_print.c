@@ -130,7 +130,10 @@ static void avro_print_definition(struct avro_printer *printer, struct slice sco
     struct json_writer *out = &printer->output.json;
     struct slice namespace = schema_scope_of(type->name);
     json_write_open(out, '{');
-    avro_print_if_string(out, type->json, "type");
+    if (type->kind == AVRO_RECORD) /* or "error" */
+        avro_print_if_string(out, type->json, "type");
+    else
+        json_put_text(out, "type", avro_kind_names[type->kind]);
     if (!slice_is_null(type->name)) {
         schema_table_add(printer->output.names, &printer->defined, type->name, type);
         json_put_string(out, "name", avro_simple_name(type->name));

@@ -286,6 +286,48 @@ static unsigned json_shared_types(struct json_walk *walk, const struct json_sche
     return types == 0 ? 0 : json_narrow_types(walk, b, a, types, depth);
 }
 
+/* The $ref or a part of the allOf, which all apply to the value as well. NULL after the last one. */
+static const struct json_schema *json_part_at(struct json_walk *walk, const struct json_schema *schema, size_t index)
+{
+    const struct schema_node *parts = json_schema_get(schema, KEYWORD_ALL_OF);
+    if (index > parts->count || !schema_step(walk->walk.names, 1))
+        return NULL;
+    return index < parts->count ? parts->items[index].parsed : json_schema_get(schema, KEYWORD_REF)->parsed;
+}
+
+/* Whether no value of the property fits both schemas, with their parts. */
+static bool json_excludes_property(struct json_walk *walk, const struct json_schema *a, const struct json_schema *b,
+                                   struct slice name, int depth)
+{
+    const struct json_schema *property = json_property(walk, a, name), *part;
+    if (property != NULL && json_shared_types(walk, property, json_property(walk, b, name), JSON_TYPE_ANY, 2) == 0)
+        return true;
+    if (depth == JSON_DISJOINT_DEPTH_MAX)
+        return false;
+    for (size_t i = 0; (part = json_part_at(walk, a, i)) != NULL; i++)
+        if (json_excludes_property(walk, part, b, name, depth + 1))
+            return true;
+    for (size_t i = 0; property != NULL && (part = json_part_at(walk, b, i)) != NULL; i++)
+        if (json_excludes_property(walk, a, part, name, depth + 1))
+            return true;
+    return false;
+}
+
+/* Whether no object fits all three schemas, because a and b disagree on a property that `requiring` requires. */
+static bool json_excludes_objects(struct json_walk *walk, const struct json_schema *requiring,
+                                  const struct json_schema *a, const struct json_schema *b, int depth)
+{
+    const struct schema_node *required = json_schema_get(requiring, KEYWORD_REQUIRED);
+    const struct json_schema *part;
+    for (size_t i = 0; i < required->count && walk->walk.names->why == NULL; i++)
+        if (json_excludes_property(walk, a, b, required->items[i].text, 0))
+            return true;
+    for (size_t i = 0; depth < JSON_DISJOINT_DEPTH_MAX && (part = json_part_at(walk, requiring, i)) != NULL; i++)
+        if (json_excludes_objects(walk, part, a, b, depth + 1))
+            return true;
+    return false;
+}
+
 /* Whether the writer's oneOf has this branch too, other than `current`, whose values then cannot match it. */
 static bool json_is_other_branch(struct json_walk *walk, const struct json_schema *branch,
                                  const struct schema_node *written, const struct json_schema *current)
@@ -321,9 +363,10 @@ static bool json_is_other_object(const struct json_claim *claim, const struct js
     return false;
 }
 
-/* For values of one type. written: the oneOf of which the claim's writer is a branch, or missing. */
+/* For values of one type. The claim's writer is a branch of the owner's oneOf `written`. If that is missing, it is the
+ * owner itself. */
 static bool json_covers_by_branch(const struct json_claim *claim, enum json_keyword keyword,
-                                  const struct schema_node *written)
+                                  const struct json_schema *owner, const struct schema_node *written)
 {
     struct json_walk *walk = claim->walk;
     const struct schema_node *branches = json_schema_get(claim->reader, keyword);
@@ -333,6 +376,10 @@ static bool json_covers_by_branch(const struct json_claim *claim, enum json_keyw
         const struct json_schema *branch = branches->items[at].parsed;
         if (json_shared_types(walk, branch, claim->writer, claim->types, 0) == 0 ||
             json_is_other_branch(walk, branch, written, claim->writer))
+            continue;
+        if (keyword == KEYWORD_ONE_OF && claim->types == JSON_TYPE_OBJECT &&
+            (json_excludes_objects(walk, owner, branch, claim->writer, 0) ||
+             json_excludes_objects(walk, claim->writer, branch, claim->writer, 0)))
             continue;
         bool is_alike = keyword == KEYWORD_ANY_OF || !json_is_other_object(claim, branch);
         candidate = is_alike || alike_count == 0 ? at : candidate;
@@ -353,16 +400,38 @@ static bool json_covers_by_branch(const struct json_claim *claim, enum json_keyw
     return json_differ(claim, "no branch accepts all the writer's values of the type", json_type_name(claim->types));
 }
 
+/* The types of which two branches of the writer's oneOf accept every value, so that the oneOf accepts none. */
+static unsigned json_ambiguous_types(const struct json_claim *claim, const struct schema_node *written)
+{
+    struct json_walk *walk = claim->walk;
+    unsigned once = JSON_TYPE_NONE, twice = JSON_TYPE_NONE;
+    bool was_negated = walk->is_negated;
+    walk->is_negated = true; /* the two exceptions do not apply */
+    SCHEMA_EACH (item, written) {
+        const struct json_schema *branch = item->parsed;
+        for (unsigned type = 1; type < JSON_TYPE_OBJECT; type <<= 1) {
+            if ((type & claim->types & branch->types & ~twice) == 0 ||
+                !SCHEMA_TRY(&walk->walk, json_covers((struct json_claim){walk, NULL, branch, NULL, type})))
+                continue;
+            twice |= once & type;
+            once |= type;
+        }
+    }
+    walk->is_negated = was_negated;
+    return twice;
+}
+
 static bool json_covers_by_branches(const struct json_claim *claim, enum json_keyword keyword)
 {
     const struct schema_node *written =
         keyword == KEYWORD_ONE_OF ? json_schema_get(claim->writer, keyword) : &schema_node_missing;
     struct json_claim part = *claim;
+    unsigned types = claim->types & ~json_ambiguous_types(claim, written);
     for (size_t i = 0; i < size_max(written->count, 1) && schema_step(claim->walk->walk.names, 1); i++) {
         part.writer = written->count > 0 ? written->items[i].parsed : claim->writer;
         for (part.types = 1; part.types < JSON_TYPE_ANY; part.types <<= 1)
-            if ((part.types & claim->types & part.writer->types) != 0 &&
-                !json_covers_by_branch(&part, keyword, written))
+            if ((part.types & types & part.writer->types) != 0 &&
+                !json_covers_by_branch(&part, keyword, claim->writer, written))
                 return false;
     }
     return true;
@@ -394,6 +463,13 @@ static bool json_not_follows(const struct json_claim *claim, const struct json_s
     return follows || json_shared_types(claim->walk, wanted, claim->writer, claim->types, 0) == 0;
 }
 
+/* OpenAPI's formats for the size of a number. */
+static bool json_is_wider_format(const struct schema_node *wanted, const struct schema_node *given)
+{
+    return (schema_node_is(wanted, "int64") && schema_node_is(given, "int32")) ||
+           (schema_node_is(wanted, "double") && schema_node_is(given, "float"));
+}
+
 /* The keywords that have no message of their own. It is called in a trial. */
 static bool json_constraint_follows(const struct json_claim *claim, enum json_keyword keyword)
 {
@@ -412,6 +488,8 @@ static bool json_constraint_follows(const struct json_claim *claim, enum json_ke
     case KEYWORD_MULTIPLE_OF:
         return (claim->types == JSON_TYPE_INTEGER && json_is_multiple(walk->names, &json_one, wanted)) ||
                (schema_node_exists(given) && json_is_multiple(walk->names, given, wanted));
+    case KEYWORD_FORMAT:
+        return json_is_wider_format(wanted, given) || json_has_same(walk, reader, writer, keyword);
     case KEYWORD_UNIQUE_ITEMS:
         return wanted->kind == JSON_KIND_FALSE || given->kind == JSON_KIND_TRUE;
     case KEYWORD_CONTAINS:

@@ -16,6 +16,7 @@ struct json_parser {
     struct schema_walk walk; /* its differences are the schema's faults */
     struct json_document *document;
     struct schema_table resources, imports;
+    struct schema_table old_ids; /* the subschemas with an "id" in texts that name no draft, as Jackson writes them */
     size_t resource_count;
     struct json_schema *first, **end; /* a list of all subschemas */
 };
@@ -187,7 +188,10 @@ static void json_parse_id(struct json_parser *parser, struct json_schema *schema
     struct schema_names *names = parser->walk.names;
     struct json_resource *resource = schema->resource;
     const struct schema_node *id = schema_node_get(schema->json, resource->draft == 4 ? "id" : "$id");
+    const struct schema_node *old_id = schema_node_get(schema->json, "id");
     bool is_root = resource->json == schema->json;
+    if (resource->draft == 0 && old_id->kind == JSON_KIND_STRING)
+        schema_table_add(names, &parser->old_ids, old_id->text, schema);
     if (id->kind != JSON_KIND_STRING || (json_schema_is_only_ref(schema) && !is_root))
         return;
     if (json_uri_address(id->text).length > 0) {
@@ -391,6 +395,8 @@ static void json_schema_link(struct json_parser *parser, struct json_schema *sch
             continue;
         parser->document->has_dynamic_scope |= keyword != KEYWORD_REF;
         reference->parsed = json_schema_find(parser, schema->resource, reference->text);
+        if (reference->parsed == NULL)
+            reference->parsed = schema_table_find(&parser->old_ids, reference->text);
         if (reference->parsed == NULL)
             schema_differ(&parser->walk, NULL, "neither the schema nor its references define", reference->text);
     }

@@ -377,6 +377,53 @@ static void a_json_change_that_cannot_be_judged_is_incompatible(void **state)
     }
 }
 
+static void a_branch_of_a_one_of_may_grow_if_a_required_constant_tells_it_apart(void **state)
+{
+#define KIND(name) "'properties':{'kind':{'const':'" name "'},'state':{'enum':['new'%s]}}"
+#define REQUIRED   "'required':['kind']"
+#define OTHER      "'properties':{'kind':{'const':'b'}}"
+    static const struct {
+        const char *head, *tail;
+        bool is_compatible;
+    } rows[] = {
+        {"{'type':'object'," REQUIRED ",'oneOf':[{", "},{" OTHER "}]}", true},
+        {"{'oneOf':[{" REQUIRED ",", "},{" REQUIRED "," OTHER "}]}", true},
+        {"{'allOf':[{" REQUIRED "}],'oneOf':[{", "},{" OTHER "}]}", true},
+        {"{'$defs':{'base':{" REQUIRED "}},'oneOf':[{'allOf':[{'$ref':'#/$defs/base'},{",
+         "}]},{'allOf':[{'$ref':'#/$defs/base'},{" OTHER "}]}]}", true},
+        {"{'type':'object','oneOf':[{", "},{" OTHER "}]}", false}, /* {"state":"paid"} would match both */
+        {"{'required':['state'],'oneOf':[{", "},{" OTHER "}]}", false},
+    };
+    for (size_t i = 0; i < COUNT_OF(rows); i++) {
+        const char *narrow = arena_printf(&arena, "%s" KIND("a") "%s", rows[i].head, "", rows[i].tail);
+        const char *wide = arena_printf(&arena, "%s" KIND("a") "%s", rows[i].head, ",'paid'", rows[i].tail);
+        assert_int_equal(compare(wide, narrow)[0] == '\0', rows[i].is_compatible);
+        assert_contains(compare(narrow, wide), "at /oneOf");
+    }
+}
+
+static void the_format_of_a_number_may_grow(void **state)
+{
+    assert_string_equal(compare("{'format':'int64'}", "{'format':'int32'}"), "");
+    assert_string_equal(compare("{'format':'double'}", "{'format':'float'}"), "");
+    assert_contains(compare("{'format':'int32'}", "{'format':'int64'}"), "at /format");
+    assert_contains(compare("{'format':'int64'}", "{}"), "at /format");
+}
+
+static void a_reference_finds_an_id_of_jackson_and_the_id_changes_no_other_reference(void **state)
+{
+    const char *text = "{'definitions':{'n':{'type':'integer'}},'properties':{'b':{'$ref':'urn:jsonschema:A'},"
+                       "'a':{'id':'urn:jsonschema:A','properties':{'n':{'$ref':'#/definitions/n'}}}}}";
+    assert_string_equal(round_trip(text, "{'b':{'n':1}}"), "{'b':{'n':1}}");
+    assert_contains(round_trip(text, "{'b':{'n':'x'}}"), "at /b/n");
+}
+
+static void a_logical_type_beside_a_wrapped_primitive_is_kept(void **state)
+{
+    assert_string_equal(print("{'type':{'type':'int'},'logicalType':'date'}", SCHEMA_CANONICAL),
+                        LOGICAL("int", "date"));
+}
+
 static void json_costs_are_bounded(void **state)
 {
     const char *wide = repeat("{'properties':{", "'p@':{'type':['null','string'],'maxLength':~},", 18000, "'z':{}}}");
@@ -414,6 +461,10 @@ int main(void)
         TEST(json_references_are_followed, use_json),
         TEST(json_values_are_validated, use_json),
         TEST(a_json_change_that_cannot_be_judged_is_incompatible, use_json),
+        TEST(a_branch_of_a_one_of_may_grow_if_a_required_constant_tells_it_apart, use_json),
+        TEST(the_format_of_a_number_may_grow, use_json),
+        TEST(a_reference_finds_an_id_of_jackson_and_the_id_changes_no_other_reference, use_json),
+        TEST(a_logical_type_beside_a_wrapped_primitive_is_kept, use_avro),
         TEST(json_costs_are_bounded, use_json),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
