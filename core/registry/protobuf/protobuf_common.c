@@ -9,6 +9,8 @@
 
 #define WELL_KNOWN(name)  "google/protobuf/" name ".proto", "syntax='proto3'; package google.protobuf;"
 #define GOOGLE_TYPE(name) "google/type/" name ".proto", "syntax='proto3'; package google.type;"
+#define FEATURES(language)                                                                                             \
+    "google/protobuf/" language "_features.proto", "package pb; import 'google/protobuf/descriptor.proto';"
 
 /* clang-format off */
 const char protobuf_standard_options[] =
@@ -114,6 +116,32 @@ static const struct {
      "optional string source_file=2; optional int32 begin=3; optional int32 end=4; enum Semantic { NONE=0; SET=1;"
      "ALIAS=2; } optional Semantic semantic=5; } } enum SymbolVisibility { VISIBILITY_UNSET=0; VISIBILITY_LOCAL=1;"
      "VISIBILITY_EXPORT=2; }"},
+    {FEATURES("cpp") "extend google.protobuf.FeatureSet { optional CppFeatures cpp=1000; } message CppFeatures {"
+     "optional bool legacy_closed_enum=1; enum StringType { STRING_TYPE_UNKNOWN=0; VIEW=1; CORD=2; STRING=3; }"
+     "optional StringType string_type=2; optional bool enum_name_uses_string_view=3; enum RepeatedType {"
+     "REPEATED_TYPE_UNKNOWN=0; LEGACY=1; PROXY=2; } optional RepeatedType repeated_type=4; }"},
+    {FEATURES("java") "extend google.protobuf.FeatureSet { optional JavaFeatures java=1001; } message JavaFeatures {"
+     "optional bool legacy_closed_enum=1; enum Utf8Validation { UTF8_VALIDATION_UNKNOWN=0; DEFAULT=1; VERIFY=2; }"
+     "optional Utf8Validation utf8_validation=2; optional bool large_enum=3;"
+     "optional bool use_old_outer_classname_default=4; message NestInFileClassFeature { enum NestInFileClass {"
+     "NEST_IN_FILE_CLASS_UNKNOWN=0; NO=1; YES=2; LEGACY=3; } }"
+     "optional NestInFileClassFeature.NestInFileClass nest_in_file_class=5; }"},
+    {FEATURES("go") "extend google.protobuf.FeatureSet { optional GoFeatures go=1002; } message GoFeatures {"
+     "optional bool legacy_unmarshal_json_enum=1; enum APILevel { API_LEVEL_UNSPECIFIED=0; API_OPEN=1; API_HYBRID=2;"
+     "API_OPAQUE=3; } optional APILevel api_level=2; enum StripEnumPrefix { STRIP_ENUM_PREFIX_UNSPECIFIED=0;"
+     "STRIP_ENUM_PREFIX_KEEP=1; STRIP_ENUM_PREFIX_GENERATE_BOTH=2; STRIP_ENUM_PREFIX_STRIP=3; }"
+     "optional StripEnumPrefix strip_enum_prefix=3; message OptimizeModeFeature { enum OptimizeMode {"
+     "OPTIMIZE_MODE_UNSPECIFIED=0; SPEED=1; CODE_SIZE=2; } }"
+     "optional OptimizeModeFeature.OptimizeMode optimize_mode=4; }"},
+    {"google/protobuf/compiler/plugin.proto", "package google.protobuf.compiler;"
+     "import 'google/protobuf/descriptor.proto'; message Version { optional int32 major=1; optional int32 minor=2;"
+     "optional int32 patch=3; optional string suffix=4; } message CodeGeneratorRequest {"
+     "repeated string file_to_generate=1; optional string parameter=2; repeated FileDescriptorProto proto_file=15;"
+     "repeated FileDescriptorProto source_file_descriptors=17; optional Version compiler_version=3; }"
+     "message CodeGeneratorResponse { optional string error=1; optional uint64 supported_features=2; enum Feature {"
+     "FEATURE_NONE=0; FEATURE_PROTO3_OPTIONAL=1; FEATURE_SUPPORTS_EDITIONS=2; } optional int32 minimum_edition=3;"
+     "optional int32 maximum_edition=4; message File { optional string name=1; optional string insertion_point=2;"
+     "optional string content=15; optional GeneratedCodeInfo generated_code_info=16; } repeated File file=15; }"},
     {WELL_KNOWN("any") "message Any { string type_url=1; bytes value=2; }"},
     {WELL_KNOWN("api") "import 'google/protobuf/source_context.proto'; import 'google/protobuf/type.proto';"
      "message Api { string name=1; repeated Method methods=2; repeated Option options=3; string version=4;"

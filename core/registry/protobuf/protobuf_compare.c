@@ -24,8 +24,8 @@ void protobuf_compare(struct schema_names *names, const void *reader, const void
         const struct schema_path *path = SCHEMA_PATH(NULL, old->full_name);
         if (message == NULL)
             schema_differ(&walk, path, "the reader does not have this message", SLICE_NULL);
-        else if (message->file != reading->records->file || message->declared_index != old->declared_index)
-            schema_differ(&walk, path, "the message has moved to another index or file", SLICE_NULL);
+        else if (message->file != reading->records->file)
+            schema_differ(&walk, path, "the message has moved to another file", SLICE_NULL);
         if (message != NULL)
             protobuf_visit(&walk, message, old);
     }
@@ -100,6 +100,26 @@ static bool protobuf_reserves(struct schema_walk *walk, const struct protobuf_no
     return false;
 }
 
+/* Whether the reader has the oneof of the writer's field, under its name or with one of its fields. */
+static bool protobuf_keeps_oneof(struct schema_walk *walk, const struct protobuf_node *reader,
+                                 const struct protobuf_node *old)
+{
+    struct slice name = SLICE_NULL;
+    for (const struct protobuf_node *at = old->parent->first_child; at != NULL && schema_step(walk->names, 1);
+         at = at->sibling) {
+        const struct protobuf_node *field = at->oneof == old->oneof ? protobuf_find_field(reader, at->number) : NULL;
+        if (field != NULL && protobuf_declared_oneof(field) != 0)
+            return true;
+        if (at->role == PROTOBUF_ROLE_ONEOF && at->index + 1 == old->oneof)
+            name = at->name;
+    }
+    for (const struct protobuf_node *at = reader->first_child; at != NULL && schema_step(walk->names, 1);
+         at = at->sibling)
+        if (at->role == PROTOBUF_ROLE_ONEOF && slice_equal(at->name, name))
+            return true;
+    return false;
+}
+
 /* It always returns true, so that each pair is visited and reported once. */
 static bool protobuf_compare_messages(struct schema_walk *walk, const struct schema_path *above,
                                       const struct schema_pair *pair)
@@ -113,7 +133,8 @@ static bool protobuf_compare_messages(struct schema_walk *walk, const struct sch
         if (named != NULL && named->number != old->number && !protobuf_reserves(walk, reader, old->number) &&
             !protobuf_reserves(walk, writer, named->number))
             schema_differ(walk, field_path, "the field has another number", SLICE_NULL);
-        else if (protobuf_declared_oneof(old) != 0 && (field == NULL || field->oneof == 0))
+        else if (protobuf_declared_oneof(old) != 0 && (field == NULL || field->oneof == 0) &&
+                 protobuf_keeps_oneof(walk, reader, old))
             schema_differ(walk, field_path, "the reader does not have this field in a oneof", SLICE_NULL);
         else if (field != NULL)
             protobuf_compare_fields(walk, field_path, field, old);

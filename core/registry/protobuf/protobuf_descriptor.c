@@ -6,6 +6,7 @@ enum descriptor_shape {
     DESCRIPTOR_OPTIONS,
     DESCRIPTOR_CHILDREN,
     DESCRIPTOR_NAMES, /* children that are only a string */
+    DESCRIPTOR_OPTION_IMPORTS,
     DESCRIPTOR_SYNTAX,
     DESCRIPTOR_NUMBER, /* this and the following are varints */
     DESCRIPTOR_FLAG,
@@ -13,6 +14,7 @@ enum descriptor_shape {
     DESCRIPTOR_ONEOF,
     DESCRIPTOR_IMPORTS, /* the indexes of the imports whose label is the field's number */
     DESCRIPTOR_EDITION,
+    DESCRIPTOR_VISIBILITY,
 };
 
 struct descriptor_field {
@@ -24,19 +26,20 @@ struct descriptor_field {
 #define AT(member) offsetof(struct protobuf_node, member)
 
 /* clang-format off */
-static const struct descriptor_field descriptor_fields[][12] = {
+static const struct descriptor_field descriptor_fields[][13] = {
     [PROTOBUF_ROLE_FILE] = {
         {2, DESCRIPTOR_TEXT, AT(name)}, {3, DESCRIPTOR_NAMES, PROTOBUF_ROLE_IMPORT},
         {4, DESCRIPTOR_CHILDREN, PROTOBUF_ROLE_MESSAGE}, {5, DESCRIPTOR_CHILDREN, PROTOBUF_ROLE_ENUM},
         {6, DESCRIPTOR_CHILDREN, PROTOBUF_ROLE_SERVICE}, {7, DESCRIPTOR_CHILDREN, PROTOBUF_ROLE_EXTENSION},
         {8, DESCRIPTOR_OPTIONS, 0}, {PROTOBUF_PUBLIC, DESCRIPTOR_IMPORTS, 0}, {PROTOBUF_WEAK, DESCRIPTOR_IMPORTS, 0},
-        {12, DESCRIPTOR_SYNTAX, 0}, {14, DESCRIPTOR_EDITION, 0}},
+        {12, DESCRIPTOR_SYNTAX, 0}, {14, DESCRIPTOR_EDITION, 0}, {PROTOBUF_FOR_OPTIONS, DESCRIPTOR_OPTION_IMPORTS, 0}},
     [PROTOBUF_ROLE_MESSAGE] = {
         {1, DESCRIPTOR_TEXT, AT(name)}, {2, DESCRIPTOR_CHILDREN, PROTOBUF_ROLE_FIELD},
         {3, DESCRIPTOR_CHILDREN, PROTOBUF_ROLE_MESSAGE}, {4, DESCRIPTOR_CHILDREN, PROTOBUF_ROLE_ENUM},
         {5, DESCRIPTOR_CHILDREN, PROTOBUF_ROLE_EXTENSION_RANGE}, {6, DESCRIPTOR_CHILDREN, PROTOBUF_ROLE_EXTENSION},
         {7, DESCRIPTOR_OPTIONS, 0}, {8, DESCRIPTOR_CHILDREN, PROTOBUF_ROLE_ONEOF},
-        {9, DESCRIPTOR_CHILDREN, PROTOBUF_ROLE_RESERVED_RANGE}, {10, DESCRIPTOR_NAMES, PROTOBUF_ROLE_RESERVED_NAME}},
+        {9, DESCRIPTOR_CHILDREN, PROTOBUF_ROLE_RESERVED_RANGE}, {10, DESCRIPTOR_NAMES, PROTOBUF_ROLE_RESERVED_NAME},
+        {11, DESCRIPTOR_VISIBILITY, 0}},
     [PROTOBUF_ROLE_FIELD] = {
         {1, DESCRIPTOR_TEXT, AT(name)}, {2, DESCRIPTOR_TEXT, AT(target_name)}, {3, DESCRIPTOR_NUMBER, AT(number)},
         {4, DESCRIPTOR_NUMBER, AT(label)}, {5, DESCRIPTOR_KIND, 0}, {6, DESCRIPTOR_TEXT, AT(type_name)},
@@ -45,7 +48,8 @@ static const struct descriptor_field descriptor_fields[][12] = {
     [PROTOBUF_ROLE_ONEOF] = {{1, DESCRIPTOR_TEXT, AT(name)}, {2, DESCRIPTOR_OPTIONS, 0}},
     [PROTOBUF_ROLE_ENUM] = {
         {1, DESCRIPTOR_TEXT, AT(name)}, {2, DESCRIPTOR_CHILDREN, PROTOBUF_ROLE_VALUE}, {3, DESCRIPTOR_OPTIONS, 0},
-        {4, DESCRIPTOR_CHILDREN, PROTOBUF_ROLE_RESERVED_RANGE}, {5, DESCRIPTOR_NAMES, PROTOBUF_ROLE_RESERVED_NAME}},
+        {4, DESCRIPTOR_CHILDREN, PROTOBUF_ROLE_RESERVED_RANGE}, {5, DESCRIPTOR_NAMES, PROTOBUF_ROLE_RESERVED_NAME},
+        {6, DESCRIPTOR_VISIBILITY, 0}},
     [PROTOBUF_ROLE_VALUE] = {
         {1, DESCRIPTOR_TEXT, AT(name)}, {2, DESCRIPTOR_NUMBER, AT(number)}, {3, DESCRIPTOR_OPTIONS, 0}},
     [PROTOBUF_ROLE_SERVICE] = {
@@ -101,6 +105,9 @@ static void descriptor_read_field(struct protobuf_node *node, const struct descr
     case DESCRIPTOR_NAMES:
         protobuf_add(node, (enum protobuf_role)field->place, item.bytes);
         break;
+    case DESCRIPTOR_OPTION_IMPORTS:
+        protobuf_add(node, PROTOBUF_ROLE_IMPORT, item.bytes)->label = PROTOBUF_FOR_OPTIONS;
+        break;
     case DESCRIPTOR_SYNTAX:
         if (item.bytes.length > 0 && !slice_equal_string(item.bytes, "editions"))
             protobuf_set_syntax(node->file, item.bytes);
@@ -122,7 +129,10 @@ static void descriptor_read_field(struct protobuf_node *node, const struct descr
         break;
     case DESCRIPTOR_EDITION:
         if (item.value > PROTOBUF_PROTO3)
-            node->file->edition = (int32_t)size_min(item.value, PROTOBUF_EDITION_2024);
+            node->file->edition = (int32_t)size_min(item.value, PROTOBUF_EDITION_LATER);
+        break;
+    case DESCRIPTOR_VISIBILITY:
+        node->visibility = item.value <= PROTOBUF_EXPORT ? (int32_t)item.value : 0;
         break;
     }
 }
@@ -167,11 +177,15 @@ static void descriptor_write(struct protobuf_output *out, const struct protobuf_
             protobuf_put_field(out, field->number, PROTOBUF_VARINT, (uint64_t)node->oneof - 1);
         else if (shape == DESCRIPTOR_EDITION && edition > PROTOBUF_PROTO3)
             protobuf_put_field(out, field->number, PROTOBUF_VARINT, (uint64_t)edition);
+        else if (shape == DESCRIPTOR_VISIBILITY && node->visibility != 0)
+            protobuf_put_field(out, field->number, PROTOBUF_VARINT, (uint64_t)node->visibility);
         for (const struct protobuf_node *child = node->first_child; child != NULL; child = child->sibling) {
             size_t start = out->length;
             if (shape == DESCRIPTOR_IMPORTS && child->role == PROTOBUF_ROLE_IMPORT && child->label == field->number) {
                 protobuf_put_field(out, field->number, PROTOBUF_VARINT, (uint64_t)child->index);
-            } else if (shape == DESCRIPTOR_NAMES && child->role == field->place) {
+            } else if (child->role == PROTOBUF_ROLE_IMPORT && child->label == PROTOBUF_FOR_OPTIONS
+                           ? shape == DESCRIPTOR_OPTION_IMPORTS
+                           : shape == DESCRIPTOR_NAMES && child->role == field->place) {
                 protobuf_put_bytes(out, field->number, child->name);
             } else if (shape == DESCRIPTOR_CHILDREN && child->role == field->place) {
                 descriptor_write(out, child);

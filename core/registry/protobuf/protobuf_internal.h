@@ -70,13 +70,17 @@ enum protobuf_role {
     PROTOBUF_ROLE_PACKAGE,
 };
 
-/* Numbers of descriptor.proto: labels of fields, the fields that list special imports, and editions. */
-enum { PROTOBUF_OPTIONAL = 1, PROTOBUF_REQUIRED, PROTOBUF_REPEATED, PROTOBUF_PUBLIC = 10, PROTOBUF_WEAK };
-enum { PROTOBUF_PROTO2 = 998, PROTOBUF_PROTO3, PROTOBUF_EDITION_2023, PROTOBUF_EDITION_2024 };
+/* Numbers of descriptor.proto: labels of fields, the fields that list special imports, editions and visibilities. */
+enum { PROTOBUF_OPTIONAL = 1, PROTOBUF_REQUIRED, PROTOBUF_REPEATED };
+enum { PROTOBUF_PUBLIC = 10, PROTOBUF_WEAK, PROTOBUF_FOR_OPTIONS = 15 };
+enum { PROTOBUF_PROTO2 = 998, PROTOBUF_PROTO3, PROTOBUF_EDITION_2023, PROTOBUF_EDITION_2024, PROTOBUF_EDITION_LATER };
+enum { PROTOBUF_LOCAL = 1, PROTOBUF_EXPORT };
 enum { PROTOBUF_NUMBER_MAX = (1 << 29) - 1 };
 
 #define PROTOBUF_FIRST_SECOND      (-62135596800) /* of a valid Timestamp */
 #define PROTOBUF_MAP_ENTRY_OPTIONS SLICE_LITERAL("\x38\x01")
+/* Ends the text of a descriptor in which a map precedes a nested message. */
+#define PROTOBUF_INDEX_COMMENT "\n// Message indexes count the entry types of maps.\n"
 
 enum protobuf_order { PROTOBUF_BY_NUMBER, PROTOBUF_BY_NAME, PROTOBUF_BY_JSON_NAME, PROTOBUF_ORDER_COUNT };
 enum protobuf_numbering { PROTOBUF_ALL_MESSAGES, PROTOBUF_WITHOUT_MAP_ENTRIES };
@@ -103,7 +107,7 @@ struct protobuf_node {
     int declared_index;  /* of a message: the same without map entries */
     int visible_mark;    /* of a file or a package: equal to the schema's if the file being linked imports it */
     int32_t number, end; /* a range includes its end only in an enum; a type's end is that of "to max" */
-    int32_t label;
+    int32_t label, visibility;
     enum protobuf_kind kind;
     int32_t oneof; /* counted from 1; 0: none */
     bool is_proto3_optional, streams_requests, streams_responses;
@@ -118,7 +122,9 @@ struct protobuf_file {
     struct slice path;
     int32_t edition;
     bool is_strict, is_linked;
-    bool hides_map_entries; /* a map<> precedes a nested message, whose index therefore depends on the client */
+    bool has_map_before_message; /* the index of that nested message depends on the client */
+    bool hides_map_entries;      /* it is such a file, written with map<> and without PROTOBUF_INDEX_COMMENT */
+    bool has_index_comment;
 };
 
 struct protobuf_schema {

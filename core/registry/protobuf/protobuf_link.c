@@ -365,7 +365,7 @@ static void protobuf_link_features(struct protobuf_node *node, uint64_t option)
 static void protobuf_link_messages(struct protobuf_node *parent)
 {
     int declared_count = 0;
-    bool follows_map = false;
+    bool follows_entry = false, follows_map = false;
     PROTOBUF_FOR_EACH (message, parent, PROTOBUF_ROLE_MESSAGE) {
         bool is_entry = protobuf_number_in(message->option_bytes, OPTION_MAP_ENTRY, 0) != 0;
         message->form = protobuf_form_of(message->full_name, is_entry ? PROTOBUF_FORM_MAP_ENTRY : PROTOBUF_FORM_OBJECT);
@@ -373,7 +373,9 @@ static void protobuf_link_messages(struct protobuf_node *parent)
             protobuf_number_in(message->option_bytes, OPTION_MESSAGE_SET, 0) != 0 ? INT32_MAX : PROTOBUF_NUMBER_MAX + 1;
         message->declared_index = declared_count;
         declared_count += !is_entry;
-        parent->file->hides_map_entries |= follows_map && !is_entry;
+        parent->file->has_map_before_message |= follows_entry && !is_entry;
+        parent->file->hides_map_entries |= follows_map && !is_entry && !parent->file->has_index_comment;
+        follows_entry |= is_entry;
         follows_map |= message->owner != NULL; /* so far, only the entries of map<> have one */
     }
 }

@@ -17,7 +17,6 @@ struct printer_scope {
     const struct protobuf_node **fields, **extensions; /* end with NULL */
     const struct protobuf_node **oneofs;               /* NULL once printed */
     int message_count;                                 /* printed so far */
-    int first_map;                                     /* entry types with a lower index are written as messages */
 };
 
 static void printer_block(struct protobuf_printer *printer, const struct protobuf_node *node);
@@ -45,6 +44,8 @@ static void printer_close(struct protobuf_printer *printer)
 static int printer_order(const void *left, const void *right)
 {
     const struct protobuf_node *const *a = left, *const *b = right;
+    if (((*a)->label == PROTOBUF_FOR_OPTIONS) != ((*b)->label == PROTOBUF_FOR_OPTIONS)) /* these imports come last */
+        return (*a)->label == PROTOBUF_FOR_OPTIONS ? 1 : -1;
     if ((*a)->number != (*b)->number)
         return (*a)->number < (*b)->number ? -1 : 1;
     return slice_compare((*a)->name, (*b)->name);
@@ -99,9 +100,12 @@ static void printer_option_list(struct protobuf_output *out, const struct protob
     protobuf_put_text(out, "%s%s\n", out->length == start ? "" : "]", ending);
 }
 
-static bool printer_is_declared_by_field(const struct printer_scope *scope, const struct protobuf_node *type)
+static const char *printer_type_keyword(const struct protobuf_node *type)
 {
-    return type->owner != NULL && (type->form != PROTOBUF_FORM_MAP_ENTRY || type->index >= scope->first_map);
+    static const char *const keywords[][2] = {{"message", "enum"},
+                                              [PROTOBUF_LOCAL] = {"local message", "local enum"},
+                                              [PROTOBUF_EXPORT] = {"export message", "export enum"}};
+    return keywords[type->visibility][type->role == PROTOBUF_ROLE_ENUM];
 }
 
 static void printer_message_body(struct protobuf_printer *printer, struct printer_scope *scope,
@@ -125,7 +129,7 @@ static void printer_field(struct protobuf_printer *printer, struct printer_scope
 {
     struct protobuf_output *out = printer_line(printer);
     const struct protobuf_node *type = field->type;
-    bool declares_type = type != NULL && type->owner == field && printer_is_declared_by_field(scope, type);
+    bool declares_type = type != NULL && type->owner == field;
     if (declares_type && field->kind == PROTOBUF_GROUP) {
         protobuf_put_text(out, "%sgroup %.*s = %d", printer_label(field), SLICE_ARG(type->name), field->number);
         printer_option_list(out, field, " {");
@@ -168,19 +172,15 @@ static void printer_next_extension(struct protobuf_printer *printer, struct prin
     printer_close(printer);
 }
 
-/* Java's clients count only the messages that a text spells out. So an entry type that precedes another message
- * becomes map<> only if it was written so, or if the schema is normalized, as those clients then do it too. */
+/* An entry type always becomes map<>, because compilers refuse a message that sets the option map_entry. */
 static void printer_fields_and_messages(struct protobuf_printer *printer, const struct protobuf_node *node)
 {
     struct printer_scope scope = {.fields = printer_list(printer, node, PROTOBUF_ROLE_FIELD),
                                   .extensions = printer_list(printer, node, PROTOBUF_ROLE_EXTENSION),
                                   .oneofs = printer_list(printer, node, PROTOBUF_ROLE_ONEOF)};
-    PROTOBUF_FOR_EACH (message, node, PROTOBUF_ROLE_MESSAGE)
-        if (message->form != PROTOBUF_FORM_MAP_ENTRY && !printer->is_normalized && !node->file->hides_map_entries)
-            scope.first_map = message->index;
     PROTOBUF_FOR_EACH (message, node, PROTOBUF_ROLE_MESSAGE) {
-        if (!printer_is_declared_by_field(&scope, message)) {
-            printer_open(printer, "message", message->name);
+        if (message->owner == NULL) {
+            printer_open(printer, printer_type_keyword(message), message->name);
             printer_message_body(printer, &scope, message);
         } else if (message->owner->role == PROTOBUF_ROLE_FIELD) {
             while (scope.message_count <= message->index && *scope.fields != NULL)
@@ -242,7 +242,7 @@ static void printer_block(struct protobuf_printer *printer, const struct protobu
     }
     for (enum protobuf_role role = PROTOBUF_ROLE_ENUM; role <= PROTOBUF_ROLE_SERVICE; role++) {
         PROTOBUF_FOR_EACH (child, node, role) {
-            printer_open(printer, role == PROTOBUF_ROLE_ENUM ? "enum" : "service", child->name);
+            printer_open(printer, role == PROTOBUF_ROLE_ENUM ? printer_type_keyword(child) : "service", child->name);
             printer_block(printer, child);
         }
     }
@@ -265,9 +265,10 @@ void protobuf_print_text(struct protobuf_output *out, const struct protobuf_file
     for (const struct protobuf_node **at = printer_list(&printer, &file->root, PROTOBUF_ROLE_IMPORT); *at != NULL;
          at++) {
         protobuf_put_text(out, "%simport %s", separator,
-                          (*at)->label == PROTOBUF_PUBLIC ? "public "
-                          : (*at)->label == PROTOBUF_WEAK ? "weak "
-                                                          : "");
+                          (*at)->label == PROTOBUF_PUBLIC        ? "public "
+                          : (*at)->label == PROTOBUF_WEAK        ? "weak "
+                          : (*at)->label == PROTOBUF_FOR_OPTIONS ? "option "
+                                                                 : "");
         protobuf_put_quoted(out, PROTOBUF_STRING, (*at)->name);
         protobuf_put_text(out, ";\n");
         separator = "";
@@ -275,4 +276,6 @@ void protobuf_print_text(struct protobuf_output *out, const struct protobuf_file
     if (file->root.option_count > 0)
         protobuf_put_text(out, "\n");
     printer_block(&printer, &file->root);
+    if (file->has_map_before_message && !file->hides_map_entries && !printer.is_normalized)
+        protobuf_put(out, SLICE_LITERAL(PROTOBUF_INDEX_COMMENT));
 }

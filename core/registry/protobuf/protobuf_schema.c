@@ -73,8 +73,10 @@ static struct protobuf_file *protobuf_load(struct protobuf_schema *schema, struc
         protobuf_read_descriptor(file, descriptor);
     if (file->is_strict && slice_trim(text).length == 0)
         schema_fail(names, "it is empty", SLICE_NULL);
-    if (file->is_strict && file->edition > PROTOBUF_EDITION_2023)
-        schema_fail(names, "the only supported edition is 2023", SLICE_NULL);
+    if (file->is_strict && file->edition == PROTOBUF_EDITION_LATER)
+        schema_fail(names, "the supported editions are 2023 and 2024", SLICE_NULL);
+    if (file->edition == PROTOBUF_EDITION_LATER)
+        file->edition = PROTOBUF_EDITION_2024;
     if (++schema->import_depth > SCHEMA_DEPTH_MAX)
         schema_fail(names, "its imports are nested more than 100 levels deep", SLICE_NULL);
     protobuf_link(file);

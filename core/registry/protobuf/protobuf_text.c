@@ -218,19 +218,28 @@ static void proto_parse_method(struct proto_parser *parser, struct protobuf_node
         proto_parse_block(parser, method);
 }
 
+static int32_t proto_accept_visibility(struct proto_parser *parser)
+{
+    if (parser->file->edition < PROTOBUF_EDITION_2024 ||
+        (!proto_is_followed_by(parser, "message") && !proto_is_followed_by(parser, "enum")))
+        return 0;
+    return proto_accept(parser, "local") ? PROTOBUF_LOCAL : proto_accept(parser, "export") ? PROTOBUF_EXPORT : 0;
+}
+
 /* What both a file and a message may contain. */
 static bool proto_accept_definition(struct proto_parser *parser, struct protobuf_node *parent)
 {
-    if (parser->file->edition >= PROTOBUF_EDITION_2024 && (proto_is(parser, "export") || proto_is(parser, "local")))
-        proto_advance(parser);
-    if (proto_accept(parser, "message"))
-        proto_parse_block(parser, protobuf_add(parent, PROTOBUF_ROLE_MESSAGE, proto_identifier(parser)));
-    else if (proto_accept(parser, "enum"))
-        proto_parse_block(parser, protobuf_add(parent, PROTOBUF_ROLE_ENUM, proto_identifier(parser)));
-    else if (proto_accept(parser, "extend"))
+    if (proto_accept(parser, "extend")) {
         proto_parse_extend(parser, parent);
-    else
+        return true;
+    }
+    int32_t visibility = proto_accept_visibility(parser);
+    enum protobuf_role role = proto_is(parser, "enum") ? PROTOBUF_ROLE_ENUM : PROTOBUF_ROLE_MESSAGE;
+    if (!proto_accept(parser, "message") && !proto_accept(parser, "enum"))
         return false;
+    struct protobuf_node *type = protobuf_add(parent, role, proto_identifier(parser));
+    type->visibility = visibility;
+    proto_parse_block(parser, type);
     return true;
 }
 
@@ -276,7 +285,9 @@ static void proto_parse_syntax(struct proto_parser *parser)
     proto_expect(parser, "=");
     struct slice name = proto_string(parser);
     if (is_edition)
-        file->edition = slice_equal_string(name, "2023") ? PROTOBUF_EDITION_2023 : PROTOBUF_EDITION_2024;
+        file->edition = slice_equal_string(name, "2023")   ? PROTOBUF_EDITION_2023
+                        : slice_equal_string(name, "2024") ? PROTOBUF_EDITION_2024
+                                                           : PROTOBUF_EDITION_LATER;
     else
         protobuf_set_syntax(file, name);
 }
@@ -284,8 +295,8 @@ static void proto_parse_syntax(struct proto_parser *parser)
 static void proto_parse_import(struct proto_parser *parser)
 {
     int label = proto_accept(parser, "public") ? PROTOBUF_PUBLIC : proto_accept(parser, "weak") ? PROTOBUF_WEAK : 0;
-    if (parser->file->edition >= PROTOBUF_EDITION_2024)
-        proto_accept(parser, "option");
+    if (label == 0 && parser->file->edition >= PROTOBUF_EDITION_2024 && proto_accept(parser, "option"))
+        label = PROTOBUF_FOR_OPTIONS;
     protobuf_add(&parser->file->root, PROTOBUF_ROLE_IMPORT, proto_string(parser))->label = label;
 }
 
@@ -317,6 +328,8 @@ void protobuf_read_text(struct protobuf_file *file, struct slice text)
 {
     struct proto_parser parser = proto_start(file, text);
     struct protobuf_node *root = &file->root;
+    file->has_index_comment =
+        memmem(text.data, text.length, PROTOBUF_INDEX_COMMENT, strlen(PROTOBUF_INDEX_COMMENT)) != NULL;
     for (bool is_first = true; parser.token.length > 0 && file->names->why == NULL; is_first = false) {
         if (proto_accept_option(&parser, root) || proto_accept_definition(&parser, root))
             continue;

@@ -122,15 +122,17 @@ struct slice proto_identifier(struct proto_parser *parser)
     return proto_advance(parser);
 }
 
+/* Other registries accept a hyphen in a package. */
 struct slice proto_dotted_name(struct proto_parser *parser)
 {
     struct protobuf_output out = {.names = parser->file->names};
     if (!proto_is(parser, "."))
         protobuf_put(&out, proto_identifier(parser));
-    while (parser->token.length > 0 && parser->token.data[0] == '.') {
-        bool is_dot = proto_is(parser, "."); /* otherwise a digit follows, and the name is not valid */
+    while (parser->token.length > 0 &&
+           (parser->token.data[0] == '.' || (!parser->file->is_strict && proto_is(parser, "-")))) {
+        bool is_separator = parser->token.length == 1; /* otherwise a digit follows, and the name is not valid */
         protobuf_put(&out, proto_advance(parser));
-        if (is_dot)
+        if (is_separator)
             protobuf_put(&out, proto_identifier(parser));
     }
     return protobuf_written(&out);

@@ -48,7 +48,9 @@ def check_conversions(registry: Registry, name: str) -> list[str]:
     for form, schema in forms.items():
         schema_id = registry.register(f"{form}/{name}", schema, "PROTOBUF", references=references)
         ids.add(schema_id)
-        compiled = compile_text(registry.get(f"/schemas/ids/{schema_id}")["schema"])
+        returned = registry.get(f"/schemas/ids/{schema_id}")["schema"]
+        problems += difference(f"map_entry, which recent compilers refuse, in {name}", "map_entry" in returned, False)
+        compiled = compile_text(returned)
         serialized = base64.b64decode(registry.get(f"/schemas/ids/{schema_id}?format=serialized")["schema"])
         problems += descriptor_differences(f"{name} from {form} to text", compiled, descriptor)
         problems += descriptor_differences(f"{name} from {form} to descriptor", serialized, descriptor)

@@ -112,7 +112,8 @@ static void every_built_in_file_can_be_imported(void **state)
 {
     static const char *const folders[][2] = {
         {"google/protobuf",
-         "any api descriptor duration empty field_mask source_context struct timestamp type wrappers "},
+         "any api descriptor duration empty field_mask source_context struct timestamp type wrappers cpp_features "
+         "go_features java_features compiler/plugin "},
         {"google/type", "calendar_period color date datetime dayofweek decimal expr fraction interval latlng "
                         "localized_text money month phone_number postal_address quaternion timeofday "},
         {"confluent", "meta type/decimal types/decimal type/variant "}};
@@ -121,12 +122,40 @@ static void every_built_in_file_can_be_imported(void **state)
             valid(parse(arena_printf(&arena, "import '%s/%.*s.proto';", folders[i][0], (int)(end - at), at), NULL));
 }
 
+static void the_features_of_a_language_need_no_reference(void **state)
+{
+    static const char *const examples[][3] = {
+        {"go", "api_level", "API_OPAQUE"}, {"java", "utf8_validation", "VERIFY"}, {"cpp", "string_type", "VIEW"}};
+    for (size_t i = 0; i < COUNT_OF(examples); i++) {
+        const char *const *each = examples[i];
+        const char *text = arena_printf(
+            &arena, "edition = '2023'; import 'google/protobuf/%s_features.proto'; option features.(pb.%s).%s = %s;",
+            each[0], each[0], each[1], each[2]);
+        assert_contains(print(print(text, SCHEMA_SERIALIZED), SCHEMA_CANONICAL), each[2]);
+    }
+}
+
+static void edition_2024_keeps_visibility_and_option_imports(void **state)
+{
+    const char *text = "edition = \"2024\";\n\nimport \"google/protobuf/any.proto\";\n"
+                       "import option \"google/protobuf/go_features.proto\";\n\n"
+                       "local message M {\n  export enum E {\n    Z = 0;\n  }\n}\n";
+    assert_string_equal(print(text, SCHEMA_CANONICAL), text);
+    assert_string_equal(print(print(text, SCHEMA_SERIALIZED), SCHEMA_CANONICAL), text);
+    assert_contains(print("edition = '2024'; import option 'confluent/meta.proto'; import 'google/type/date.proto';",
+                          SCHEMA_NORMALIZED),
+                    "date.proto';\nimport option");
+    valid(parse("edition = '2024'; message local {} message M { local a = 1; }", NULL));
+}
+
 static void message_indexes_keep_their_meaning_in_the_canonical_text(void **state)
 {
     const char *text = PROTO3 "package p; message M { map<int32, M> m = 1; message A {} }";
     const char *forms[] = {text, print(text, SCHEMA_SERIALIZED)};
     for (int i = 0; i < 2; i++) {
         const struct schema_record_name *list;
+        assert_contains(print(forms[i], SCHEMA_CANONICAL), "map<int32, .p.M> m = 1;");
+        assert_null(strstr(print(forms[i], SCHEMA_CANONICAL), "map_entry"));
         assert_int_equal(protobuf_format.list_names(&names, parse(print(forms[i], SCHEMA_CANONICAL), NULL), &list), 3);
         assert_true(slice_equal_string(list[0].name, "p.M") && slice_equal(list[0].indexes, SLICE_LITERAL("\0")));
         assert_true(slice_equal_string(list[1].name, "p.M.A") && slice_equal_string(list[2].name, "p.M.A"));
@@ -147,7 +176,8 @@ static void invalid_files_are_refused_with_the_reason(void **state)
         {"IgUKA2E7Yg==", "invalid name 'a;b'"},
         {"QgPAPgE=", "no import defines"},
         {"syntax = 'proto4';", "proto2 or proto3"},
-        {"edition = '2024';", "edition is 2023"},
+        {"edition = '2026';", "editions are 2023 and 2024"},
+        {"package a-b;", "line 1 at '-'"},
         {"import 'x';", "no reference for the import 'x'"},
         {"import 'i';", "cycle", "import 'i';"},
         {"import 'i'; import 'i';", "repeats", ""},
@@ -188,6 +218,8 @@ static void a_stored_file_keeps_what_cannot_be_resolved(void **state)
 {
     const void *schema = parse_leniently(MESSAGE("x.Y a = 1 [(z) = { b: 1 }];"));
     assert_contains(string_of(protobuf_format.print(&names, schema, SCHEMA_CANONICAL)), " x.Y a = 1 [(z) = { b: 1 }];");
+    schema = parse_leniently(MESSAGE(".my-shop.v1.N a = 1;") "package my-shop.v1;");
+    assert_contains(string_of(protobuf_format.print(&names, schema, SCHEMA_CANONICAL)), " .my-shop.v1.N a = 1;");
 }
 
 static const char *compare(const void *reader, const void *writer)
@@ -217,8 +249,9 @@ static void each_compatibility_rule_accepts_one_change_and_refuses_another(void 
         const char *writer, *accepted, *refused, *why;
     } rules[] = {
         {MESSAGE("message A {}"), MESSAGE("message A {} message B {}"), MESSAGE(""), "/M.A: the reader does not have"},
-        {MESSAGE("message A {}"), MESSAGE("map<bool, E> m = 1; message A {}"), MESSAGE("message B {} message A {}"),
-         "/M.A: the message has moved"},
+        {MESSAGE("message A {}"), MESSAGE("map<bool, E> m = 1; message B {} message A {}"),
+         MESSAGE("message B { message A {} }"), "/M.A: the reader does not have"},
+        {MESSAGE(""), "message A {} message N {} message M {}", "message A {} message M {}", "/N: the reader does not"},
         {MESSAGE(""), "message M {} message N {}", MESSAGE("") "package p;", "/M: the reader does not have"},
         {MESSAGE("E a = 1; E b = 2;"), MESSAGE("E c = 1; E d = 3;"), MESSAGE("E a = 3;"),
          "/M/a: the field has another number"},
@@ -234,8 +267,12 @@ static void each_compatibility_rule_accepts_one_change_and_refuses_another(void 
         {MESSAGE("N a = 1;"), MESSAGE(".N a = 1;"), MESSAGE("M a = 1;"), "/M/a: the reader"},
         {MESSAGE("map<int32, E> a = 1;"), MESSAGE("map<int64, bool> b = 1;"), MESSAGE("map<int32, N> a = 1;"),
          "/M/a/value"},
-        {MESSAGE("oneof o { E a = 1; }"), MESSAGE("oneof p { E a = 1; E b = 2; }"), MESSAGE("E a = 1;"),
+        {MESSAGE("oneof o { E a = 1; }"), MESSAGE("oneof p { E a = 1; E b = 2; }"), MESSAGE("oneof o { E b = 2; }"),
          "/M/a: the reader does not"},
+        {MESSAGE("oneof o { E a = 1; E b = 2; }"), MESSAGE("reserved 1, 2;"), MESSAGE("oneof p { E b = 2; }"),
+         "/M/a: the reader does not"},
+        {MESSAGE("oneof o { E a = 1; E b = 2; }"), MESSAGE("E a = 1;"), MESSAGE("E a = 1; E b = 2;"),
+         "/M/b: only the writer"},
         {MESSAGE("oneof o { E a = 1; E b = 2; }"), MESSAGE("oneof o { E b = 2; E a = 1; }"),
          MESSAGE("oneof o { E a = 1; } oneof p { E b = 2; }"), "/M/b: only the writer"},
         {MESSAGE("E a = 1; optional E b = 2;"), MESSAGE("oneof o { E a = 1; E c = 3; } E b = 2;"),
@@ -250,6 +287,8 @@ static void each_compatibility_rule_accepts_one_change_and_refuses_another(void 
     const void *writer = parse(user, PROTO3 "message A { A next = 1; int32 n = 2; } message Unused {}");
     assert_string_equal(compare(parse(user, PROTO3 "message A { A next = 1; }"), writer), "compatible");
     assert_contains(compare(parse(user, PROTO3 "message A { A next = 1; bytes n = 2; }"), writer), "/A/n");
+    assert_contains(compare(parse(user, PROTO3 "message A {}"), parse(MESSAGE("") "message A {}", NULL)),
+                    "/A: the message has moved");
 }
 
 static void a_type_may_change_only_within_its_group(void **state)
@@ -398,6 +437,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(all_spellings_have_one_canonical_text, set_up, tear_down),
         cmocka_unit_test_setup_teardown(normalizing_ignores_the_order_of_imports_and_fields, set_up, tear_down),
         cmocka_unit_test_setup_teardown(every_built_in_file_can_be_imported, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_features_of_a_language_need_no_reference, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(edition_2024_keeps_visibility_and_option_imports, set_up, tear_down),
         cmocka_unit_test_setup_teardown(message_indexes_keep_their_meaning_in_the_canonical_text, set_up, tear_down),
         cmocka_unit_test_setup_teardown(invalid_files_are_refused_with_the_reason, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_stored_file_keeps_what_cannot_be_resolved, set_up, tear_down),
