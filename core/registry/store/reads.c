@@ -87,9 +87,10 @@ static bool reads_write_schema(struct route *route, const struct registry_versio
     struct slice text;
     if (version == NULL || !reads_format(route, &version->schema, &text))
         return false;
+    struct slice context = version->schema.context; /* which the client needs for its references */
     json_write_open(route->out, '{');
-    if (version->schema.context.length > 0 && !route_flag(route, REGISTRY_OLD_FIELDS))
-        json_put_string(route->out, "subject", version->schema.context); /* which its references are relative to */
+    if ((context.length > 0 || route->base.length > 0) && !route_flag(route, REGISTRY_OLD_FIELDS))
+        json_put_string(route->out, "subject", context.length > 0 ? context : SLICE_LITERAL(":.:"));
     registry_schema_write(route->out, &version->schema, reads_guid(route, version), text);
     json_write_close(route->out, '}');
     return true;

@@ -36,7 +36,7 @@ function contentOf(base64, length, prefersHex) {
 function partOf(record, name, prefersHex) {
   const decoded = record[`${name}_decoded`], isDecoded = decoded && !decoded.error;
   const {line, whole} = isDecoded ? contentOf(decoded.json, decoded.json_bytes) : contentOf(record[name], record[`${name}_bytes`], prefersHex);
-  const schema = id => (id === null ? "the schema that its header names" : h("a", {href: href(["schemas"], {id})}, `schema ${id}`));
+  const schema = id => (id === null ? "the schema that its header names" : h("a", {href: href(["schemas"], decoded.context ? {id, context: decoded.context} : {id})}, `schema ${id}`));
   return {line, whole: () => [whole(), decoded && h(".muted", isDecoded ? ["Decoded with ", schema(decoded.schema_id)] : `Not decoded: ${decoded.error}`)]};
 }
 

@@ -11,26 +11,30 @@ const registry = target => get("api/registry", {name: target}, {timeoutMs: TIMEO
 const typeOf = schema => TYPES[schema.schemaType ?? "AVRO"] ?? schema.schemaType;
 const schemaText = ({schema}) => h("pre.schema", format.indentJson(schema));
 const versionLink = (version, {subject}) => h("a", {href: href(["schemas", subject, version])}, `Version ${version}`);
-const idLink = id => h("a", {href: href(["schemas"], {id})}, `Schema ${id}`);
+const idLink = (id, context) => h("a", {href: href(["schemas"], context ? {id, context} : {id})}, `Schema ${id}`);
+const contextOf = subject => subject.match(/^:\.[^:]*:/)?.[0] ?? "";
+const referencesOf = (schema, context) =>
+  (schema.references ?? []).map(each => (contextOf(each.subject) ? each : {...each, subject: context + each.subject}));
 const subjectColumn = {title: "Subject", value: row => row.subject, show: subject => link("schemas", subject), kind: "name"};
 const versionColumn = {title: "Version", value: row => row.version, show: versionLink};
 const referenceTable = () => new Table({heading: "References", pageSize: 10, emptyText: "It refers to no other schema.",
   columns: [{title: "Name", value: row => row.name, kind: "mono.text"}, subjectColumn, versionColumn]});
 
 // One id, as a record names it.
-function schemaPage(id) {
+function schemaPage(id, context) {
+  const query = context ? `?subject=${encodeURIComponent(context)}` : "";
   const text = h("section.card"), references = referenceTable();
   const versions = new Table({heading: "Registered as", pageSize: 10, emptyText: "Its versions have been deleted.", columns: [subjectColumn, versionColumn]});
-  return loadingPage(title(`Schema ${id}`, "Schemas"), [text, h(".columns", versions.element, references.element)], async () => {
-    const [schema, rows] = await Promise.all([registry(`/schemas/ids/${id}`), registry(`/schemas/ids/${id}/versions`)]);
+  return loadingPage(title(`Schema ${id}${context && ` in ${context}`}`, "Schemas"), [text, h(".columns", versions.element, references.element)], async () => {
+    const [schema, rows] = await Promise.all([registry(`/schemas/ids/${id}${query}`), registry(`/schemas/ids/${id}/versions${query}`)]);
     if (!text.hasChildNodes()) fill(text, cardHeader(typeOf(schema)), schemaText(schema));
-    references.setRows(schema.references ?? []);
+    references.setRows(referencesOf(schema, context));
     versions.setRows(rows);
   });
 }
 
 export function schemasPage(query) {
-  if (query.has("id")) return schemaPage(Number(query.get("id")));
+  if (query.has("id")) return schemaPage(Number(query.get("id")), query.get("context") ?? "");
   const commands = new Commands();
   const table = new Table({heading: "Subjects", search: row => row.subject, emptyText: "There are no subjects that you may describe.", columns: [
     subjectColumn,
@@ -59,7 +63,7 @@ function settingOf(path, key) {
 export function subjectPage(subject, [version = "latest"]) {
   const name = encodeURIComponent(subject), tiles = h(".tiles.words"), text = h("section.card"), commands = new Commands(), references = referenceTable();
   const users = new Table({heading: "Referenced by", pageSize: 10, emptyText: "No schema that you may read refers to it.",
-    columns: [{title: "Schema", value: id => id, show: idLink}]});
+    columns: [{title: "Schema", value: id => id, show: id => idLink(id, contextOf(subject))}]});
   const choice = h("select", {ariaLabel: "Version", onchange: () => (location.hash = href(["schemas", subject, choice.value]))});
   let shown;
   return loadingPage(title(subject, "Schemas"), [tiles, text, h(".columns", references.element, users.element), commands.element], async ({cluster}) => {
@@ -73,7 +77,7 @@ export function subjectPage(subject, [version = "latest"]) {
       fill(choice, versions.map(value => h("option", {value, selected: value === schema.version}, `Version ${value}`)).reverse());
       fill(text, cardHeader("Schema", null, choice), schemaText(schema));
     }
-    references.setRows(schema.references ?? []);
+    references.setRows(referencesOf(schema, contextOf(subject)));
     users.setRows(ids);
     const file = ["FILE", "--type", (schema.schemaType ?? "AVRO").toLowerCase(),
       ...(schema.references ?? []).flatMap(each => ["--reference", `${each.name}=${each.subject}:${each.version}`])];

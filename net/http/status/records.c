@@ -101,6 +101,7 @@ static void records_fetch(struct records_read *read)
         read->from_offset = scan->before_offset - scan->count;
     if (read->from_offset < read->_start_offset)
         read->from_offset = read->_start_offset;
+    scan->topic = read->partition.topic;
     scan->next_offset = read->from_offset;
     if (read->from_offset >= scan->before_offset) {
         records_finish(read);

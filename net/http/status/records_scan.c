@@ -50,7 +50,8 @@ static struct records_part records_scan_decode(struct records_run *run, enum fra
 {
     struct records_part part = {.bytes = bytes, .result = REGISTRY_UNFRAMED};
     if (run->scan->decodes)
-        part.result = registry_decode(run->registries[which], NULL, which, bytes, run->record.headers, &part.decoded);
+        part.result = registry_decode(run->registries[which], NULL, run->scan->topic, which, bytes, run->record.headers,
+                                      &part.decoded);
     run->scan->scanned_bytes += part.decoded.written_bytes;
     return part;
 }
@@ -151,6 +152,8 @@ static void records_scan_put_decoded(struct json_writer *json, const char *name,
         return;
     json_put_open(json, name, '{');
     json_put_optional(json, "schema_id", part->decoded.schema_id);
+    if (part->decoded.schema != NULL && part->decoded.schema->context.length > 0)
+        json_put_string(json, "context", part->decoded.schema->context);
     if (part->result == REGISTRY_DONE)
         records_scan_put_bytes(json, "json", "json_bytes", part->decoded.json, limit);
     else

@@ -27,6 +27,7 @@ struct records_scan {
     int64_t before_offset;
     bool decodes, shows_whole;
 
+    struct slice topic;
     const struct fetch_response_partition_data *data;
     bool is_read_committed; /* `data` lists the aborted transactions, and has no open ones */
     const struct records_schema *schemas;

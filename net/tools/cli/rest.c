@@ -231,6 +231,7 @@ static int rest_run(struct cli *cli, struct rest_arguments *arguments, struct re
             (cli_registry_url(&arguments->registry) == NULL || cli_registry_open(&arguments->registry, cli));
         options->registry_url = cli_registry_url(&arguments->registry);
         options->registry_pem = arguments->registry.options.trusted_pem;
+        options->schema_context = arguments->registry.options.schema_context;
         secret_files_warn_about(arguments->key, &cli->arena);
         if (config != NULL)
             secret_files_warn(io_fs(cli->client.io), &(struct settings_source){.file = config}, &arguments->properties,

@@ -80,7 +80,9 @@ struct registry_client *registry_client_open(struct mem *mem, const struct regis
     if (registry == NULL)
         return NULL;
     *registry = (struct registry_client){
-        .mem = mem, .options = *options, .link = {.url = url, .trusted_pem = options->trusted_pem}};
+        .mem = mem,
+        .options = *options,
+        .link = {.url = url, .trusted_pem = options->trusted_pem, .context = options->schema_context}};
     if (network != NULL) {
         registry->io = network->io;
         registry->seed = io_random(network->io);
@@ -197,13 +199,15 @@ static bool registry_cache_matches(const void *entry, const void *selector)
     const struct registry_selector *a = &((const struct registry_cached *)entry)->selector, *b = selector;
     return a->has_id == b->has_id && a->id == b->id && a->version == b->version && a->type == b->type &&
            a->appends_record_name == b->appends_record_name && slice_equal(a->subject, b->subject) &&
-           slice_equal(a->guid, b->guid) && slice_equal(a->text, b->text);
+           slice_equal(a->guid, b->guid) && slice_equal(a->text, b->text) && slice_equal(a->topic, b->topic) &&
+           a->part == b->part;
 }
 
 static uint64_t registry_cache_hash(const struct registry_client *registry, const struct registry_selector *selector)
 {
-    const struct slice texts[] = {selector->subject, selector->guid, selector->text};
-    uint64_t hash = hash_u64((uint64_t)selector->id << 32 ^ (uint64_t)selector->version, registry->seed);
+    const struct slice texts[] = {selector->subject, selector->guid, selector->text, selector->topic};
+    uint64_t hash =
+        hash_u64((uint64_t)selector->id << 32 ^ (uint64_t)selector->version, registry->seed + selector->part);
     for (size_t i = 0; i < COUNT_OF(texts); i++)
         hash = texts[i].length == 0 ? hash : hash_bytes(texts[i].data, texts[i].length, hash);
     return hash;
@@ -320,7 +324,8 @@ static struct registry_cached *registry_cache_add(struct registry_client *regist
     *entry = (struct registry_cached){.selector = *selector, .hash = hash, .expires_ns = INT64_MAX};
     arena_init(&entry->load.kept, registry->mem, REGISTRY_CACHE_BYTES);
     arena_init(&entry->load.scratch, registry->mem, REGISTRY_CACHE_BYTES);
-    struct slice *texts[] = {&entry->selector.subject, &entry->selector.guid, &entry->selector.text};
+    struct slice *texts[] = {&entry->selector.subject, &entry->selector.guid, &entry->selector.text,
+                             &entry->selector.topic};
     for (size_t i = 0; i < COUNT_OF(texts); i++)
         if (texts[i]->length > 0)
             texts[i]->data = arena_copy(&entry->load.kept, texts[i]->data, texts[i]->length);
@@ -385,13 +390,18 @@ static const char *registry_decode_payload(struct registry_client *registry, con
 }
 
 static enum registry_result registry_decode_frame(struct registry_client *registry, struct registry_waiter *waiter,
-                                                  struct frame frame, struct registry_value *value)
+                                                  struct slice topic, enum frame_part part, struct frame frame,
+                                                  struct registry_value *value)
 {
     static const char *const types[] = {[SCHEMA_AVRO] = "Avro", [SCHEMA_PROTOBUF] = "Protobuf", [SCHEMA_JSON] = "JSON"};
     char name[FRAME_NAME_SIZE];
     struct registry_selector selector = {.id = frame_id(frame.schema), .has_id = frame_id(frame.schema) >= 0};
     if (!selector.has_id)
         selector.guid = slice_from_string(frame_name(frame.schema, name));
+    if (selector.has_id && registry->options.url == NULL) { /* a URL has its context in its path */
+        selector.topic = topic;
+        selector.part = part;
+    }
     enum registry_result result = registry_client_find(registry, waiter, &selector, value);
     if (result == REGISTRY_UNUSABLE && value->schema->type == SCHEMA_JSON)
         result = REGISTRY_DONE; /* reading JSON needs no schema */
@@ -408,7 +418,7 @@ static enum registry_result registry_decode_frame(struct registry_client *regist
 }
 
 enum registry_result registry_decode(struct registry_client *registry, struct registry_waiter *waiter,
-                                     enum frame_part part, struct slice bytes, struct slice headers,
+                                     struct slice topic, enum frame_part part, struct slice bytes, struct slice headers,
                                      struct registry_value *value)
 {
     struct frame frame;
@@ -418,7 +428,7 @@ enum registry_result registry_decode(struct registry_client *registry, struct re
     bool may_be_number = bytes.length == sizeof(int64_t) && frame.schema.data == bytes.data;
     if (may_be_number && registry_is_small_number(bytes))
         return REGISTRY_UNFRAMED;
-    enum registry_result result = registry_decode_frame(registry, waiter, frame, value);
+    enum registry_result result = registry_decode_frame(registry, waiter, topic, part, frame, value);
     bool is_refused = result == REGISTRY_BAD_RECORD || result == REGISTRY_NO_ACCESS;
     return is_refused && may_be_number && part == FRAME_KEY ? REGISTRY_MAY_BE_NUMBER : result;
 }

@@ -34,10 +34,11 @@ struct registry_options {
     struct network *network;
     int (*get)(void *context, const char *target, struct slice *body); /* returns the HTTP status; 0: it failed */
     void *context;
-    const char *url;         /* http[s]://[USER:PASSWORD@]HOST[:PORT][/PATH]; NULL: the cluster's own registry */
-    const char *trusted_pem; /* certificate authorities for https; NULL: the system's */
-    bool uses_standard_json; /* see decode_standard in schema.h */
-    bool skips_json_check;   /* the caller finds out whether a payload with a JSON Schema is JSON */
+    const char *url;            /* http[s]://[USER:PASSWORD@]HOST[:PORT][/PATH]; NULL: the cluster's own registry */
+    const char *trusted_pem;    /* certificate authorities for https; NULL: the system's */
+    const char *schema_context; /* "staging", ".staging" or "." for the default one; NULL: none is chosen */
+    bool uses_standard_json;    /* see decode_standard in schema.h */
+    bool skips_json_check;      /* the caller finds out whether a payload with a JSON Schema is JSON */
 };
 
 enum registry_result {
@@ -58,6 +59,8 @@ struct registry_selector {
     struct slice guid; /* as text */
     bool has_id;
     int64_t id, version;
+    struct slice topic; /* of a record with the id, to find its context; may be null */
+    enum frame_part part;
     struct slice text;        /* it is registered under the subject */
     enum schema_type type;    /* of the text */
     bool appends_record_name; /* of the text, to the subject */
@@ -68,6 +71,7 @@ struct registry_found {
     const void *parsed;
     int64_t id, version;  /* -1: not known */
     struct slice subject; /* empty: not known */
+    struct slice context; /* of the id, as in core/registry/context.h */
 };
 
 struct registry_value {
@@ -99,7 +103,7 @@ static inline bool registry_is_small_number(struct slice bytes)
 
 /* The waiter is NULL if the client blocks. headers: the record's, as struct batch_record keeps them. */
 enum registry_result registry_decode(struct registry_client *registry, struct registry_waiter *waiter,
-                                     enum frame_part part, struct slice bytes, struct slice headers,
+                                     struct slice topic, enum frame_part part, struct slice bytes, struct slice headers,
                                      struct registry_value *value) MUST_CHECK;
 enum registry_result registry_client_find(struct registry_client *registry, struct registry_waiter *waiter,
                                           const struct registry_selector *selector,

@@ -68,6 +68,18 @@ static void registry_exchange_finish(struct registry_exchange *exchange, bool ma
         exchange->done(exchange);
 }
 
+/* NULL: out of memory. The context is between colons, because a segment "." would be removed from a URL. */
+static const char *registry_exchange_target(struct registry_exchange *exchange)
+{
+    const char *context = exchange->_link->context;
+    arena_reset(&exchange->_arena);
+    if (context == NULL)
+        return exchange->_query.target;
+    const char *name = registry_client_escape(&exchange->_arena, slice_from_string(context + (context[0] == '.')));
+    const char *target = arena_printf(&exchange->_arena, "/contexts/:.%s:%s", name, exchange->_query.target);
+    return exchange->_arena.failed ? NULL : target;
+}
+
 /* ---- to a URL ---- */
 
 static void registry_exchange_http_done(struct io_http *http)
@@ -96,8 +108,8 @@ static enum err registry_exchange_send_http(struct registry_exchange *exchange)
     const struct registry_link *link = exchange->_link;
     const struct registry_query *query = &exchange->_query;
     int base_length = (int)strlen(link->url) - string_ends_with(link->url, "/");
-    arena_reset(&exchange->_arena);
-    const char *url = arena_printf(&exchange->_arena, "%.*s%s", base_length, link->url, query->target);
+    const char *target = registry_exchange_target(exchange);
+    const char *url = target == NULL ? NULL : arena_printf(&exchange->_arena, "%.*s%s", base_length, link->url, target);
     exchange->_buffer = arena_reserve(&exchange->_arena, exchange->_capacity);
     exchange->_http.done = registry_exchange_http_done;
     if (url == NULL || exchange->_buffer == NULL)
@@ -144,9 +156,12 @@ static enum err registry_exchange_send_call(struct registry_exchange *exchange)
     static const char *const methods[] = {
         [IO_HTTP_GET] = "GET", [IO_HTTP_PUT] = "PUT", [IO_HTTP_POST] = "POST", [IO_HTTP_DELETE] = "DELETE"};
     struct describe_cluster_request *request = &exchange->_request;
+    const char *target = registry_exchange_target(exchange);
+    if (target == NULL)
+        return ERR_NO_MEMORY;
     WIRE_DEFAULTS(describe_cluster_request_schema, request);
     request->ringmain_registry_method = slice_from_string(methods[exchange->_query.method]);
-    request->ringmain_registry_target = slice_from_string(exchange->_query.target);
+    request->ringmain_registry_target = slice_from_string(target);
     if (exchange->_query.body.length > 0)
         request->ringmain_registry_body = exchange->_query.body;
     exchange->_call.done = registry_exchange_call_done;

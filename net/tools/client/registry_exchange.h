@@ -15,7 +15,7 @@ enum { REGISTRY_CLIENT_WHY_SIZE = 2048, REGISTRY_STATUS_OFF = 501 };
 
 struct registry_link {
     struct network_channel channel;
-    const char *url, *trusted_pem; /* see struct registry_options */
+    const char *url, *trusted_pem, *context; /* see struct registry_options */
     int32_t retry_ms;
     bool has_responded;
 };

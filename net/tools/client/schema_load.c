@@ -1,10 +1,14 @@
 #include "net/tools/client/schema_load.h"
 
+#include "core/registry/context.h"
+#include "net/tools/client/registry_encoder.h"
+
 enum { LOAD_REFERENCES_MAX = 256 };
 
 struct registry_document {
     struct registry_document *referrer;
     struct schema_import import;
+    struct slice context;         /* of the references that name none */
     struct json_items references; /* that are left */
 };
 
@@ -88,6 +92,10 @@ void schema_load_begin(struct schema_load *load, const struct registry_selector 
         schema_load_fail(load, REGISTRY_FAILED, NULL);
     else if (selector->guid.length > 0)
         schema_load_request(load, arena_printf(arena, "/schemas/guids/%.*s", SLICE_ARG(selector->guid)));
+    else if (selector->topic.length > 0)
+        schema_load_request(load, arena_printf(arena, "/schemas/ids/%lld?" REGISTRY_RECORD_SUBJECT "=%s-%s",
+                                               (long long)selector->id, registry_client_escape(arena, selector->topic),
+                                               registry_part_name(selector->part)));
     else if (selector->has_id)
         schema_load_request(load, arena_printf(arena, "/schemas/ids/%lld%s%s", (long long)selector->id,
                                                subject.length > 0 ? "?subject=" : "",
@@ -118,6 +126,9 @@ static int64_t schema_load_number(struct json_span object, const char *name, int
 static bool schema_load_reference(struct schema_load *load, struct json_span reference)
 {
     struct slice subject = schema_load_text(load, reference, "subject");
+    if (subject.length > 0 && !registry_is_qualified(subject))
+        subject = registry_qualify(load->_document->context, subject, &load->scratch);
+    load->_reference_context = registry_context_of(subject);
     int64_t version = schema_load_number(reference, "version", 0);
     const char *target = schema_load_version_target(&load->scratch, subject, version);
     load->_reference_name = schema_load_text(load, reference, "name");
@@ -163,6 +174,14 @@ enum schema_type registry_client_type(struct json_span document, struct slice te
     return type;
 }
 
+static struct slice schema_load_context(struct schema_load *load, struct json_span body)
+{
+    struct slice subject = schema_load_text(load, body, "subject");
+    struct slice context = registry_context_of(registry_is_qualified(subject) ? subject : load->schema.subject);
+    const uint8_t *copy = context.length == 0 ? NULL : arena_copy(&load->kept, context.data, context.length);
+    return copy == NULL ? REGISTRY_DEFAULT_CONTEXT : slice_of(copy, context.length);
+}
+
 static void schema_load_add_document(struct schema_load *load, struct json_span body)
 {
     struct registry_document *document = ARENA_NEW(&load->scratch, struct registry_document);
@@ -173,10 +192,13 @@ static void schema_load_add_document(struct schema_load *load, struct json_span 
     }
     *document =
         (struct registry_document){.referrer = load->_document,
+                                   .context = load->_reference_context,
                                    .import = {load->_reference_name, schema_load_text(load, body, "schema")},
                                    .references = json_items_of(json_member_named(body, SLICE_LITERAL("references")))};
-    if (load->_document == NULL)
+    if (load->_document == NULL) {
         load->schema.type = registry_client_type(body, document->import.text);
+        document->context = load->schema.context = schema_load_context(load, body);
+    }
     load->_document = document;
     if (load->schema.type == SCHEMA_TYPE_COUNT)
         schema_load_fail(load, REGISTRY_UNUSABLE, "it is of an unknown type");
@@ -186,14 +208,18 @@ static void schema_load_add_document(struct schema_load *load, struct json_span 
 
 static void schema_load_take_error(struct schema_load *load, const struct registry_reply *reply)
 {
-    const char *target = load->query.target;
+    const char *target = load->query.target, *hint = strstr(target, "?" REGISTRY_RECORD_SUBJECT);
     bool is_missing = registry_reply_is_missing(reply), is_reference = load->_document != NULL;
     int status = reply->status;
     if (is_missing && is_reference && strchr(target, '?') == NULL) /* old records may have soft-deleted schemas */
         schema_load_request(load, arena_printf(&load->scratch, "%s?deleted=true", target));
     else if (is_missing)
         schema_load_fail(load, is_reference ? REGISTRY_UNUSABLE : REGISTRY_UNKNOWN_SCHEMA,
-                         arena_printf(&load->kept, "the registry has no %s", target));
+                         arena_printf(&load->kept, "the registry has no %.*s",
+                                      (int)(hint == NULL ? strlen(target) : (size_t)(hint - target)), target));
+    else if (status == 409 && load->query.method == IO_HTTP_GET)
+        schema_load_fail(load, REGISTRY_UNUSABLE,
+                         "several contexts have this id; the commands choose one with --schema-context");
     else if (status == 409 || status == 413 || status == 422)
         schema_load_fail(load, REGISTRY_UNUSABLE, arena_printf(&load->kept, "%s", reply->why));
     else

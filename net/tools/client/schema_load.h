@@ -19,7 +19,7 @@ struct schema_load {
     struct registry_found schema;
     const char *why;
     struct registry_document *_document; /* the innermost one whose references are being requested */
-    struct slice _reference_name;
+    struct slice _reference_name, _reference_context;
     struct names _requested;
     struct schema_import *_imports;
     int _import_count;

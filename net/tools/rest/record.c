@@ -321,14 +321,14 @@ static void rest_write_key_without_schema(struct json_writer *json, struct slice
 }
 
 static enum registry_result rest_write_decoded(struct rest_request *request, struct json_writer *json,
-                                               enum frame_part part, const struct fetched_record *record,
+                                               enum frame_part part, const struct reader_record *record,
                                                char why[REST_MESSAGE_SIZE])
 {
     const char *name = registry_part_name(part);
-    struct slice bytes = part == FRAME_KEY ? record->key : record->value;
+    struct slice bytes = part == FRAME_KEY ? record->data.key : record->data.value;
     struct registry_value value;
-    enum registry_result result =
-        registry_decode(request->user->registry, &request->waiter, part, bytes, record->headers, &value);
+    enum registry_result result = registry_decode(request->user->registry, &request->waiter, record->range->topic, part,
+                                                  bytes, record->data.headers, &value);
     if (part == FRAME_KEY && (result == REGISTRY_UNFRAMED || result == REGISTRY_MAY_BE_NUMBER)) {
         rest_write_key_without_schema(json, bytes);
         return REGISTRY_DONE;
@@ -358,9 +358,9 @@ enum registry_result rest_write_record(struct rest_request *request, struct json
         return REGISTRY_WAITING;
     const struct json_writer before = *json;
     rest_open_record(json, record);
-    enum registry_result result = rest_write_decoded(request, json, FRAME_KEY, &record->data, why);
+    enum registry_result result = rest_write_decoded(request, json, FRAME_KEY, record, why);
     if (result == REGISTRY_DONE)
-        result = rest_write_decoded(request, json, FRAME_VALUE, &record->data, why);
+        result = rest_write_decoded(request, json, FRAME_VALUE, record, why);
     if (result != REGISTRY_WAITING)
         registry_waiter_reset(&request->waiter);
     if (result == REGISTRY_DONE) {

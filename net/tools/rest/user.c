@@ -254,6 +254,7 @@ static struct rest_user *rest_user_open(struct rest_gateway *gateway, struct sli
     const struct registry_options registry = {.network = &user->network,
                                               .url = gateway->options.registry_url,
                                               .trusted_pem = gateway->options.registry_pem,
+                                              .schema_context = gateway->options.schema_context,
                                               .uses_standard_json = true};
     const char *why;
     user->registry = registry_client_open(gateway->mem, &registry, &why);

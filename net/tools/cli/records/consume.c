@@ -150,7 +150,7 @@ static bool consumer_decode(struct consumer *consumer, const struct format_recor
     struct json_writer *json = &consumer->decoded[part];
     struct registry_value value;
     enum registry_result result =
-        registry_decode(consumer->registry.client, NULL, part, *bytes, record->record->headers, &value);
+        registry_decode(consumer->registry.client, NULL, record->topic, part, *bytes, record->record->headers, &value);
     if (result == REGISTRY_UNFRAMED || result == REGISTRY_MAY_BE_NUMBER)
         return true;
     consumer->bad_record_count += result == REGISTRY_BAD_RECORD;

@@ -365,6 +365,8 @@ static bool schema_check_arguments(const struct cli *cli, const struct schema_su
         return cli_error("--type must be avro, protobuf or json, not '%s'.", given->type);
     if (subcommand->run == schema_import_all && (source == NULL || source[0] == '\0'))
         return cli_error("import needs --from URL.");
+    if (subcommand->run == schema_import_all && given->session.registry.options.schema_context != NULL)
+        return cli_error("import copies all contexts, and does not take --schema-context.");
     /* A repeated DELETE of the latest version would delete two. */
     bool is_latest =
         subcommand->run != schema_delete && given->version != NULL && strcmp(given->version, "latest") == 0;

@@ -22,6 +22,8 @@ struct cli_encoding {
 #define CLI_REGISTRY_OPTIONS(registry)                                                                                 \
     {"--schema-registry", "URL", "Use this schema registry, not the cluster's (default $SCHEMA_REGISTRY_URL).",        \
      .texts = &(registry).options.url},                                                                                \
+    {"--schema-context", "NAME", "Use the subjects and ids of this context of the registry; . is the default one.",    \
+     .texts = &(registry).options.schema_context},                                                                     \
     {"--schema-registry-ca", "FILE", "Trust these certificate authorities for that URL.", .texts = &(registry).ca_file}
 
 #define CLI_PART_OPTIONS(encoding, name, part)                                                                         \

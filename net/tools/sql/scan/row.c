@@ -48,8 +48,8 @@ static bool sql_part_query_registry(struct sql_row *row, struct sql_part *part)
 {
     struct registry_value decoded;
     enum registry_result result =
-        registry_decode(row->query->registry, NULL, part == &row->key ? FRAME_KEY : FRAME_VALUE, part->bytes,
-                        row->record.data.headers, &decoded);
+        registry_decode(row->query->registry, NULL, slice_from_string(row->topic),
+                        part == &row->key ? FRAME_KEY : FRAME_VALUE, part->bytes, row->record.data.headers, &decoded);
     if (result == REGISTRY_UNFRAMED)
         return true;
     bool is_optional = row->query->options->registry_use == SQL_REGISTRY_IF_ENABLED;
