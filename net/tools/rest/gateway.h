@@ -24,8 +24,8 @@ enum rest_dialect { REST_CONFLUENT, REST_STRIMZI };
 struct rest_options {
     struct client *client; /* has the loop, the bootstrap addresses, the security settings and the timeout */
     struct io_address address;
-    struct tls_context *tls;    /* NULL: plain HTTP */
-    const char *advertised_url; /* without a final slash; NULL: as the request's Host header says */
+    struct tls_context *tls;                 /* NULL: plain HTTP */
+    const char *advertised_url;              /* without a final slash; NULL: as the request's Host header says */
     const char *registry_url, *registry_pem; /* NULL: the cluster's schema registry, as each user */
     const char *schema_context;              /* see struct registry_options */
     enum rest_dialect dialect;

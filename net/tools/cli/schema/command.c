@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-enum { SCHEMA_FILE_MAX_BYTES = 16 << 20, SCHEMA_COMMON_OPTIONS = 2 };
+enum { SCHEMA_FILE_MAX_BYTES = 16 << 20, SCHEMA_COMMON_OPTIONS = 3 };
 
 struct schema_arguments {
     struct schema_session session;
