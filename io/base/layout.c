@@ -7,6 +7,7 @@
 enum {
     LAYOUT_CPUS_PER_HELPER = 5,
     LAYOUT_DEFAULT_SHARDS_MAX = 32, /* docs/decisions/placement.md has the measurements */
+    LAYOUT_SHARD_BYTES = 32 << 20,  /* a shard's own buffers, and replica fetch responses of 10 MiB from two leaders */
     LAYOUT_SHARDS_PER_JOB_THREAD = 4,
     LAYOUT_JOB_THREADS_MIN = 2,
 };
@@ -154,6 +155,12 @@ static void layout_count_job_threads(struct layout *layout, int wanted)
     }
 }
 
+static int layout_affordable_shards(int64_t memory_bytes, int wanted)
+{
+    int64_t count = memory_bytes / LAYOUT_SHARD_BYTES;
+    return memory_bytes == 0 || count >= wanted ? wanted : layout_max(1, (int)count);
+}
+
 void layout_plan(const struct topology *topology, const struct layout_request *request, struct layout *layout)
 {
     struct layout_shares shares = {0};
@@ -170,13 +177,16 @@ void layout_plan(const struct topology *topology, const struct layout_request *r
         first_nodes = (uint64_t)1 << topology->node_of[cpus_nth(&topology->allowed, 0)];
     bool has_quota = topology->quota_cpus > 0 && topology->quota_cpus < cpus;
     by_default = has_quota ? layout_default_limit(topology->quota_cpus) : layout_min(by_default, cpus - 1);
+    by_default = layout_max(1, layout_min(by_default, LAYOUT_DEFAULT_SHARDS_MAX));
+    int affordable = layout_affordable_shards(request->memory_bytes, by_default);
+    bool is_default = request->data_shards == LAYOUT_DEFAULT_SHARDS;
+    bool lacks_memory = is_default && affordable < by_default;
 
     memset(layout, 0, sizeof *layout);
-    layout->data_shards = request->data_shards != LAYOUT_DEFAULT_SHARDS
-                              ? request->data_shards
-                              : layout_max(1, layout_min(by_default, LAYOUT_DEFAULT_SHARDS_MAX));
+    layout->data_shards = is_default ? affordable : request->data_shards;
     layout->why_unpinned = !request->may_pin             ? "ringmain.pin.threads is false"
                            : has_quota                   ? "the cgroup has a CPU quota"
+                           : lacks_memory                ? "the memory limits the number of shards"
                            : layout->data_shards >= cpus ? "there are more shards than CPUs"
                                                          : NULL;
     if (layout->why_unpinned != NULL) {

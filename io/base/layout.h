@@ -12,8 +12,8 @@
  *   2. The shards of a node have consecutive indexes.
  *   3. Shards fill the nodes of the drives first, and use SMT siblings only when the node has no free core.
  *
- * Nothing is pinned if there are more shards than CPUs, or if a CPU quota is lower than the number of CPUs: containers
- * that share a machine would all choose the same CPUs. */
+ * Nothing is pinned if there are more shards than CPUs, or if a CPU quota or the memory allows fewer shards than the
+ * CPUs do: containers that share a machine would all choose the same CPUs. */
 #ifndef RINGMAIN_IO_BASE_LAYOUT_H
 #define RINGMAIN_IO_BASE_LAYOUT_H
 
@@ -36,6 +36,7 @@ struct layout_request {
     int job_threads; /* of all nodes together; 0: one for every four shards of a node, and at least two */
     bool may_pin;
     uint64_t drive_nodes; /* a bit for each node that has a log directory */
+    int64_t memory_bytes; /* of all shards together; 0: it does not limit their default number */
 };
 
 /* The shards of one node. An unpinned layout has a single group without CPUs. */

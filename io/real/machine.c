@@ -84,11 +84,18 @@ static void machine_claim_cpus(struct machine *machine, const struct topology *t
     machine->layout.why_unpinned = "another broker has pinned shards to the same CPUs";
 }
 
-static enum err plan_layout(struct machine *machine)
+int64_t machine_default_memory(void)
+{
+    return container_memory() / MEMORY_SHARE;
+}
+
+static enum err plan_layout(struct machine *machine, size_t memory_bytes)
 {
     const struct machine_options *options = &machine->options;
-    struct layout_request request = {
-        .data_shards = options->data_shards, .job_threads = options->slow_lane_threads, .may_pin = options->pin};
+    struct layout_request request = {.data_shards = options->data_shards,
+                                     .job_threads = options->slow_lane_threads,
+                                     .may_pin = options->pin,
+                                     .memory_bytes = (int64_t)memory_bytes};
     struct topology topology = {.allowed.words = {1}};
     struct arena arena;
     struct sysfs sysfs = {.root = options->root == NULL ? "" : options->root, .arena = &arena};
@@ -265,10 +272,9 @@ static enum err open_parts(struct machine *machine, char why[512])
         err = uring_probe(&machine->features, machine->options.without, why);
     if (err != ERR_OK)
         return err;
-    size_t limit =
-        machine->options.memory_limit > 0 ? machine->options.memory_limit : (size_t)container_memory() / MEMORY_SHARE;
+    size_t limit = machine->options.memory_limit > 0 ? machine->options.memory_limit : (size_t)machine_default_memory();
     machine->shared = mem_real_open(SIZE_MAX);
-    if (machine->shared == NULL || plan_layout(machine) != ERR_OK)
+    if (machine->shared == NULL || plan_layout(machine, limit) != ERR_OK)
         return ERR_NO_MEMORY;
     size_t count = (size_t)machine->shards;
     machine->mems = calloc(count, sizeof(*machine->mems));

@@ -21,6 +21,7 @@ struct machine;
 #define MACHINE_MORE_THREADS                                                                                           \
     "raise the limit (ulimit -u, TasksMax=, the container's pids.max), or lower ringmain.shards"
 
+int64_t machine_default_memory(void); /* what a memory_limit of 0 means */
 int64_t machine_descriptors(void); /* that this process may have open, behind machine_open; 0: no limit */
 
 /* The kernel interface of the event loops. AUTO is io_uring, or epoll where a ring cannot be set up. */

@@ -1,5 +1,6 @@
 #include "net/tools/tune/host.h"
 
+#include "io/real/machine.h"
 #include "net/tools/tune/profile.h"
 
 enum { HOST_INTERRUPTS_BYTES = 16 << 20 };
@@ -131,7 +132,10 @@ struct tune_host *tune_host_read(struct arena *arena, const struct tune_options 
     struct layout_request request = {.data_shards =
                                          options->data_shards > 0 ? options->data_shards : LAYOUT_DEFAULT_SHARDS,
                                      .job_threads = options->job_threads,
-                                     .may_pin = !options->is_unpinned};
+                                     .may_pin = !options->is_unpinned,
+                                     .memory_bytes = options->memory_bytes};
+    if (request.memory_bytes == 0 && options->root == NULL)
+        request.memory_bytes = machine_default_memory();
     host->sysfs = (struct sysfs){.root = options->root == NULL ? "" : options->root, .arena = arena};
     topology_read(&host->sysfs, &host->topology);
     host_read_storage(host, options, &request.drive_nodes);

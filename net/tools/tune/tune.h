@@ -23,6 +23,7 @@ struct tune_options {
     const char *const *directories; /* log.dirs */
     int directory_count;
     int data_shards, job_threads;        /* ringmain.shards, ringmain.slow.lane.threads */
+    int64_t memory_bytes;                /* ringmain.memory.bytes */
     bool is_unpinned;                    /* ringmain.pin.threads is false */
     bool is_broker;                      /* this process is the broker, whatever user the package has created */
     bool lacks_io_uring;                 /* this process has been refused a ring, or runs on epoll */

@@ -172,6 +172,7 @@ static bool tune_read_config(struct tune_call *call, struct sysfs *sysfs, const 
     if (options->data_shards <= 0)
         options->data_shards = (int)size_min((size_t)config->ringmain_shards, LAYOUT_SHARDS_MAX);
     options->job_threads = config->ringmain_slow_lane_threads;
+    options->memory_bytes = config->ringmain_memory_bytes;
     options->is_unpinned = !config->ringmain_pin_threads;
     return true;
 }

@@ -172,6 +172,25 @@ static void no_cpu_is_shared_on_any_topology(void **state)
     }
 }
 
+static void each_default_shard_has_32_mib(void **state)
+{
+    static const struct {
+        int64_t memory_mib;
+        int wanted, shards;
+        bool is_pinned;
+    } cases[] = {{16, LAYOUT_DEFAULT_SHARDS, 1, false},    {64, LAYOUT_DEFAULT_SHARDS, 2, false},
+                 {1023, LAYOUT_DEFAULT_SHARDS, 31, false}, {1024, LAYOUT_DEFAULT_SHARDS, 32, true},
+                 {65536, LAYOUT_DEFAULT_SHARDS, 32, true}, {64, 8, 8, true}};
+    describe(1, 64, 1);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const struct layout_request request = {
+            .data_shards = cases[i].wanted, .may_pin = true, .memory_bytes = cases[i].memory_mib << 20};
+        layout_plan(&topology, &request, &layout);
+        assert_int_equal(layout.data_shards, cases[i].shards);
+        assert_int_equal(layout.why_unpinned == NULL, cases[i].is_pinned);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -182,6 +201,7 @@ int main(void)
         cmocka_unit_test(only_the_cpus_of_the_affinity_mask_are_used),
         cmocka_unit_test(a_cpu_quota_limits_the_shards_and_pins_nothing),
         cmocka_unit_test(a_large_machine_gets_32_shards_by_default),
+        cmocka_unit_test(each_default_shard_has_32_mib),
         cmocka_unit_test(no_cpu_is_shared_on_any_topology),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
