@@ -59,6 +59,12 @@ static bool tokens_may_renew(const struct delegation_token_record *token, struct
     return tokens_is_principal(token->owner, type, name);
 }
 
+bool controller_may_renew_token(const struct delegation_token_record *token,
+                                const struct default_principal_data *caller)
+{
+    return tokens_may_renew(token, caller->type, caller->name);
+}
+
 static enum err tokens_write(struct controller *controller, const struct delegation_token_record *token)
 {
     struct meta_record *record = meta_records_add(&controller->records, controller->arena, META_DELEGATION_TOKEN);

@@ -55,6 +55,9 @@ void controller_begin_token_response(const struct default_principal_data *caller
 enum err controller_create_token(struct controller *controller, const struct token_caller *caller,
                                  const struct create_delegation_token_request *request,
                                  struct create_delegation_token_response *response) MUST_CHECK;
+/* Its owner and its renewers may renew a token, and expire it. */
+bool controller_may_renew_token(const struct delegation_token_record *token,
+                                const struct default_principal_data *caller);
 enum err controller_renew_token(struct controller *controller, const struct token_caller *caller,
                                 const struct renew_delegation_token_request *request,
                                 struct renew_delegation_token_response *response) MUST_CHECK;

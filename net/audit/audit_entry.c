@@ -5,8 +5,6 @@
 #include "io/base/prefix.h"
 #include "io/base/words.h"
 
-enum { AUDIT_TEXT_BYTES_MAX = 1024 };
-
 /* ---- selection --------------------------------------------------------------------------------------------------- */
 
 static const char *audit_entry_result(const struct audit_entry *entry)
@@ -58,6 +56,11 @@ bool audit_entry_is_selected(const struct audit_entry *entry)
            audit_selects_word(config->ringmain_audit_resource_types, acl_resource_name(action->resource)) &&
            (action->resource != ACL_TOPIC || slice_is_null(action->name) ||
             audit_selects_topic(config->ringmain_audit_topics, action->name));
+}
+
+bool audit_login_is_selected(const struct broker_config *config)
+{
+    return audit_selects_word(config->ringmain_audit_results, "denied");
 }
 
 void audit_selection_write(const struct broker_config *config, struct json_writer *json)
@@ -124,6 +127,20 @@ static void audit_write_acl(const struct acl_binding *acl, struct json_writer *j
     json_write_close(json, '}');
 }
 
+void audit_action_write(const struct acl_action *action, struct json_writer *json)
+{
+    json_put_text(json, "operation", acl_operation_name(action->operation));
+    json_put_text(json, "resource_type", acl_resource_name(action->resource));
+}
+
+/* The registry and the reports decide without a request. On a Kafka listener their calls are a DescribeCluster. */
+static const char *audit_api_name(const struct request *request)
+{
+    if (request->api != NULL)
+        return request->api->name;
+    return request->session->origin == SESSION_SOCKET ? "DescribeCluster" : "HTTP";
+}
+
 void audit_entry_write(const struct audit_entry *entry, struct json_writer *json)
 {
     const struct request *request = entry->request;
@@ -134,17 +151,48 @@ void audit_entry_write(const struct audit_entry *entry, struct json_writer *json
     audit_write_address(session->peer, json);
     json_put_text(json, "listener", entry->config->listeners_parsed[session->listener].name);
     json_put_string(json, "client_id", audit_truncate(request->header.client_id, &is_truncated));
-    json_put_text(json, "api", request->api == NULL ? "HTTP" : request->api->name);
+    json_put_text(json, "api", audit_api_name(request));
     if (entry->command != NULL)
         json_put_text(json, "command", entry->command);
-    json_put_text(json, "operation", acl_operation_name(entry->action->operation));
-    json_put_text(json, "resource_type", acl_resource_name(entry->action->resource));
+    audit_action_write(entry->action, json);
     json_put_string(json, "resource_name", audit_truncate(entry->action->name, &is_truncated));
     json_put_text(json, "rule", entry->rule);
     if (entry->acl != NULL)
         audit_write_acl(entry->acl, json, &is_truncated);
+    if (session->principal.token_authenticated)
+        json_put_bool(json, "delegation_token", true);
     if (session->origin == SESSION_FORWARDED)
         json_put_bool(json, "forwarded", true);
     if (is_truncated)
         json_put_bool(json, "truncated", true);
+}
+
+void audit_login_write(const struct broker_config *config, const struct login_failure *failure,
+                       struct json_writer *json)
+{
+    bool is_truncated = false;
+    json_put_text(json, "result", "denied");
+    json_put_string(json, "user", audit_truncate(failure->user, &is_truncated));
+    audit_write_address(failure->session->peer, json);
+    json_put_text(json, "listener", config->listeners_parsed[failure->session->listener].name);
+    json_put_text(json, "mechanism", failure->mechanism);
+    json_put_string(json, "reason", audit_truncate(slice_from_string(failure->reason), &is_truncated));
+    if (is_truncated)
+        json_put_bool(json, "truncated", true);
+}
+
+void audit_escape_separators(struct json_writer *json, size_t from_pos)
+{
+    for (uint8_t *at; !json->failed && (at = memchr(json->data + from_pos, 0xe2, json->length - from_pos)) != NULL;) {
+        size_t pos = (size_t)(at - json->data), rest = json->length - pos - 3; /* the text is valid UTF-8 */
+        from_pos = pos + 3;
+        if (at[1] != 0x80 || (at[2] != 0xa8 && at[2] != 0xa9))
+            continue;
+        const char *escape = at[2] == 0xa8 ? "\\u2028" : "\\u2029";
+        json_write_bytes(json, SLICE_LITERAL("   "));
+        if (json->failed)
+            return;
+        memmove(json->data + pos + 6, json->data + pos + 3, rest);
+        memcpy(json->data + pos, escape, 6);
+    }
 }

@@ -9,6 +9,8 @@
 #include "core/json/json_write.h"
 #include "net/conn/request.h"
 
+enum { AUDIT_TEXT_BYTES_MAX = 1024 };
+
 struct audit_entry {
     const struct request *request; /* without an API if it is the console's */
     const struct broker_config *config;
@@ -17,11 +19,18 @@ struct audit_entry {
     const char *rule;
     const struct acl_binding *acl; /* the one that decided, or NULL */
     const char *command;           /* of bounded length; NULL: the API says what is done */
+    bool needs_no_right;           /* anybody can cause it, although it is allowed */
 };
 
 bool audit_entry_is_selected(const struct audit_entry *entry);
-/* These two add fields to an open object. */
+bool audit_login_is_selected(const struct broker_config *config);
+/* Escapes U+2028 and U+2029 behind this position. JSON allows them, but some readers end a line there. */
+void audit_escape_separators(struct json_writer *json, size_t from_pos);
+/* These add fields to an open object. */
+void audit_login_write(const struct broker_config *config, const struct login_failure *failure,
+                       struct json_writer *json);
 void audit_entry_write(const struct audit_entry *entry, struct json_writer *json);
+void audit_action_write(const struct acl_action *action, struct json_writer *json); /* all but its name */
 void audit_selection_write(const struct broker_config *config, struct json_writer *json);
 uint64_t audit_selection_hash(const struct broker_config *config);
 

@@ -4,6 +4,7 @@
 #include "io/base/prefix.h"
 #include "io/reactor/diag.h"
 #include "net/audit/audit_file.h"
+#include "net/audit/audit_limit.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,9 +15,21 @@ enum {
     AUDIT_LINES_BYTES_MAX = 128 << 10, /* a batch and the longest entry */
     AUDIT_WRITE_BYTES = 256 << 10,
     AUDIT_WRITE_BYTES_MAX = 8 << 20,
+    AUDIT_REQUEST_FULL_BYTES = 1 << 20, /* beyond this, a request's entries are lists of names */
+    AUDIT_REQUEST_BYTES_MAX = 8 << 20,
+    AUDIT_OMITTED_NS = 1000 * NS_PER_MS,
     AUDIT_LINGER_NS = 50 * NS_PER_MS,
     AUDIT_TICK_NS = 100 * NS_PER_MS,
     AUDIT_RETRY_NS = 1000 * NS_PER_MS,
+};
+
+/* The request of a shard's last entry. A request's checks follow each other, so nothing else needs to be kept. */
+struct audit_request {
+    const struct request_session *session;
+    const struct wire_api *api;
+    int64_t received_ns;
+    int32_t correlation_id;
+    size_t bytes;
 };
 
 struct audit_shard {
@@ -27,6 +40,13 @@ struct audit_shard {
     struct budget_account account;
     uint64_t sequence;    /* of its last entry */
     uint64_t entry_count; /* in `lines` */
+    size_t line_pos;      /* of the last line */
+    struct audit_request request;
+    bool has_open_list;        /* the last line has `further`, and is not ended */
+    struct acl_action listing; /* of that list's last element; without a name */
+    struct audit_limit limit;
+    struct io_timer omitted;
+    bool has_omitted;
     int64_t time_ms;
     char time[48]; /* the text of time_ms */
 };
@@ -45,7 +65,7 @@ struct audit_log {
     struct budget budget;
     /* Any shard changes these two. They publish no other data. */
     _Atomic(uint64_t) lost_count;
-    _Atomic(int64_t) pending_count; /* the batches, and the shards that have entries in `lines` */
+    _Atomic(int64_t) pending_count; /* the batches, the shards with entries in `lines`, and those with has_omitted */
 
     struct audit_shard *control;
     struct io_timer tick;
@@ -146,6 +166,16 @@ static void audit_line_end(struct json_writer *json)
     json_write_bytes(json, SLICE_LITERAL("\n"));
 }
 
+static void audit_list_end(struct audit_shard *shard)
+{
+    if (!shard->has_open_list)
+        return;
+    shard->has_open_list = false;
+    json_write_bytes(&shard->lines, SLICE_LITERAL("]}]"));
+    audit_line_end(&shard->lines);
+    audit_escape_separators(&shard->lines, shard->line_pos);
+}
+
 static void audit_shard_flush(struct io_timer *timer)
 {
     struct audit_shard *shard = CONTAINER_OF(timer, struct audit_shard, linger);
@@ -153,6 +183,7 @@ static void audit_shard_flush(struct io_timer *timer)
     io_timer_stop(shard->io, timer);
     if (shard->entry_count == 0)
         return;
+    audit_list_end(shard);
     struct audit_batch *batch = shard->lines.failed ? NULL : audit_batch_new(shard, json_writer_text(&shard->lines), 0);
     if (batch == NULL) {
         atomic_fetch_add(&log->lost_count, shard->entry_count);
@@ -165,24 +196,164 @@ static void audit_shard_flush(struct io_timer *timer)
     atomic_fetch_sub(&log->pending_count, 1);
 }
 
-void audit_log_record(struct audit_log *log, const struct audit_entry *entry)
+static void audit_shard_begin_entry(struct audit_shard *shard, const char *event)
 {
-    if (!audit_entry_is_selected(entry))
-        return;
-    struct io *io = entry->request->io;
-    struct audit_shard *shard = log->shards[io_shard(io)];
-    audit_line_begin(shard, &shard->lines, "authorization");
-    json_put_int(&shard->lines, "shard", io_shard(io));
+    audit_list_end(shard);
+    shard->line_pos = shard->lines.length;
+    audit_line_begin(shard, &shard->lines, event);
+    json_put_int(&shard->lines, "shard", io_shard(shard->io));
     json_put_int(&shard->lines, "sequence", (int64_t)++shard->sequence);
-    audit_entry_write(entry, &shard->lines);
-    audit_line_end(&shard->lines);
+}
+
+static void audit_shard_count_entry(struct audit_shard *shard)
+{
     bool may_linger = !shard->lines.failed && shard->lines.length < AUDIT_BATCH_BYTES;
     if (shard->entry_count++ == 0) {
-        atomic_fetch_add(&log->pending_count, 1);
-        may_linger &= io_timer_start(io, &shard->linger, io_now_ns(io) + AUDIT_LINGER_NS) == ERR_OK;
+        atomic_fetch_add(&shard->log->pending_count, 1);
+        may_linger &= io_timer_start(shard->io, &shard->linger, io_now_ns(shard->io) + AUDIT_LINGER_NS) == ERR_OK;
     }
     if (!may_linger)
         audit_shard_flush(&shard->linger);
+}
+
+/* Returns the length of the line. */
+static size_t audit_shard_end_entry(struct audit_shard *shard)
+{
+    audit_line_end(&shard->lines);
+    audit_escape_separators(&shard->lines, shard->line_pos);
+    size_t bytes = shard->lines.failed ? 0 : shard->lines.length - shard->line_pos;
+    audit_shard_count_entry(shard);
+    return bytes;
+}
+
+/* ---- entries that anybody can cause ------------------------------------------------------------------------------ */
+
+static void audit_shard_note_omitted(struct io_timer *timer)
+{
+    struct audit_shard *shard = CONTAINER_OF(timer, struct audit_shard, omitted);
+    io_timer_stop(shard->io, timer);
+    if (!shard->has_omitted)
+        return;
+    for (size_t i = 0; i < COUNT_OF(shard->limit.sources); i++) {
+        struct audit_source *source = &shard->limit.sources[i];
+        if (source->omitted_count == 0)
+            continue;
+        audit_shard_begin_entry(shard, "omitted");
+        audit_source_write(source, &shard->lines);
+        audit_source_charge(source, audit_shard_end_entry(shard), io_now_ns(shard->io));
+        source->omitted_count = 0;
+    }
+    shard->has_omitted = false;
+    atomic_fetch_sub(&shard->log->pending_count, 1);
+}
+
+/* NULL: the entry is omitted. */
+static struct audit_source *audit_shard_admit(struct audit_shard *shard, enum audit_kind kind, struct slice user)
+{
+    int64_t now_ns = io_now_ns(shard->io);
+    struct audit_source *source = audit_limit_find(&shard->limit, kind, user, now_ns);
+    if (audit_source_may_write(source, now_ns))
+        return source;
+    source->omitted_count++;
+    if (shard->has_omitted)
+        return NULL;
+    shard->has_omitted = true;
+    atomic_fetch_add(&shard->log->pending_count, 1);
+    if (io_timer_start(shard->io, &shard->omitted, now_ns + AUDIT_OMITTED_NS) != ERR_OK)
+        audit_shard_note_omitted(&shard->omitted);
+    return NULL;
+}
+
+static void audit_shard_record_limited(struct audit_shard *shard, const struct audit_entry *entry)
+{
+    enum audit_kind kind = entry->is_allowed ? AUDIT_OPEN_READS : AUDIT_DENIALS;
+    struct audit_source *source = audit_shard_admit(shard, kind, entry->request->session->principal.name);
+    if (source == NULL)
+        return;
+    audit_shard_begin_entry(shard, "authorization");
+    audit_entry_write(entry, &shard->lines);
+    audit_source_charge(source, audit_shard_end_entry(shard), io_now_ns(shard->io));
+}
+
+void audit_log_record_login(struct audit_log *log, struct io *io, const struct broker_config *config,
+                            const struct login_failure *failure)
+{
+    struct audit_shard *shard = log->shards[io_shard(io)];
+    struct audit_source *source =
+        audit_login_is_selected(config) ? audit_shard_admit(shard, AUDIT_FAILED_LOGINS, failure->user) : NULL;
+    if (source == NULL)
+        return;
+    audit_shard_begin_entry(shard, "authentication");
+    audit_login_write(config, failure, &shard->lines);
+    audit_source_charge(source, audit_shard_end_entry(shard), io_now_ns(io));
+}
+
+/* ---- entries that a right has allowed ---------------------------------------------------------------------------- */
+
+/* Decisions without a time of arrival are not part of a request. */
+static void audit_shard_follow(struct audit_shard *shard, const struct request *request)
+{
+    struct audit_request *last = &shard->request;
+    if (request->received_ns != 0 && request->received_ns == last->received_ns && request->session == last->session &&
+        request->api == last->api && request->header.correlation_id == last->correlation_id)
+        return;
+    audit_list_end(shard);
+    *last = (struct audit_request){request->session, request->api, request->received_ns, request->header.correlation_id,
+                                   .bytes = 0};
+}
+
+/* Adds the resource to the open list, or else writes an entry that begins a list. Returns the added bytes. */
+static size_t audit_shard_list(struct audit_shard *shard, const struct audit_entry *entry)
+{
+    struct json_writer *json = &shard->lines;
+    const struct acl_action *action = entry->action;
+    size_t before = json->length;
+    bool begins = !shard->has_open_list;
+    if (begins) {
+        audit_shard_begin_entry(shard, "authorization");
+        audit_entry_write(entry, json);
+        json_put_open(json, "further", '[');
+    }
+    if (begins || action->operation != shard->listing.operation || action->resource != shard->listing.resource) {
+        if (!begins)
+            json_write_bytes(json, SLICE_LITERAL("]}"));
+        json->needs_comma = !begins;
+        json_write_open(json, '{');
+        audit_action_write(action, json);
+        json_put_open(json, "resource_names", '[');
+    }
+    if (!begins)
+        json_write_string(json, slice_of(action->name.data, size_min(action->name.length, AUDIT_TEXT_BYTES_MAX)));
+    shard->has_open_list = true;
+    shard->listing = (struct acl_action){.resource = action->resource, .operation = action->operation};
+    size_t bytes = json->failed ? 0 : json->length - before;
+    if (begins)
+        audit_shard_count_entry(shard);
+    else if (json->failed || json->length >= AUDIT_BATCH_BYTES)
+        audit_shard_flush(&shard->linger);
+    return bytes;
+}
+
+bool audit_log_record(struct audit_log *log, const struct audit_entry *entry)
+{
+    struct audit_shard *shard = log->shards[io_shard(entry->request->io)];
+    if (!audit_entry_is_selected(entry))
+        return true;
+    if (!entry->is_allowed || entry->needs_no_right) {
+        audit_shard_record_limited(shard, entry);
+        return true;
+    }
+    audit_shard_follow(shard, entry->request);
+    if (shard->request.bytes >= AUDIT_REQUEST_BYTES_MAX && !entry->action->is_filter)
+        return false;
+    if (shard->request.bytes >= AUDIT_REQUEST_FULL_BYTES) {
+        shard->request.bytes += audit_shard_list(shard, entry);
+        return true;
+    }
+    audit_shard_begin_entry(shard, "authorization");
+    audit_entry_write(entry, &shard->lines);
+    shard->request.bytes += audit_shard_end_entry(shard);
+    return true;
 }
 
 /* ---- lines about the log itself ---------------------------------------------------------------------------------- */
@@ -360,7 +531,10 @@ static enum err audit_log_init(struct audit_log *log, const struct audit_log_opt
         struct audit_shard *shard = MEM_NEW(io_mem(options->ios[i]), struct audit_shard);
         if (shard == NULL)
             return ERR_NO_MEMORY;
-        *shard = (struct audit_shard){.log = log, .io = options->ios[i], .linger.fire = audit_shard_flush};
+        *shard = (struct audit_shard){.log = log,
+                                      .io = options->ios[i],
+                                      .linger.fire = audit_shard_flush,
+                                      .omitted.fire = audit_shard_note_omitted};
         json_writer_init(&shard->lines, io_mem(shard->io), AUDIT_LINES_BYTES_MAX);
         budget_account_open(&shard->account, &log->budget, 0);
         log->shards[i] = shard;
@@ -430,7 +604,7 @@ bool audit_log_drain(struct audit_log *log)
     log->retry_ns = 0;
     io_timer_stop(log->control->io, &log->tick);
     /* The console still serves requests. audit_log_close writes their entries, so that they cannot prolong this. */
-    log->is_drained = atomic_load(&log->pending_count) == (log->control->entry_count > 0);
+    log->is_drained = atomic_load(&log->pending_count) == (log->control->entry_count > 0) + log->control->has_omitted;
     audit_write_start(log);
     return log->is_drained;
 }
@@ -452,6 +626,7 @@ void audit_log_close(struct audit_log *log)
         return;
     }
     log->is_drained = true;
+    audit_shard_note_omitted(&log->control->omitted);
     audit_shard_flush(&log->control->linger);
     audit_write_all(log);
     audit_note_losses(log);

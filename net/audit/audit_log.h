@@ -4,8 +4,8 @@
  *   control shard                                        queue <-----------------------+             ^
  *   the log's thread                                       +-(256 KiB or 100 ms)-> write, fdatasync -+
  *
- * Invariants: no request waits for the file. Every selected entry is written, pending or counted as lost. A failed
- * write is retried until the shutdown.
+ * Invariants: no request waits for the file. Every selected entry is written, pending, or counted as lost or as
+ * omitted (audit_limit.h). What a right has allowed is never omitted. A failed write is retried until the shutdown.
  * Threads: audit_log_record runs on the request's shard, and the rest on the control shard.
  * Memory: the batches of all shards draw on one budget, ringmain.audit.buffer.bytes; one that does not fit is lost.
  * Each shard also has at most 128 KiB of lines.
@@ -30,7 +30,11 @@ struct audit_log_options {
 
 /* Blocks. *log stays NULL if no file is configured. */
 enum err audit_log_open(const struct audit_log_options *options, struct audit_log **log, char why[512]) MUST_CHECK;
-void audit_log_record(struct audit_log *log, const struct audit_entry *entry);
+/* False: the request has filled its share of the log and this is not recorded, so the caller must deny the action.
+ * That never happens to a denial or a filter. */
+bool audit_log_record(struct audit_log *log, const struct audit_entry *entry);
+void audit_log_record_login(struct audit_log *log, struct io *io, const struct broker_config *config,
+                            const struct login_failure *failure);
 
 /* The following accept NULL. */
 

@@ -16,6 +16,11 @@ struct authorizer_result {
     const struct acl_binding *acl; /* of MatchingAcl */
 };
 
+static void authorizer_audit_login(struct shard *shard, const struct login_failure *failure)
+{
+    audit_log_record_login(shard->broker->audit, shard->io, shard->image->config, failure);
+}
+
 enum err authorizer_open(struct broker *broker, const struct broker_config *config, struct io *const *ios,
                          char why[512])
 {
@@ -27,6 +32,7 @@ enum err authorizer_open(struct broker *broker, const struct broker_config *conf
                                               .metrics = &control->metrics};
     enum err err = audit_log_open(&options, &broker->audit, why);
     broker->hooks.authorize = config->has_authorizer || broker->audit != NULL ? authorizer_allows : NULL;
+    broker->hooks.login_failed = broker->audit != NULL ? authorizer_audit_login : NULL;
     return err;
 }
 
@@ -147,7 +153,10 @@ static struct diag_subject authorizer_subject(const struct request *request, con
 
 /* ---- the hook and the audit log ---------------------------------------------------------------------------------- */
 
-static void authorizer_audit(const struct request *request, const struct acl_action *action,
+static const struct authorizer_result authorizer_too_large = {false, "RequestTooLarge", NULL};
+
+/* False: see audit_log_record. */
+static bool authorizer_audit(const struct request *request, const struct acl_action *action,
                              struct authorizer_result result, const char *command)
 {
     const struct audit_entry entry = {.request = request,
@@ -157,13 +166,40 @@ static void authorizer_audit(const struct request *request, const struct acl_act
                                       .rule = result.rule,
                                       .acl = result.acl,
                                       .command = command};
-    audit_log_record(request->shard->broker->audit, &entry);
+    return audit_log_record(request->shard->broker->audit, &entry);
 }
 
-void authorizer_audit_grant(const struct request *request, const struct acl_action *action,
+void authorizer_audit_rule(const struct request *request, const struct acl_action *action, const char *rule,
+                           bool is_allowed)
+{
+    struct acl_action recorded = *action;
+    recorded.is_filter = true; /* it cannot be denied any more */
+    if (request->shard->broker->audit != NULL)
+        authorizer_audit(request, &recorded, (struct authorizer_result){is_allowed, rule, NULL}, NULL);
+}
+
+void authorizer_audit_open_read(struct shard *shard, const struct request_session *session, const char *what)
+{
+    static const struct acl_action action = {.resource = ACL_TOPIC, .operation = ACL_DESCRIBE};
+    if (shard->broker->audit == NULL)
+        return;
+    const struct request request = {.io = shard->io, .shard = shard, .session = session};
+    audit_log_record(shard->broker->audit, &(struct audit_entry){.request = &request,
+                                                                 .config = shard->image->config,
+                                                                 .action = &action,
+                                                                 .is_allowed = true,
+                                                                 .rule = "Open",
+                                                                 .command = what,
+                                                                 .needs_no_right = true});
+}
+
+bool authorizer_audit_grant(const struct request *request, const struct acl_action *action,
                             const struct acl_action *grant)
 {
-    authorizer_audit(request, action, authorizer_decide(request, grant), NULL);
+    if (authorizer_audit(request, action, authorizer_decide(request, grant), NULL))
+        return true;
+    authorizer_audit(request, action, authorizer_too_large, NULL);
+    return false;
 }
 
 bool authorizer_allows(const struct request *request, const struct acl_action *action)
@@ -176,8 +212,11 @@ bool authorizer_allows_command(const struct request *request, const struct acl_a
     struct authorizer_result result = authorizer_decide(request, action);
     ASSERT(!result.is_allowed || result.acl == NULL ||
            (result.acl->permission == ACL_ALLOW && result.acl->resource == (int8_t)action->resource));
-    if (UNLIKELY(request->shard->broker->audit != NULL) && !action->is_filter)
+    if (UNLIKELY(request->shard->broker->audit != NULL) && !action->is_filter &&
+        !authorizer_audit(request, action, result, command)) {
+        result = authorizer_too_large;
         authorizer_audit(request, action, result, command);
+    }
     if (result.is_allowed || action->is_filter)
         return result.is_allowed;
     struct diag_subject subject = authorizer_subject(request, action);

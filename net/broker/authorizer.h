@@ -28,9 +28,15 @@ bool authorizer_allows_command(const struct request *request, const struct acl_a
 /* The same decision for a named resource, from an image alone. Nothing is logged, so a job may call it. */
 bool authorizer_image_allows(const struct image *image, const struct request_session *session,
                              const struct acl_action *action);
-/* Records an action in the audit log, which must be on, after the filter `grant` has allowed it. */
-void authorizer_audit_grant(const struct request *request, const struct acl_action *action,
+/* Records an action in the audit log, which must be on, after the filter `grant` has allowed it. False: the action
+ * is denied after all, because its request is too large for the log; that never happens to a filter. */
+bool authorizer_audit_grant(const struct request *request, const struct acl_action *action,
                             const struct acl_action *grant);
+/* Records a decision that no ACL has made, if the audit log is on. */
+void authorizer_audit_rule(const struct request *request, const struct acl_action *action, const char *rule,
+                           bool is_allowed);
+/* The same for an overview or for metrics that need no right. what: a constant that names them. */
+void authorizer_audit_open_read(struct shard *shard, const struct request_session *session, const char *what);
 /* The request came through a controller listener, and the ACLs are not loaded yet (acl_loader.h). */
 bool authorizer_is_loading(const struct request *request);
 

@@ -72,11 +72,15 @@ static void authentication_report(const struct authentication *authentication, c
     metrics_add(conn->server->metrics,
                 authentication->has_session ? METRIC_REAUTHENTICATION_FAILURES : METRIC_AUTHENTICATION_FAILURES, 1);
     bool is_named = exchange != NULL && !sasl_exchange_is_in_step(exchange) && exchange->result.is_user_known;
+    const struct login_failure failure = {&conn->session,
+                                          exchange != NULL ? sasl_mechanism_name(exchange->mechanism) : "none",
+                                          is_named ? slice_from_string(exchange->result.user) : SLICE_NULL, reason};
+    if (conn->server->hooks->login_failed != NULL)
+        conn->server->hooks->login_failed(conn->server->shard, &failure);
     io_address_format(address, peer);
     diag_say_of(conn->server->io, &site, subject, "peer=%s port=%u listener=%s mechanism=%s user=\"%s\" reason=\"%s\"",
                 peer, (unsigned)address->port, conn->server->config->listeners_parsed[conn->session.listener].name,
-                exchange != NULL ? sasl_mechanism_name(exchange->mechanism) : "none",
-                text_quotable(slice_from_string(is_named ? exchange->result.user : ""), user, sizeof user),
+                failure.mechanism, text_quotable(is_named ? failure.user : SLICE_LITERAL(""), user, sizeof user),
                 text_quotable(slice_from_string(reason), why, sizeof why));
 }
 

@@ -26,6 +26,9 @@ void conn_report_handshake(const struct conn *conn, const char *reason, struct s
     metrics_add(conn->server->metrics, METRIC_TLS_FAILURES, 1);
     io_address_format(address, peer);
     tls_explain(text, sizeof text, "%s%.*s", reason, SLICE_ARG(subject));
+    if (conn->server->hooks->login_failed != NULL)
+        conn->server->hooks->login_failed(conn->server->shard,
+                                          &(struct login_failure){&conn->session, "TLS", SLICE_NULL, text});
     diag_say_of(conn->server->io, &site, about, "peer=%s port=%u listener=%s reason=\"%s\"", peer,
                 (unsigned)address->port, conn->server->config->listeners_parsed[conn->session.listener].name, text);
 }

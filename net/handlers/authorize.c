@@ -63,7 +63,7 @@ static bool authorize_action(const struct request *request, const struct acl_rul
     if (!is_by_cluster && !authorize_allows(request, action))
         return false;
     if ((is_by_cluster || action.is_filter) && authorize_is_audited(request))
-        authorizer_audit_grant(request, &action, is_by_cluster ? &on_cluster : &action);
+        return authorizer_audit_grant(request, &action, is_by_cluster ? &on_cluster : &action);
     return true;
 }
 

@@ -74,6 +74,7 @@ static bool api_number(const struct api_query *query, const char *name, int64_t 
 
 static bool api_cluster(struct api_query *query, const char *view)
 {
+    viewer_audit_overview(query->monitor->control->shard, query->viewer, "cluster overview");
     cluster_view_write(query->monitor->control, query->viewer, &query->_json);
     return api_succeed(query);
 }
@@ -102,6 +103,7 @@ static bool api_topic(struct api_query *query, const char *view)
 
 static bool api_problems(struct api_query *query, const char *view)
 {
+    viewer_audit_overview(query->monitor->control->shard, query->viewer, "problems overview");
     cluster_view_write_problems(query->monitor->control, query->viewer, &query->_json);
     return api_succeed(query);
 }

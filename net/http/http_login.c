@@ -25,10 +25,15 @@ static void http_login_accept(struct http_login *login, const char *name)
     login->state = HTTP_LOGIN_ACCEPTED;
 }
 
-/* The claimed user name is left out, since people type passwords into that field. */
+/* Only the audit log has the claimed user name, and only if it exists, since people type passwords into that field. */
 static void http_login_log(const struct http_login *login, const char *reason)
 {
+    const struct request_hooks *hooks = &login->shard->broker->hooks;
+    const struct sasl_result *result = &login->_check.result;
+    struct slice user = result->is_user_known ? slice_from_string(result->user) : SLICE_NULL;
     char address[IO_ADDRESS_TEXT_SIZE];
+    if (hooks->login_failed != NULL)
+        hooks->login_failed(login->shard, &(struct login_failure){&login->viewer->session, "HTTP", user, reason});
     io_address_format(&login->viewer->session.peer, address);
     DIAG(login->shard->io, DIAG_INFO, "a login on the HTTP port failed", "client=%s reason=\"%s\"", address, reason);
 }

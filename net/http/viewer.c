@@ -1,5 +1,6 @@
 #include "net/http/viewer.h"
 
+#include "net/broker/authorizer.h"
 #include "net/handlers/authorize.h"
 #include "net/handlers/internal_request.h"
 
@@ -22,6 +23,11 @@ bool viewer_authorize(struct shard *shard, const struct viewer *viewer, enum acl
 bool viewer_may_describe_cluster(struct shard *shard, const struct viewer *viewer)
 {
     return viewer_may(shard, viewer, ACL_CLUSTER, ACL_DESCRIBE, SLICE_LITERAL(ACL_CLUSTER_NAME));
+}
+
+void viewer_audit_overview(struct shard *shard, const struct viewer *viewer, const char *name)
+{
+    authorizer_audit_open_read(shard, &viewer->session, name);
 }
 
 bool viewer_is_loopback(const struct io_address *address)

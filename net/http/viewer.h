@@ -22,6 +22,8 @@ bool viewer_may_describe_cluster(struct shard *shard, const struct viewer *viewe
 /* viewer_may for the resource that a request names. The decision is audited. */
 bool viewer_authorize(struct shard *shard, const struct viewer *viewer, enum acl_resource resource,
                       enum acl_operation operation, struct slice name);
+/* Records in the audit log that a list is read which viewer_may filters. */
+void viewer_audit_overview(struct shard *shard, const struct viewer *viewer, const char *name);
 bool viewer_is_loopback(const struct io_address *address);
 /* host: the value of a Host header, or NULL. A web page can make its own name resolve to 127.0.0.1, but its requests
  * then still carry that name (DNS rebinding). */

@@ -1,5 +1,7 @@
 /* The delegation token APIs (KIP-48). Describe reads this shard's image; the others go to the active controller. */
 #include "core/controller/security.h"
+#include "core/meta/credentials.h"
+#include "net/broker/authorizer.h"
 #include "net/broker/control.h"
 #include "net/broker/control_change.h"
 #include "net/handlers/api.h"
@@ -17,6 +19,12 @@ static bool tokens_allows_client(const struct request *request)
         return false;
     return session->origin == SESSION_FORWARDED ||
            (security != CONFIG_PLAINTEXT && (security != CONFIG_SSL || !session_is_anonymous(session)));
+}
+
+/* For what the rules of tokens decide instead of an ACL. */
+static void tokens_audit(const struct request *request, struct acl_action action, bool is_allowed)
+{
+    authorizer_audit_rule(request, &action, "DelegationToken", is_allowed);
 }
 
 static struct token_caller tokens_caller(const struct controller_call *call)
@@ -44,13 +52,18 @@ static void create_token_refuse(void *out, int16_t code, struct slice message)
 static int16_t create_token_check(struct request *request, const struct create_delegation_token_response *response)
 {
     const struct default_principal_data *caller = &request->session->principal;
-    if (!tokens_allows_client(request))
-        return KAFKA_ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
-    if (slice_equal(response->principal_type, caller->type) && slice_equal(response->principal_name, caller->name))
-        return KAFKA_ERROR_NONE;
     struct slice owner = controller_principal_text(&request->arena, response->principal_type, response->principal_name);
     if (slice_is_null(owner))
         return KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
+    const struct acl_action action = {.resource = ACL_USER, .operation = ACL_CREATE_TOKENS, .name = owner};
+    if (!tokens_allows_client(request)) {
+        tokens_audit(request, action, false);
+        return KAFKA_ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
+    }
+    if (slice_equal(response->principal_type, caller->type) && slice_equal(response->principal_name, caller->name)) {
+        tokens_audit(request, action, image_enables_delegation_tokens(request->shard->image));
+        return KAFKA_ERROR_NONE;
+    }
     if (authorize_denies(request, ACL_USER, ACL_CREATE_TOKENS, owner))
         return authorize_error(request, KAFKA_ERROR_DELEGATION_TOKEN_AUTHORIZATION_FAILED);
     return KAFKA_ERROR_NONE;
@@ -75,6 +88,25 @@ void handle_create_delegation_token(struct request *request)
 
 /* ---- renew and expire -------------------------------------------------------------------------------------------- */
 
+/* The controller decides, and records it too. A token that this node does not know yet has no name here. */
+static void tokens_audit_change(struct request *request, enum acl_operation operation, struct slice hmac)
+{
+    const struct image *image = request->shard->image;
+    struct delegation_token_record token;
+    size_t index;
+    if (request->shard->broker->audit == NULL)
+        return;
+    bool is_known = image_enables_delegation_tokens(image) && image_delegation_token_by_hmac(image, hmac, &index) &&
+                    image_delegation_token_at(image, index, &request->arena, &token) == ERR_OK;
+    bool is_allowed =
+        is_known && tokens_allows_client(request) && controller_may_renew_token(&token, &request->session->principal);
+    tokens_audit(request,
+                 (struct acl_action){.resource = ACL_DELEGATION_TOKEN,
+                                     .operation = operation,
+                                     .name = is_known ? token.token_id : SLICE_NULL},
+                 is_allowed);
+}
+
 static enum err renew_token_decide(struct controller_call *call, struct controller *controller, const void *request,
                                    void *response)
 {
@@ -87,6 +119,10 @@ void handle_renew_delegation_token(struct request *request)
     static const struct controller_api api = {.decide = renew_token_decide};
     static const struct renew_delegation_token_response not_allowed = {
         .error_code = KAFKA_ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, .expiry_timestamp_ms = TOKEN_NO_TIMESTAMP};
+    struct renew_delegation_token_request decoded;
+    if (!request_decode(request, &decoded))
+        return;
+    tokens_audit_change(request, ACL_ALTER, decoded.hmac);
     if (tokens_allows_client(request))
         control_change_handle(request, &api);
     else
@@ -105,6 +141,10 @@ void handle_expire_delegation_token(struct request *request)
     static const struct controller_api api = {.decide = expire_token_decide};
     static const struct expire_delegation_token_response not_allowed = {
         .error_code = KAFKA_ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, .expiry_timestamp_ms = TOKEN_NO_TIMESTAMP};
+    struct expire_delegation_token_request decoded;
+    if (!request_decode(request, &decoded))
+        return;
+    tokens_audit_change(request, ACL_DELETE, decoded.hmac);
     if (tokens_allows_client(request))
         control_change_handle(request, &api);
     else
@@ -133,9 +173,17 @@ void handle_describe_delegation_token(struct request *request)
                                                               KAFKA_ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED};
     if (!request_decode(request, &decoded))
         return;
-    if (!tokens_allows_client(request) || controller_describe_tokens(request->shard->image, &request->arena,
-                                                                     &describe.viewer, &decoded, &response) == ERR_OK)
-        request_answer(request, &response);
-    else
+    struct acl_action action = {.resource = ACL_DELEGATION_TOKEN, .operation = ACL_DESCRIBE, .name = SLICE_NULL};
+    if (!tokens_allows_client(request)) {
+        tokens_audit(request, action, false);
+    } else if (controller_describe_tokens(request->shard->image, &request->arena, &describe.viewer, &decoded,
+                                          &response) != ERR_OK) {
         request_close(request);
+        return;
+    }
+    for (int32_t i = 0; i < response.tokens.count; i++) { /* the response has their secrets */
+        action.name = response.tokens.items[i].token_id;
+        tokens_audit(request, action, true);
+    }
+    request_answer(request, &response);
 }

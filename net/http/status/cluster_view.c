@@ -136,7 +136,9 @@ void cluster_view_write_topic(struct control *control, const struct viewer *view
     uuid_format(topic->id, id);
     json_write_open(json, '{');
     json_put_text(json, "id", id);
-    if (viewer_may(control->shard, viewer, ACL_TOPIC, ACL_DESCRIBE_CONFIGS, slice_from_string(topic->name)))
+    /* The second decision is audited. A page that leaves out the settings has not been denied anything. */
+    if (viewer_may(control->shard, viewer, ACL_TOPIC, ACL_DESCRIBE_CONFIGS, slice_from_string(topic->name)) &&
+        viewer_authorize(control->shard, viewer, ACL_TOPIC, ACL_DESCRIBE_CONFIGS, slice_from_string(topic->name)))
         cluster_view_settings(topic, json);
     json_put_open(json, "partitions", '[');
     for (int32_t i = 0; i < topic->partition_count; i++) {

@@ -38,8 +38,10 @@ static const struct report_view *report_find_view(struct slice name)
 static int16_t report_authorize(const struct report *report, enum acl_resource resource)
 {
     struct shard *shard = report->monitor->control->shard;
-    if (resource == 0)
+    if (resource == 0) {
+        viewer_audit_overview(shard, report->viewer, "node overview");
         return KAFKA_ERROR_NONE;
+    }
     if (resource == ACL_CLUSTER)
         return viewer_authorize(shard, report->viewer, ACL_CLUSTER, ACL_DESCRIBE, SLICE_NULL)
                    ? KAFKA_ERROR_NONE

@@ -5,6 +5,7 @@
 #include "io/reactor/fs.h"
 #include "io/sim/sim_drive.h"
 #include "net/handlers/authorize.h"
+#include "net/broker/authorizer.h"
 #include "net/broker/shard.h"
 #include "tests/support/handler_test.h"
 
@@ -209,6 +210,68 @@ static void a_name_cannot_forge_a_line_or_fill_the_buffer(void **state)
     assert_int_equal(count_lines(PATH, "\"event\":\"stop\""), 0);
 }
 
+static void line_separators_of_unicode_are_escaped(void **state)
+{
+    start_broker();
+    decide(1, "alice", ACL_READ, "a\xe2\x80\xa8\xe2\x82\xac\xe2\x80\xa9\xc2\x85\xc2\x9bz");
+    run_for_ms(500);
+    assert_int_equal(count_lines(PATH, "\"a\\u2028\xe2\x82\xac\\u2029\\u0085\\u009bz\""), 1);
+}
+
+static void a_flood_of_denials_is_counted_and_hides_no_other_user(void **state)
+{
+    set_in_file("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    start_broker();
+    decide(90000, "mallory", ACL_READ, "flood");
+    decide(3, "bob", ACL_READ, "orders");
+    sim_broker_stop(&handler.host);
+    int64_t written_count = count_lines(PATH, "flood");
+    char omitted[80];
+    snprintf(omitted, sizeof omitted, "\"kind\":\"denials\",\"user\":\"mallory\",\"entries\":%d}",
+             (int)(90000 - written_count) / 3);
+    assert_in_range(written_count, 1500, 3000);
+    assert_int_equal(count_lines(PATH, omitted), 3);
+    assert_int_equal(count_lines(PATH, "orders"), 3);
+    assert_int_equal(count_lines(PATH, "\"lost\":0}"), 1);
+}
+
+/* Returns how many of the checks of one request are allowed. Every thousandth is for another operation. */
+static int check_names(int count, int name_length)
+{
+    struct shard *shard = &handler.host.broker->shards[0];
+    const struct request_session session = {.principal = PRINCIPAL_ANONYMOUS};
+    const struct request request = {
+        .io = shard->io, .shard = shard, .session = &session, .received_ns = io_now_ns(shard->io)};
+    int allowed_count = 0;
+    for (int i = 0; i < count; i++) {
+        char name[256];
+        snprintf(name, sizeof name, "name%0*d", name_length - 4, i);
+        allowed_count +=
+            authorizer_allows(&request, &(struct acl_action){ACL_TOPIC, i % 1000 == 0 ? ACL_CREATE : ACL_DESCRIBE,
+                                                             slice_from_string(name), false});
+    }
+    run_for_ms(2000);
+    return allowed_count;
+}
+
+static void a_large_request_names_all_that_it_was_allowed_in_little_space(void **state)
+{
+    void *data;
+    size_t length;
+    int name_count = 0;
+    set_in_file("ringmain.audit.buffer.bytes=33554432");
+    start_broker();
+    assert_int_equal(check_names(130000, 10), 130000);
+    assert_true(count_lines(PATH, "\"further\":[") > 0);
+    assert_int_equal(fs_read_file(sim_disk_fs(disk()), handler.host.mem, PATH, 3 << 20, &data, &length), ERR_OK);
+    for (const char *at = data; (at = memchr(at, '"', length - (size_t)(at - (char *)data))) != NULL; at++)
+        name_count += strncmp(at, "\"name", 5) == 0;
+    mem_free(handler.host.mem, data, length + 1);
+    assert_int_equal(name_count, 130000);
+    assert_in_range(check_names(60000, 200), 35000, 42000);
+    assert_true(count_lines(PATH, "RequestTooLarge") > 0 && metric(METRIC_AUDIT_LOST) == 0);
+}
+
 static void a_full_disk_delays_entries_and_loses_none(void **state)
 {
     start_broker();
@@ -324,6 +387,9 @@ int main(void)
         AUDIT_TEST(every_fetch_of_a_session_is_recorded_without_an_authorizer),
         AUDIT_TEST(the_selection_changes_at_run_time),
         AUDIT_TEST(a_name_cannot_forge_a_line_or_fill_the_buffer),
+        AUDIT_TEST(line_separators_of_unicode_are_escaped),
+        AUDIT_TEST(a_flood_of_denials_is_counted_and_hides_no_other_user),
+        AUDIT_TEST(a_large_request_names_all_that_it_was_allowed_in_little_space),
         AUDIT_TEST(a_full_disk_delays_entries_and_loses_none),
         AUDIT_TEST(a_hung_drive_has_bounded_memory_and_reported_losses_with_52_shards),
         AUDIT_TEST(a_shutdown_on_a_hung_drive_reports_what_is_missing),
