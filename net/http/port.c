@@ -117,10 +117,13 @@ static struct io_address http_peer(struct MHD_Connection *connection)
         return peer;
     peer.is_ipv6 = info->client_addr->sa_family == AF_INET6;
     memcpy(&from, info->client_addr, peer.is_ipv6 ? sizeof from.v6 : sizeof from.v4);
-    if (peer.is_ipv6)
-        memcpy(peer.bytes, &from.v6.sin6_addr, sizeof from.v6.sin6_addr);
-    else
+    if (!peer.is_ipv6) {
         memcpy(peer.bytes, &from.v4.sin_addr, sizeof from.v4.sin_addr);
+        return peer;
+    }
+    peer.is_ipv6 = !IN6_IS_ADDR_V4MAPPED(&from.v6.sin6_addr);
+    size_t first = peer.is_ipv6 ? 0 : 12;
+    memcpy(peer.bytes, from.v6.sin6_addr.s6_addr + first, sizeof peer.bytes - first);
     return peer;
 }
 
@@ -243,15 +246,14 @@ static enum MHD_Result http_port_on_early_request(void *context, struct MHD_Conn
 
 /* ---- opening and closing ----------------------------------------------------------------------------------------- */
 
-/* listener: a listening socket to take over, or MHD_INVALID_SOCKET. NULL: most likely the port is in use. */
-static struct MHD_Daemon *http_port_start_daemon(struct http_port *port, unsigned flags, MHD_socket listener,
-                                                 struct tls_context *tls)
+static struct MHD_Daemon *http_port_start_at(struct http_port *port, const struct io_address *address, unsigned flags,
+                                             MHD_socket listener, struct tls_context *tls)
 {
     union http_address bound;
     struct MHD_OptionItem tls_options[HTTPS_OPTIONS];
     bool is_early = (flags & MHD_USE_INTERNAL_POLLING_THREAD) != 0;
-    flags |= https_options(tls, tls_options) | (port->address.is_ipv6 ? MHD_USE_IPv6 : 0);
-    http_socket_address(&port->address, &bound);
+    flags |= https_options(tls, tls_options) | (address->is_ipv6 ? MHD_USE_DUAL_STACK : 0);
+    http_socket_address(address, &bound);
     struct MHD_OptionItem options[] = {
         {MHD_OPTION_SOCK_ADDR, 0, &bound.any},
         {MHD_OPTION_URI_LOG_CALLBACK, is_early ? 0 : (intptr_t)http_port_on_target, port},
@@ -269,6 +271,24 @@ static struct MHD_Daemon *http_port_start_daemon(struct http_port *port, unsigne
     if (daemon != NULL && listener == MHD_INVALID_SOCKET)
         port->address.port = MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_BIND_PORT)->port;
     return daemon;
+}
+
+bool http_port_is_on_all_addresses(const struct http_port *port)
+{
+    static const uint8_t any[sizeof port->address.bytes];
+    return memcmp(port->address.bytes, any, port->address.is_ipv6 ? sizeof any : 4) == 0;
+}
+
+/* As for a Kafka listener, 0.0.0.0 and :: mean both address families, unless the machine has no IPv6.
+ * listener: a listening socket to take over, or MHD_INVALID_SOCKET. NULL: most likely the port is in use. */
+static struct MHD_Daemon *http_port_start_daemon(struct http_port *port, unsigned flags, MHD_socket listener,
+                                                 struct tls_context *tls)
+{
+    const struct io_address both = {.is_ipv6 = true, .port = port->address.port};
+    struct MHD_Daemon *daemon = NULL;
+    if (listener == MHD_INVALID_SOCKET && !port->address.is_ipv6 && http_port_is_on_all_addresses(port))
+        daemon = http_port_start_at(port, &both, flags, listener, tls);
+    return daemon != NULL ? daemon : http_port_start_at(port, &port->address, flags, listener, tls);
 }
 
 bool http_port_uses_tls(const struct http_port *port)

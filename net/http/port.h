@@ -66,6 +66,7 @@ struct http_port {
 /* ERR_BUSY: the address cannot be bound. http_port_attach tries again, and may itself be repeated. */
 enum err http_port_open(struct http_port *port, const struct config_settings *settings) MUST_CHECK;
 enum err http_port_attach(struct http_port *port, struct shard *control) MUST_CHECK;
+bool http_port_is_on_all_addresses(const struct http_port *port);
 bool http_port_uses_tls(const struct http_port *port);
 void http_port_close(struct http_port *port);
 

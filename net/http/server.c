@@ -16,7 +16,7 @@ struct http {
 struct http_request {
     struct http_exchange base;
     struct http *http;
-    bool is_scraping;
+    bool is_scraping, hides_names;
     struct scrape_request scrape;
     struct api_query *query;
 };
@@ -42,6 +42,18 @@ static const char *http_denial(const struct http_request *request, bool is_metri
     return NULL;
 }
 
+/* The container image binds all addresses by default, so that does not mean that the network is trusted. The Kafka
+ * listeners would not show the names of topics and groups to this client. */
+static bool http_hides_names(const struct http_request *request)
+{
+    const struct broker_config *config = request->http->node.config;
+    const struct http_port *port = &request->http->port;
+    const struct viewer *viewer = &request->base.viewer;
+    if (request->base.login != NULL || viewer->is_local || !http_port_is_on_all_addresses(port))
+        return false;
+    return config_has_secured_listener(config) || !viewer_may_describe_cluster(port->shard, viewer);
+}
+
 /* ---- routes ------------------------------------------------------------------------------------------------------ */
 
 static void http_scrape_done(struct scrape_request *scrape)
@@ -49,17 +61,49 @@ static void http_scrape_done(struct scrape_request *scrape)
     http_exchange_resume(&CONTAINER_OF(scrape, struct http_request, scrape)->base);
 }
 
+static bool http_series_has_name(struct slice line)
+{
+    static const char *const labels[] = {"topic=\"", "group=\""}; /* the second also finds consumergroup */
+    for (size_t i = 0; i < COUNT_OF(labels); i++)
+        if (memmem(line.data, line.length, labels[i], strlen(labels[i])) != NULL)
+            return true;
+    return false;
+}
+
+static enum MHD_Result http_respond_without_names(struct http_request *request, struct slice text)
+{
+    struct json_writer kept;
+    json_writer_init(&kept, io_mem(request->http->port.io), SIZE_MAX);
+    for (size_t pos = 0, length; pos < text.length; pos += length) {
+        const uint8_t *end = memchr(text.data + pos, '\n', text.length - pos);
+        length = end == NULL ? text.length - pos : (size_t)(end - text.data) + 1 - pos;
+        if (!http_series_has_name(slice_of(text.data + pos, length)))
+            json_write_bytes(&kept, slice_of(text.data + pos, length));
+    }
+    struct MHD_Connection *connection = request->base.connection;
+    enum MHD_Result result = kept.failed
+                                 ? response_text(connection, MHD_HTTP_SERVICE_UNAVAILABLE, "no memory\n")
+                                 : response_copy(connection, MHD_HTTP_OK, RESPONSE_METRICS, json_writer_text(&kept));
+    json_writer_fini(&kept);
+    return result;
+}
+
 static enum MHD_Result http_respond_metrics(struct http_request *request)
 {
     const struct scrape_text *text = request->scrape.text;
     if (text == NULL)
         return response_text(request->base.connection, MHD_HTTP_SERVICE_UNAVAILABLE, "no memory\n");
+    if (request->hides_names)
+        return http_respond_without_names(request, slice_of(text->data, text->length));
     return response_borrow(request->base.connection, MHD_HTTP_OK, RESPONSE_METRICS, slice_of(text->data, text->length));
 }
 
 static enum MHD_Result http_start_metrics(struct http_request *request)
 {
+    if (request->base.login == NULL)
+        viewer_audit_overview(request->http->port.shard, &request->base.viewer, "metrics");
     request->is_scraping = true;
+    request->hides_names = http_hides_names(request);
     request->scrape.done = http_scrape_done;
     http_exchange_suspend(&request->base);
     scrape_start(request->http->monitor->scrape, &request->scrape);

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import base64
 import json
 from typing import Any
 
+from tests.harness.checks import must
 from tests.harness.monitoring import PATIENCE_S, SMALL, get, metrics, open_metrics_ports
 from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.scenario import Need, Tier, scenario
-from tests.harness.secure import AUTHORIZER, secure
+from tests.harness.secure import AUTHORIZER, jaas, secure
 
 LOOPBACK = "127.0.0.0/8"
 
@@ -82,7 +84,37 @@ def audit_log_and_address_ranges_apply_to_the_console(cluster: Cluster) -> list[
         wait_for_records(node, status)
         expect(node, api="HTTP", operation="READ", resource_name="orders", result=result)
     assert wait_for(lambda: metrics(node).get("ringmain_audit_entries_total", 0) > 0, PATIENCE_S)
+    expect(node, api="HTTP", rule="Open", command="metrics")
+    for view in ("cluster", "problems", "node"):
+        assert get(node, f"/api/{view}")[0] == 200
+        expect(node, api="HTTP", rule="Open", command=f"{view} overview")
     return []
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SMALL | {"delegation.token.secret.key": "key", "ringmain.http.listener.name": "BROKER"}, start=False)
+def audit_log_has_failed_logins_and_delegation_tokens(cluster: Cluster) -> list[str]:
+    mechanism = "SCRAM-SHA-256"
+    security = secure(cluster, brokers=f"SASL_PLAINTEXT/{mechanism}", controllers="PLAINTEXT")
+    open_metrics_ports(cluster)
+    start_audited(cluster)
+    node = cluster.node(1)
+    for user in ("alice", "typed-Password"):
+        assert security.run(security.client(user, "wrong"), "topic", "list").returncode == 1
+    assert get(node, "/metrics", {"Authorization": "Basic " + base64.b64encode(b"alice:wrong").decode()})[0] == 401
+    for known, how in (("alice", mechanism), (None, mechanism), ("alice", "HTTP")):
+        expect(node, event="authentication", result="denied", user=known, mechanism=how, listener="BROKER")
+
+    token = json.loads(must(cluster, "token", "create", "--json"))
+    expect(node, principal="User:admin", operation="CREATE_TOKENS", resource_name="User:admin", result="allowed")
+    login = jaas(mechanism, token["id"], token["hmac"]).replace(";", ' tokenauth="true";')
+    security.run(security.client("admin") | {"sasl.jaas.config": login}, "acl", "list").check_returncode()
+    expect(node, principal="User:admin", api="DescribeAcls", delegation_token=True)
+    for verb, operation in (("renew", "ALTER"), ("expire", "DELETE")):
+        must(cluster, "token", verb, token["id"])
+        expect(node, operation=operation, resource_type="DELEGATION_TOKEN", resource_name=token["id"], result="allowed")
+    expect(node, api="DescribeDelegationToken", resource_name=token["id"], result="allowed")
+    text = (node.folder / "audit.log").read_text()
+    return [f"the audit log contains {secret}" for secret in (token["hmac"], "typed-Password") if secret in text]
 
 
 def wait_for_records(node: Node, status: int) -> None:
