@@ -2,6 +2,7 @@
 
 #include "core/config/listener_keys.h"
 #include "core/auth/login/login.h"
+#include "io/reactor/diag.h"
 #include "net/broker/node_tls.h"
 
 #include <stdio.h>
@@ -56,6 +57,10 @@ enum err link_security_open(struct broker *broker, const struct broker_config *c
     const char *problem = broker->to_controllers.problem;
     if (problem == NULL && config->is_broker)
         problem = broker->to_brokers.problem;
+    if (!config->names_others && config->remote_log_storage_system_enable && broker->to_brokers.problem != NULL)
+        DIAG(broker_control(broker)->io, DIAG_WARN,
+             "tiered storage cannot work until this node can log in to its inter-broker listener", "reason=\"%s\"",
+             broker->to_brokers.problem);
     if (problem == NULL || !config->names_others)
         return ERR_OK;
     snprintf(why, 512, "this node cannot authenticate to the other nodes: %.450s", problem);

@@ -1,7 +1,8 @@
 /* net/broker/share/dead_letter_produce.h -- sends a batch of dead letters to the leader of its queue.
  *
  * It is a Produce with acks=all on the inter-broker listener, also when this broker is that leader, so it is validated
- * and authorized in the same way everywhere. Nothing is retried here.
+ * and authorized in the same way everywhere. A single node with a secured listener need not be able to log in to it,
+ * so it handles the request without a connection. Nothing is retried here.
  *
  * Threads: started and completed on a data shard; the connections are the control shard's. Memory: the struct and its
  * slices are the caller's until done(). Errors: Kafka's codes. Kafka: ShareGroupDLQStateManager.
@@ -11,6 +12,7 @@
 
 #include "io/reactor/scatter.h"
 #include "net/broker/share/service.h"
+#include "net/conn/local_request.h"
 
 struct dead_letter_produce {
     void (*done)(struct dead_letter_produce *produce); /* never inside a call of this header */
@@ -22,6 +24,9 @@ struct dead_letter_produce {
     struct share_service *_service;
     struct io_call _call;
     struct list _link;
+    struct local_request _local;
+    struct wire_writer _frame;
+    struct io_msg _handled;
 };
 
 void dead_letter_produce_init(struct share_service *service);

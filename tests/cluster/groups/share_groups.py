@@ -319,6 +319,22 @@ def letters(cluster: Cluster, queue: str, count: int, content: str = "%v") -> li
     return sorted(found)
 
 
+@scenario(Tier.CI, nodes="Rbc", settings=ONE_REPLICA | CREATES, start=False)
+def dead_letters_of_a_single_node_need_no_login(cluster: Cluster) -> list[str]:
+    secure(cluster, brokers="SASL_PLAINTEXT/PLAIN", controllers="PLAINTEXT")
+    key, audit = "listener.name.broker.plain.sasl.jaas.config", cluster.node(1).folder / "audit.log"
+    cluster.settings[key] = cluster.settings[key].replace('username="node" password="node-Secret-2"', "")
+    cluster.settings["ringmain.audit.file"] = str(audit)
+    cluster.start()
+    cluster.create("jobs", replicas=1)
+    use_dead_letter_queue(cluster, "jobs", "dlq.jobs")
+    must(cluster, "produce", "jobs", text="0\n1\n")
+    reject(cluster, "jobs", 2)
+    require_equal("the dead letters", letters(cluster, "dlq.jobs", 2), [letter("jobs", i, str(i)) for i in range(2)])
+    wait_until(lambda: '"resource_name":"dlq.jobs","rule":"DeadLetter"' in audit.read_text(), "the write is audited")
+    return []
+
+
 @scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=bucket.ALONE | ONE_REPLICA | CREATES, start=False)
 def dead_letters_are_copied_from_remote_storage(cluster: Cluster) -> list[str]:
     with Minio(cluster.folder) as store:
