@@ -220,8 +220,10 @@ def image_has_the_users_of_bitnami(checks: Results, engine: Engine) -> None:
         second = engine.create("second", variables | kafka(cfg_node_id=2, cfg_process_roles="broker",
                                                            cfg_listeners="CLIENT://:9092,INTERNAL://:9094"))
         second.write("/tmp/passwords", "a,b\n")
+        second.write("/opt/bitnami/kafka/config/server.properties", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512\n")
         with second:
             checks.check("a broker logs in to the controller", logs_in(second, 9092, "SCRAM-SHA-512", "bob", "b"))
+            checks.check("its file limits the mechanisms", not logs_in(second, 9092, "SCRAM-SHA-256", "bob", "b"))
     check_refused(checks, engine.create("no-file", variables), "Cannot read /tmp/passwords")
     short = engine.create("short", variables)
     short.write("/tmp/passwords", "a\n")
