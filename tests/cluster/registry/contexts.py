@@ -59,4 +59,13 @@ def a_record_is_never_decoded_with_the_schema_of_another_context(cluster: Cluste
 
     own = registry.register(":.staging:checked-value", '"int"')
     require_equal("validation", [verdict(node, "checked", number) for number in (2, own)], [0, INVALID_RECORD])
+    title = ":.staging:linked-value"
+    for context, subject, kind, text in ((":.:", "titled", "JSON", {"title": title}), (":.staging:", "linked-value", "AVRO", '"long"')):
+        registry.must("PUT", f"/mode/{context}?force=true", {"mode": "IMPORT"})
+        registry.register(context + subject, text, kind, id=30)
+    strategy = "confluent.value.subject.name.strategy=io.confluent.kafka.serializers.subject.RecordNameStrategy"
+    cluster.create("titled", *VALIDATED, "--config", strategy, replicas=1)
+    require_equal("a title that names a subject of another context", verdict(node, "titled", 30), INVALID_RECORD)
+    for command, needed in (("produce", "--encode"), ("consume", "--decode")):
+        fails(cluster, 2, f"--schema-context needs {needed}", command, "both", "--schema-context", "staging", text="")
     return []

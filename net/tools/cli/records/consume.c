@@ -309,6 +309,8 @@ static bool choose(struct consumer *consumer, const char *const *texts)
         return cli_error("--isolation must be committed or uncommitted, not '%s'.", texts[4]);
     if (consumer->registry.options.url != NULL && !consumer->decodes)
         return cli_error("--schema-registry needs --decode.");
+    if (consumer->registry.options.schema_context != NULL && !consumer->decodes)
+        return cli_error("--schema-context needs --decode.");
     const char *wrong = format_check(consumer->format);
     if (wrong != NULL)
         cli_error("--format is not valid: %s.", wrong);

@@ -368,8 +368,11 @@ static bool produce_check_encoding(struct produce *produce)
         return false;
     if (registry_encoder_is_named(&produce->encoders[FRAME_KEY]))
         return produce->separator_length > 0 || cli_error("A schema for keys needs --key-separator.");
-    return produce->registry.options.url == NULL || produce->encoding.uses_topic_subjects ||
-           registry_encoder_is_named(&produce->encoders[FRAME_VALUE]) || cli_error("--schema-registry needs --encode.");
+    if (produce->encoding.uses_topic_subjects || registry_encoder_is_named(&produce->encoders[FRAME_VALUE]))
+        return true;
+    if (produce->registry.options.url != NULL)
+        return cli_error("--schema-registry needs --encode.");
+    return produce->registry.options.schema_context == NULL || cli_error("--schema-context needs --encode.");
 }
 
 static bool run(struct produce *produce)
