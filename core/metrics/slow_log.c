@@ -2,7 +2,12 @@
 
 #include <stdio.h>
 
-enum { KEY_PRODUCE = 0, KEY_FETCH = 1, KEY_JOIN_GROUP = 11, KEY_SYNC_GROUP = 14 };
+enum { KEY_PRODUCE = 0, KEY_FETCH = 1, KEY_JOIN_GROUP = 11, KEY_SYNC_GROUP = 14, KEY_SHARE_FETCH = 78 };
+
+static bool slow_request_is_fetch(const struct slow_request *request)
+{
+    return request->api_key == KEY_FETCH || request->api_key == KEY_SHARE_FETCH;
+}
 
 static bool slow_request_is_rebalance(const struct slow_request *request)
 {
@@ -22,7 +27,7 @@ static const char *slow_request_cause(const struct slow_request *request)
     case METRIC_STAGE_RESPONSE_QUEUE:
         return "earlier responses of its connection";
     case METRIC_STAGE_SEND:
-        return request->api_key == KEY_FETCH ? "the client, the network or a disk read" : "the client or the network";
+        return slow_request_is_fetch(request) ? "the client, the network or a disk read" : "the client or the network";
     default:
         return "processing in the broker";
     }
@@ -39,7 +44,7 @@ void slow_request_measure(struct slow_request *request, const struct metrics_roa
         int64_t ns = marks[stage + 1] > marks[stage] ? marks[stage + 1] - marks[stage] : 0;
         request->stage_ns[stage] = ns;
         if (stage == METRIC_STAGE_REMOTE &&
-            (request->api_key == KEY_FETCH || (slow_request_is_rebalance(request) && ns < SLOW_LOG_REBALANCE_NS))) {
+            (slow_request_is_fetch(request) || (slow_request_is_rebalance(request) && ns < SLOW_LOG_REBALANCE_NS))) {
             request->counted_ns -= ns;
         } else if (ns > longest_ns) {
             longest_ns = ns;

@@ -71,6 +71,7 @@ struct share_call {
     struct watch_wait wait;
     struct io_timer timer;
     int64_t deadline_ns;
+    int64_t wait_ns; /* when it began to wait for its deadline; 0: it has not */
 };
 
 static inline struct share_key share_part_key(const struct share_call *call, const struct share_part *part)

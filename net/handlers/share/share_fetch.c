@@ -151,6 +151,7 @@ static void share_refuse_session_now(struct request *request)
 static void share_refuse_session_later(struct share_call *call)
 {
     struct request *request = call->request;
+    call->wait_ns = io_now_ns(request->io);
     call->timer.fire = share_refuse_session;
     request->handler_state = call;
     request->abandoned = share_refuse_session_now;

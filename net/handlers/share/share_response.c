@@ -160,6 +160,8 @@ void share_respond(struct share_call *call, int16_t error, const char *message)
     request->abandoned = NULL;
     request->released = response_released;
     bool is_fetch = request->header.api_key == API_SHARE_FETCH;
+    if (is_fetch) /* request_move counts the writing of acknowledgements as a wait, but that can be slow */
+        request->waits_ns = call->wait_ns;
     if (!response_topics(call, &response) ||
         (!is_fetch && !response_as_acknowledge(&request->arena, &response, &acknowledged)))
         request_close(request);

@@ -307,6 +307,8 @@ static void rounds_abandoned(struct request *request)
 
 static void rounds_wait(struct share_call *call)
 {
+    if (call->wait_ns == 0)
+        call->wait_ns = io_now_ns(call->request->io);
     call->timer.fire = rounds_timer_fired;
     call->wait.done = rounds_wait_done;
     if (io_timer_start(call->request->io, &call->timer, call->deadline_ns) == ERR_OK)
