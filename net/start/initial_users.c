@@ -38,7 +38,8 @@ void initial_users_warn(struct broker *broker)
         if (initial_users_was_skipped(image, name) || image_scram_credential_count(image) == 0)
             DIAG(boot_io(boot), DIAG_WARN,
                  "a user of ringmain.initial.scram.users does not exist, and the setting no longer creates it; create "
-                 "it with `ringmain user set` through a listener without SASL, or remove it from the setting",
+                 "it with `ringmain user set NAME --password-file FILE` through a listener without SASL, or remove it "
+                 "from the setting",
                  "user=\"%s\"", text_quotable(name, shown, sizeof shown));
     }
 }

@@ -106,12 +106,12 @@ static void recovery_log_waiting(struct leader_recovery *recovery, const struct 
             continue;
         DIAG(recovery->_node->io, DIAG_WARN,
              "a partition is offline and waits for replicas that may have acknowledged records; start their brokers, "
-             "or accept the loss with 'ringmain cluster elect --unclean'",
+             "or accept the loss with `ringmain cluster elect --unclean`",
              "topic=%s partition=%d waiting_for=%s logs=%s", image_topic_by_id(image, partition->topic_id)->name,
              (int)partition->index, recovery_format(partition, false, missing), recovery_format(partition, true, logs));
     }
     if (count > RECOVERY_LINES_MAX)
-        DIAG(recovery->_node->io, DIAG_WARN, "more partitions are offline; 'ringmain cluster describe' lists them",
+        DIAG(recovery->_node->io, DIAG_WARN, "more partitions are offline; `ringmain cluster describe` lists them",
              "partitions=%d", (int)count);
     if (count > 0)
         recovery->_next_warning_ms = now_ms + RECOVERY_WARNING_INTERVAL_MS;

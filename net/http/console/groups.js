@@ -40,7 +40,7 @@ export function groupsPage() {
         notice("warn", `The groups that broker ${node.id} coordinates are missing.`, node.error.message))
         .concat(snapshot.nodes.filter(node => node.report?.omitted_groups).map(node =>
           notice("warn", `Broker ${node.id} has too many groups to show, and omits ${node.report.omitted_groups} of them.`,
-            "Groups with members come first. The command ringmain group list shows all of them."))));
+            "Groups with members come first. To see all of them, run ringmain group list."))));
       if (snapshot.isComplete || snapshot.groups.length) table.setRows(snapshot.groups);
     },
   };

@@ -175,7 +175,8 @@ static enum err adoption_check(struct adoption *adoption)
             differences_text(difference, &adoption->arena),
             is_error
                 ? "give this node the same setting, because it would apply its own to the cluster's partitions"
-                : "it gets no replicas from the balancer or `ringmain cluster add` until you give it the same setting");
+                : "it gets no replicas from the balancer or `ringmain cluster add BROKER` until you give it the same "
+                  "setting");
     }
     return adoption->arena.failed ? ERR_NO_MEMORY : err;
 }

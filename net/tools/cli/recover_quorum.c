@@ -132,7 +132,7 @@ static bool recovery_force_voter(struct recovery *recovery, struct quorum *quoru
     printf("\nNode %d is now the only voter. %s\n", recovery->meta.node_id,
            summary->kraft_version > 0
                ? "Start it, then the other nodes. Controllers that run with --cluster\nadd themselves as voters; add "
-                 "others with `ringmain cluster add-voter`."
+                 "others with `ringmain cluster add-voter NODE HOST:PORT`."
                : "The voters are static, so start every node with the new\n--cluster list or controller.quorum.voters. "
                  "The list may name this node alone, or this node and\nempty controllers.");
     return true;

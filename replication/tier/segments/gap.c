@@ -51,7 +51,8 @@ static void gap_note_unlisted(struct tier_partition *owner, const struct partiti
     if (!owner->gap.has_unlisted)
         DIAG(owner->worker->io, DIAG_ERROR,
              "records cannot be read because __remote_log_metadata has lost their segments, which are still in the "
-             "bucket; `ringmain tier restore` recovers them, and `ringmain topic delete-records` gives them up",
+             "bucket; `ringmain tier restore` recovers them, and `ringmain topic delete-records TOPIC --partition N "
+             "--before-offset N` gives them up",
              "topic=%s partition=%d from=%lld to=%lld first=\"%s\"", partition->topic, partition->index,
              (long long)partition_log_start(partition), (long long)owner->gap.end_offset,
              text_quotable(slice_from_string(key), text, sizeof text));

@@ -100,8 +100,8 @@ bool cluster_voters_may_retire(const struct cluster_view *view, int32_t id, bool
               left < needed ? " Stopping it would leave the cluster without an active controller." : "");
     voters_warn_of_cordoned(view, voter, left - needed);
     if (!voters_report_down_of_static(view))
-        cli_error("To retire its machine, first %sadd another controller with `ringmain cluster add-voter`. Then run "
-                  "`ringmain cluster remove-voter %d`.",
+        cli_error("To retire its machine, first %sadd another controller with `ringmain cluster add-voter NODE "
+                  "HOST:PORT`. Then run `ringmain cluster remove-voter %d`.",
                   is_dynamic(voter) ? "" : "run `ringmain cluster upgrade-voters` and ", id);
     return may_retire || cli_error("Nothing was changed. If the node keeps running as a controller, add --force, "
                                    "which also lets a drain fill disks beyond the disk limit.");
@@ -310,7 +310,7 @@ int cluster_unregister_controller(struct cli *cli, const struct cluster_options 
     if (!cluster_view_read_quorum(&view, cli) || !cluster_require_quorum(&view))
         return CLI_FAILED;
     if (find_voter(&view, options->node) != NULL)
-        return refuse(options->node, "is still a voter. Remove it with `ringmain cluster remove-voter` first.");
+        return refuse(options->node, "is still a voter. Remove it with `ringmain cluster remove-voter NODE` first.");
     if (!cli_call(cli, CLIENT_ANY_BROKER, API_UNREGISTER_CONTROLLER, &request, &response))
         return CLI_FAILED;
     if (response.error_code != KAFKA_ERROR_NONE)
