@@ -110,6 +110,9 @@ static void answered(struct channel_call *call)
     if (call->err == ERR_OK) {
         channel_call_decode(call, &response);
         tell_refused(creation, &response);
+        for (int32_t i = 0; i < response.topics.count; i++)
+            creation->asked->is_accepted |= response.topics.items[i].error_code == KAFKA_ERROR_NONE ||
+                                            response.topics.items[i].error_code == KAFKA_ERROR_TOPIC_ALREADY_EXISTS;
     }
     create_next(creation); /* whoever asked looks for it, whatever was said */
 }
@@ -216,6 +219,7 @@ void auto_create_topics(struct shard *shard, struct auto_create *create)
     create->refused_from = create->count;
     create->_creation = NULL;
     create->_away_count = 1;
+    create->is_accepted = false;
     create->_msg.run = arrived;
     io_post(shard->io, io_control_shard(shard->io), &create->_msg);
 }

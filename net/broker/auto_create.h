@@ -22,6 +22,7 @@ struct auto_create {
     int32_t setting_count;
     int refused_from; /* result: a limit or a policy refused this name, and the later ones were not tried; or `count` */
     struct shard *shard;
+    bool is_accepted; /* result: another node has created one of the topics, which this node may not know yet */
     struct io_msg _msg, _cancel;
     struct creation *_creation; /* the control shard's; NULL: it is not at work */
     int _away_count;            /* of the two messages */

@@ -1,7 +1,5 @@
-/* Metadata: topics, leaders and brokers for clients. Topics that are missing may be made on the way (KIP-204): the
- * request that had them made is told that they have no leader yet, as Kafka told it until 2.7, and its retry finds
- * them. "Unknown", as Kafka says since, is an answer that some clients (kafka-go's groups) take for the last word: they
- * look again only when a later question fails, and here the topic is there by then. */
+/* Metadata: topics, leaders and brokers for clients. Missing topics may be created on the way (KIP-204). The request
+ * that creates a topic gets an error for it, as in Kafka, and the client's retry finds the topic. */
 #include "core/controller/controller.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
@@ -104,6 +102,15 @@ static int16_t missing_error(struct request *request, const struct metadata_requ
                                                                                : KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
+/* For a topic that this request has created. Kafka returned LEADER_NOT_AVAILABLE until 2.7, whose last version was 9,
+ * and returns UNKNOWN_TOPIC_OR_PARTITION since. kafka-go retries only the former, and kafka-ts only the latter. */
+static int16_t metadata_created_error(const struct request *request)
+{
+    enum { LAST_OF_KAFKA_2_7 = 9 };
+    return request->header.version <= LAST_OF_KAFKA_2_7 ? KAFKA_ERROR_LEADER_NOT_AVAILABLE
+                                                        : KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
 /* Where one topic is asked for by its id all are: Kafka does not look at names then. */
 static bool asks_by_id(const struct metadata_request *asked)
 {
@@ -139,9 +146,11 @@ static bool fill_named(struct request *request, const struct metadata_request *a
         else if (topic == NULL && was_missing && next_made > made->refused_from)
             fill_error(out, name, want->topic_id, KAFKA_ERROR_POLICY_VIOLATION);
         else if (topic == NULL)
-            fill_error(out, name, want->topic_id, missing_error(request, want));
+            fill_error(out, name, want->topic_id,
+                       was_missing && made->is_accepted ? metadata_created_error(request)
+                                                        : missing_error(request, want));
         else if (was_missing)
-            fill_error(out, want->name, want->topic_id, KAFKA_ERROR_LEADER_NOT_AVAILABLE);
+            fill_error(out, want->name, want->topic_id, metadata_created_error(request));
         else if (!fill_topic(request, topic, out))
             return false;
     }

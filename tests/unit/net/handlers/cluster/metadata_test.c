@@ -44,19 +44,19 @@ static void check(const struct metadata_response *response, int topic, int16_t e
     assert_int_equal(uuid_is_zero(response->topics.items[topic].topic_id), partitions == 0);
 }
 
-static void a_topic_has_no_leader_for_the_request_that_makes_it_and_is_there_for_the_next(void **state)
+static void a_topic_is_unknown_to_the_request_that_makes_it_and_is_there_for_the_next(void **state)
 {
     const struct slice first[] = {SLICE_LITERAL("b")};
     const struct slice names[] = {SLICE_LITERAL("a"), SLICE_LITERAL("b"), SLICE_LITERAL("no name"), SLICE_LITERAL("c")};
     struct metadata_response response;
     open_room("auto.create.topics.enable=true");
     ask(first, 1, &response);
-    check(&response, 0, KAFKA_ERROR_LEADER_NOT_AVAILABLE, 0);
+    check(&response, 0, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION, 0);
     ask(names, 4, &response);
-    check(&response, 0, KAFKA_ERROR_LEADER_NOT_AVAILABLE, 0);
+    check(&response, 0, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION, 0);
     check(&response, 1, KAFKA_ERROR_NONE, 3);
     check(&response, 2, KAFKA_ERROR_INVALID_TOPIC_EXCEPTION, 0);
-    check(&response, 3, KAFKA_ERROR_LEADER_NOT_AVAILABLE, 0);
+    check(&response, 3, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION, 0);
     ask(names, 4, &response);
     check(&response, 0, KAFKA_ERROR_NONE, 3);
     check(&response, 1, KAFKA_ERROR_NONE, 3);
@@ -93,7 +93,7 @@ static void a_topic_that_cannot_be_made_stays_unknown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_topic_has_no_leader_for_the_request_that_makes_it_and_is_there_for_the_next),
+        cmocka_unit_test(a_topic_is_unknown_to_the_request_that_makes_it_and_is_there_for_the_next),
         cmocka_unit_test(a_topic_that_cannot_be_made_stays_unknown),
         cmocka_unit_test(no_topic_is_made_where_that_is_switched_off),
     };
