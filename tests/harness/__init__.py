@@ -25,6 +25,7 @@
   tls             a broker with TLS listeners
   gateway, sql    `ringmain rest` and `ringmain sql`
   checks          require, wait_until, must and comparisons
+  manual          the code blocks of the docs
   stalls          stalls of the machine, after which a timed scenario is repeated
   programs        test clients and released versions of Ringmain, built on demand
   requirements    what a test needs from the machine

@@ -89,6 +89,18 @@ def maven_file(coordinate: str) -> Path:
     return next(target.glob("*"))
 
 
+def maven_dependencies(pom: str) -> Path:
+    """The folder with the jars that a pom.xml of this repository depends on."""
+    target = TOP / "build/maven" / Path(pom).stem
+    with _locked(target):
+        installed = target / ".complete"
+        if not installed.exists() or installed.read_text() != (TOP / pom).read_text():
+            shutil.rmtree(target, ignore_errors=True)
+            _run("mvn", "-q", "-B", "-f", pom, "dependency:copy-dependencies", f"-DoutputDirectory={target}")
+            shutil.copy(TOP / pom, installed)
+    return target
+
+
 def compile_java(cluster: Cluster, name: str) -> str:
     """Returns the directory of the classes."""
     folder = str(cluster.folder / name)

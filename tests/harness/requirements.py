@@ -25,6 +25,7 @@ class Need(enum.Enum):
     CHROMIUM = "chromium"
     PROMTOOL = "promtool"
     PROTOC = "protobuf-compiler and libprotobuf-dev"
+    POSTGRESQL = "postgresql"
     NFTABLES = "nft"
     NAMESPACES = "network namespaces (root and iproute2)"
     PREVIOUS_RELEASE = f"commit {PREVIOUS_RELEASE} in the git history"
@@ -34,6 +35,11 @@ def succeeds(*command: str, text: str = "") -> bool:
     if shutil.which(command[0]) is None:
         return False
     return subprocess.run(command, input=text, text=True, capture_output=True, cwd=TOP).returncode == 0
+
+
+def postgresql_folder() -> Path:
+    """Debian keeps the server's programs outside the PATH, in a folder for each version."""
+    return max(Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=Path("/usr/bin/initdb")).parent
 
 
 @functools.cache
@@ -50,6 +56,8 @@ def is_met(need: Need) -> bool:
             return succeeds("gcc", "-E", "-", text="#include <librdkafka/rdkafka.h>\n")
         case Need.PROTOC:
             return succeeds("protoc", "--decode=google.protobuf.Empty", "google/protobuf/empty.proto")
+        case Need.POSTGRESQL:
+            return (postgresql_folder() / "initdb").exists()
         case Need.NAMESPACES:
             return succeeds("unshare", "-n", "ip", "link", "add", "probe", "type", "bridge")
         case Need.PREVIOUS_RELEASE:

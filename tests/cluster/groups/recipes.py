@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import signal
 import subprocess
 from pathlib import Path
 
 from tests.harness import programs
-from tests.harness.nodes import JAVA, TOP, Cluster, wait_for
+from tests.harness.manual import code_blocks
+from tests.harness.nodes import JAVA, Cluster, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 
 FLINK_JARS = ("org.apache.flink:flink-sql-connector-kafka:5.0.0-2.2", "org.apache.flink:flink-sql-gateway:2.3.0")
@@ -23,7 +23,7 @@ SPARK_JARS = (  # what --packages would download
 
 
 def blocks(language: str) -> list[str]:
-    return re.findall(rf"^```{language}\n(.*?)^```", (TOP / "docs/stream-processing.md").read_text(), re.M | re.S)
+    return code_blocks("docs/stream-processing.md", language)
 
 
 def follow(cluster: Cluster, file_name: str, language: str, command: list[str], **environment: str) -> list[str]:

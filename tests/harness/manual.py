@@ -1,0 +1,11 @@
+"""Reads the manual, so that tests run what it says."""
+
+from __future__ import annotations
+
+import re
+
+from tests.harness.nodes import TOP
+
+
+def code_blocks(page: str, language: str) -> list[str]:
+    return re.findall(rf"^```{language}\n(.*?)^```", (TOP / page).read_text(), re.M | re.S)
