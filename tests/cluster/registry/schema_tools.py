@@ -550,3 +550,23 @@ def import_lowers_no_level_and_frees_no_id(cluster: Cluster) -> list[str]:
             require_equal("the result", (result["imported"], len(result["names"]), registry.get("/mode")["mode"]), (1, 1, "IMPORT"))
             require("ringmain schema mode --set READWRITE" in result["warnings"][0], "the way out is named")
     return []
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SETTINGS, start=False)
+def import_carries_contexts_with_their_own_ids(cluster: Cluster) -> list[str]:
+    registry = start_registries(cluster)[0]
+    versions = [
+        version("z/order", 1, 1, '"string"'),
+        version(":.staging:z/order", 1, 1, ORDER),
+        version(":.staging:box", 1, 2, avro_record("Box", order="Order"), uses=1),
+        version(":.test:gone", 1, 1, '"long"', gone=True),
+    ]
+    with source_registry(versions, {"/config": "FULL", "/config/:.test:": "FORWARD"}) as url:
+        runs = [schema(cluster, "import", "--from", url, *options)["imported"] for options in (["--dry-run"], [], [])]
+    require_equal("the runs", runs, [4, 4, 0])
+    found = registry.get("/schemas?deleted=true&subjectPrefix=:*:")
+    require_equal("the versions", *({(each["subject"], each["id"], each["schema"]) for each in side} for side in (found, versions)))
+    levels = [registry.get(f"/config/:.{name}:")["compatibilityLevel"] for name in ("staging", "test")]
+    require_equal("the levels of the contexts", levels, ["FULL", "FORWARD"])
+    require_equal("the next id", registry.register(":.staging:new", '"int"'), 3)
+    return []

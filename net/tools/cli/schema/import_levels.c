@@ -18,11 +18,15 @@ static bool import_level_refused(struct import *import, const struct schema_sess
     return import_refused(import, session, arena_printf(import->arena, "/config%s", level->path));
 }
 
+/* Here a context does not inherit the level of the default one, so it gets the level that applies in the source. */
 bool import_read_level(struct import *import, struct import_level level)
 {
     if (import->arena->failed)
         return cli_out_of_memory();
-    level.source = SCHEMA_GET(import->source, "/config%s", level.path);
+    bool is_of_context = !level.is_of_subject && level.path[0] != '\0';
+    level.source = SCHEMA_GET(import->source, "/config%s%s", level.path, is_of_context ? "?defaultToGlobal=true" : "");
+    if (level.source == NULL && is_of_context && registry_reply_is_missing(import->source->reply))
+        level.source = SCHEMA_GET(import->source, "/config");
     if (level.source == NULL)
         return registry_reply_is_missing(import->source->reply) || import_level_refused(import, import->source, &level);
     ARRAY_APPEND(import->arena, import->levels, import->level_count, &level);
@@ -125,6 +129,6 @@ bool import_compare_level(struct import *import, struct import_level *level)
     const json_t *contents = SCHEMA_GET(target, "%s", level->contents);
     if (contents == NULL && !registry_reply_is_missing(target->reply))
         return import_level_refused(import, target, level);
-    bool is_chosen = own != NULL && (level->is_of_subject || strcmp(import_level_of(own), "BACKWARD") != 0);
+    bool is_chosen = own != NULL && (level->path[0] != '\0' || strcmp(import_level_of(own), "BACKWARD") != 0);
     return import_plan_level(import, level, own, effective, is_chosen || json_array_size(contents) > 0);
 }
