@@ -21,6 +21,17 @@ void schema_fail(struct schema_names *names, const char *why, struct slice name)
         names->why = why;
 }
 
+void schema_fault(struct schema_names *names, const char *why, struct slice scope, struct slice name)
+{
+    struct schema_faults *faults = names->tolerated;
+    const char *key =
+        faults == NULL ? NULL : arena_printf(names->arena, "%s %.*s %.*s", why, SLICE_ARG(scope), SLICE_ARG(name));
+    if (key != NULL && faults->is_collecting)
+        schema_table_add(names, &faults->_found, slice_from_string(key), key);
+    else if (key == NULL || schema_table_find(&faults->_found, slice_from_string(key)) == NULL)
+        schema_fail(names, why, name);
+}
+
 bool schema_step(struct schema_names *names, size_t steps)
 {
     names->steps += steps;

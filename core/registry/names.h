@@ -15,15 +15,24 @@ struct schema_table {
     struct schema_entry *_root;
 };
 
+/* The faults of an earlier version, which a strict parse of the next one tolerates. Both use the same arena. */
+struct schema_faults {
+    bool is_collecting;
+    struct schema_table _found;
+};
+
 struct schema_names {
     struct arena *arena;
-    const char *why; /* the first error; NULL: none */
-    size_t steps;    /* counted by schema_step */
+    const char *why;                 /* the first error; NULL: none */
+    size_t steps;                    /* counted by schema_step */
+    struct schema_faults *tolerated; /* NULL: none */
     struct schema_table _types;
 };
 
 /* Records an error, followed by the name if that is not null. */
 void schema_fail(struct schema_names *names, const char *why, struct slice name);
+/* The same for a fault that may be tolerated. The scope tells equal names apart, and may be null. */
+void schema_fault(struct schema_names *names, const char *why, struct slice scope, struct slice name);
 /* Counts work, in units of about one visited type or compared name. False: there is an error, or too much work. */
 bool schema_step(struct schema_names *names, size_t steps);
 /* Zeroed. NULL, with an error: the arena is full. */

@@ -57,7 +57,7 @@ void avro_check_defaults(struct schema_names *names, const struct avro_type *rec
         const struct avro_member *field = &record->members[i];
         struct avro_datum datum = {field->type, field->default_value, NULL, AVRO_DEFAULT_CHECK, 0};
         if (datum.value != NULL && !SCHEMA_TRY(&encoder.walk, avro_encode_value(&encoder, datum)))
-            schema_fail(names, "the default does not fit the type of the field", field->name);
+            schema_fault(names, "the default does not fit the type of the field", record->name, field->name);
     }
 }
 

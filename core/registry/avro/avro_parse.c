@@ -133,7 +133,7 @@ static const struct avro_type *avro_parse_text(struct avro_parser *parser, struc
 static void avro_fail_if_strict(struct avro_parser *parser, const char *why, struct slice name)
 {
     if (parser->is_strict && !parser->is_in_import)
-        schema_fail(parser->names, why, name);
+        schema_fault(parser->names, why, SLICE_NULL, name);
 }
 
 /* ---- names ---- */
