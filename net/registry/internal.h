@@ -72,6 +72,9 @@ struct registry_writer {
     struct service_query forward; /* its arena also has the records of the append */
     struct describe_cluster_request forwarded;
     bool is_appending, has_written;
+    struct uuid unclean_topic_id;         /* zero: this node has seen no unclean election */
+    int32_t unclean_epoch;                /* the leader epoch of the last one */
+    bool was_only_replica;                /* that election had no other choice, so it has probably lost nothing */
     int64_t last_offset, paused_until_ns; /* the next write waits until the store has this record, or for this time */
 };
 
@@ -128,6 +131,7 @@ bool follower_needs_timer(const struct service *service);
 
 /* writer.c */
 enum err writer_open(struct service *service, struct shard_data *const *datas) MUST_CHECK;
+void writer_note_election(struct service *service, const struct image_topic *topic);
 void writer_advance(struct service *service);
 void writer_commit(struct registry_task *task, struct slice records, int64_t offset);
 void writer_expire(struct service *service, int64_t now_ns);

@@ -112,8 +112,12 @@ static void service_apply(struct registry *registry, const struct image *image)
     service->control->shard->broker->registry_checks_produce =
         topic != NULL && service_check_topic(topic) == NULL &&
         (service->writer.has_written || registry_topic_is_used(image));
+    if (topic != NULL && service_check_topic(topic) == NULL)
+        writer_note_election(service, topic);
     if (service->is_active)
         service_follow_image(service);
+    else if (!uuid_is_zero(service->writer.unclean_topic_id) && registry_topic_is_used(image))
+        service_activate(service);
 }
 
 void service_activate(struct service *service)

@@ -3,12 +3,15 @@
  * The writer is a machine of the coordinator whose state is the follower's store. An append succeeds only directly
  * behind the last record that the store had applied when the request ran. So a write in doubt, a write of an earlier
  * leader and a client's batch are all either known to the run, or make its append fail. */
+#include "core/controller/registry_topic.h"
 #include "io/base/array.h"
 #include "net/registry/internal.h"
 
-enum { WRITER_APPLY_NS = 1000 * NS_PER_MS };
+enum { WRITER_APPLY_NS = 1000 * NS_PER_MS, WRITER_SKIPPED_IDS = 10000 };
 
 static void writer_forward(struct service *service, struct registry_task *task);
+static bool writer_must_skip_ids(const struct service *service);
+static void writer_skip_ids(struct service *service);
 
 /* NULL: this node does not lead, or its log is not committed yet. */
 static struct coordinator_machine *writer_machine(struct registry_writer *writer)
@@ -35,6 +38,10 @@ static bool writer_is_ready(const struct service *service)
 void writer_advance(struct service *service)
 {
     struct registry_writer *writer = &service->writer;
+    if (writer_must_skip_ids(service)) {
+        writer_skip_ids(service);
+        return;
+    }
     while (!list_empty(&writer->tasks) && service->leader >= 0 && writer_is_ready(service)) {
         struct registry_task *task = TASK_OF(writer->tasks.next);
         if (service->leader == service->control->shard->broker->node_id) {
@@ -103,6 +110,24 @@ static bool writer_copy_records(struct registry_writer *writer, struct slice rec
     return !arena->failed;
 }
 
+/* False: it has not started. */
+static bool writer_append(struct service *service, struct slice records, int64_t offset)
+{
+    struct registry_writer *writer = &service->writer;
+    struct coordinator_machine *machine = writer_machine(writer);
+    writer->append = (struct machine_append){
+        .timestamp_ms = io_wall_ms(service->io), .is_conditional = true, .required_offset = offset};
+    if (machine == NULL || !uuid_equal(service->topic_id, service->follower.topic_id) ||
+        !writer_copy_records(writer, records)) {
+        arena_reset(&writer->forward.arena);
+        return false;
+    }
+    writer->is_appending = writer->has_written = true;
+    service->control->shard->broker->registry_checks_produce = true;
+    coordinator_append(machine, &writer->append);
+    return true;
+}
+
 void writer_commit(struct registry_task *task, struct slice records, int64_t offset)
 {
     struct service *service = task->service;
@@ -116,19 +141,11 @@ void writer_commit(struct registry_task *task, struct slice records, int64_t off
         task_finish(task);
         return;
     }
-    struct coordinator_machine *machine = writer_machine(writer);
-    writer->append = (struct machine_append){
-        .timestamp_ms = io_wall_ms(service->io), .is_conditional = true, .required_offset = offset};
-    if (machine == NULL || !uuid_equal(service->topic_id, service->follower.topic_id) ||
-        !writer_copy_records(writer, records)) {
-        arena_reset(&writer->forward.arena);
-        writer_retry(task);
-        return;
-    }
     writer->task = task;
-    writer->is_appending = writer->has_written = true;
-    service->control->shard->broker->registry_checks_produce = true;
-    coordinator_append(machine, &writer->append);
+    if (!writer_append(service, records, offset)) {
+        writer->task = NULL;
+        writer_retry(task);
+    }
 }
 
 static void writer_appended(struct coordinator_machine *machine, struct machine_append *append)
@@ -153,6 +170,49 @@ static void writer_appended(struct coordinator_machine *machine, struct machine_
         task_fail(task, REGISTRY_TOO_LARGE, "The records of this change exceed max.message.bytes of _schemas.");
     else
         writer_end_in_doubt(task, REGISTRY_STORE_FAILED);
+}
+
+/* ---- after an unclean election ---- */
+
+/* The partition is marked as recovering only until its leader has reported, so every node remembers the election. */
+void writer_note_election(struct service *service, const struct image_topic *topic)
+{
+    struct registry_writer *writer = &service->writer;
+    if (topic->partitions[0].leader_recovery_state == 0)
+        return;
+    writer->unclean_topic_id = topic->id;
+    writer->unclean_epoch = topic->partitions[0].leader_epoch;
+    writer->was_only_replica = topic->partitions[0].replica_count == 1;
+}
+
+/* The skip is the first write after the election. An only replica is marked after every crash although it has fsynced
+ * its records, so it skips only if they are gone. */
+static bool writer_must_skip_ids(const struct service *service)
+{
+    const struct registry_writer *writer = &service->writer;
+    return service->leader == service->control->shard->broker->node_id &&
+           uuid_equal(writer->unclean_topic_id, service->topic_id) &&
+           service->follower.record_epoch < writer->unclean_epoch &&
+           (!writer->was_only_replica || service->follower.next_offset <= 0) &&
+           (!list_empty(&writer->tasks) || registry_topic_is_used(service->image));
+}
+
+/* The lost records may include the skips of other leaders, so the count grows with the epochs since the last record. */
+static void writer_skip_ids(struct service *service)
+{
+    const struct registry_follower *follower = &service->follower;
+    if (!writer_is_ready(service) || service->job.task != NULL || service->base.store == NULL ||
+        follower->checked_epoch != service->leader_epoch)
+        return;
+    struct json_writer records;
+    json_writer_init(&records, io_mem(service->io), SERVICE_BUFFER_BYTES);
+    int64_t epochs = (int64_t)service->leader_epoch - follower->record_epoch;
+    int32_t last = registry_skip_ids(&follower->store, epochs * WRITER_SKIPPED_IDS, &records);
+    writer_pause(service, INT64_MAX, SERVICE_RETRY_NS);
+    if (!records.failed && writer_append(service, json_writer_text(&records), follower->next_offset))
+        DIAG(service->io, DIAG_WARN, "_schemas had an unclean election, so schemas may be lost; skipping their ids",
+             "next_id=%lld", last + 1LL);
+    json_writer_fini(&records);
 }
 
 /* ---- on the other nodes ---- */

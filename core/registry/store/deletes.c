@@ -18,6 +18,49 @@ static bool deletes_is_unreferenced(struct route *route, const struct registry_v
     return true;
 }
 
+static bool deletes_keeps_id(const struct route *route, const struct registry_version *removed)
+{
+    bool is_whole_subject = slice_is_null(route->argument);
+    for (const struct registry_version *each = registry_version_next(removed, removed, REGISTRY_BY_ID); each != NULL;
+         each = registry_version_next(removed, each, REGISTRY_BY_ID))
+        if (registry_version_is_in(each, removed->schema.context) &&
+            !(is_whole_subject && each->subject == removed->subject))
+            return true;
+    return false;
+}
+
+/* The reservation comes first, so that the leader need not write its own when a client copies these records. */
+static bool deletes_remove(struct route *route, const struct registry_version *version)
+{
+    if (!deletes_keeps_id(route, version) && !route_reserve_id_of(route, version))
+        return false;
+    route_add_tombstones(route, REGISTRY_KEY_SCHEMA, version->number, version->keys);
+    return true;
+}
+
+static void deletes_rewrite(struct route *route, const struct registry_version *version, bool is_deleted)
+{
+    struct json_writer *value = route_begin_record(route, REGISTRY_KEY_SCHEMA, version->subject->name, version->number);
+    registry_copy_members(value, slice_of(version->value, version->value_length), (const char *[]){"deleted", NULL});
+    json_put_bool(value, "deleted", is_deleted);
+    route_end_record(route);
+}
+
+/* An id that another registry gave to two schemas names the one that is read first. Compaction removes the old record
+ * of a rewritten version, so the records of the other schema must follow it again. */
+static void deletes_keep_order(struct route *route, const struct registry_version *rewritten)
+{
+    const struct registry_version *first =
+        registry_store_find_id(route->store, rewritten->schema.context, rewritten->id);
+    if (!uuid_equal(first->schema.text_digest, rewritten->schema.text_digest))
+        return;
+    for (const struct registry_version *each = first; each != NULL;
+         each = registry_version_next(first, each, REGISTRY_BY_ID))
+        if (registry_version_is_in(each, first->schema.context) &&
+            !uuid_equal(each->schema.text_digest, first->schema.text_digest))
+            deletes_rewrite(route, each, each->is_deleted);
+}
+
 bool route_delete_subject(struct route *route)
 {
     const struct registry_subject *subject = route->subject;
@@ -44,7 +87,8 @@ bool route_delete_subject(struct route *route)
             route_add_tombstones(route, (enum registry_key_type)kind, 0, subject->settings[kind].keys);
     if (is_permanent) {
         for (int32_t i = subject->version_count - 1; i >= 0; i--)
-            route_add_tombstones(route, REGISTRY_KEY_SCHEMA, subject->versions[i]->number, subject->versions[i]->keys);
+            if (!deletes_remove(route, subject->versions[i]))
+                return false;
         route_save_highest_id(route, registry_store_context(route->store, route->name));
         return true;
     }
@@ -74,13 +118,12 @@ bool route_delete_version(struct route *route)
         return false;
     json_write_int(route->out, version->number);
     if (is_permanent) {
-        route_add_tombstones(route, REGISTRY_KEY_SCHEMA, version->number, version->keys);
+        if (!deletes_remove(route, version))
+            return false;
         route_save_highest_id(route, registry_store_context(route->store, route->name));
         return true;
     }
-    struct json_writer *value = route_begin_record(route, REGISTRY_KEY_SCHEMA, route->name, version->number);
-    registry_copy_members(value, slice_of(version->value, version->value_length), (const char *[]){"deleted", NULL});
-    json_put_bool(value, "deleted", true);
-    route_end_record(route);
+    deletes_rewrite(route, version, true);
+    deletes_keep_order(route, version);
     return true;
 }

@@ -74,20 +74,16 @@ static bool forms_check_record(struct route *route, const struct registry_store 
            forms_check_equal(route, route_find_guid_owner(store, &record->schema, record->guid), &record->schema);
 }
 
-/* Compaction leaves no trace of which ids were deleted permanently, only a bound for them. */
 static bool forms_check_reuse(struct route *route, const struct registry_record *record)
 {
     const struct registry_store *store = route->store;
     const struct registry_subject *subject = registry_store_find_subject(store, record->subject);
     const struct registry_subject *context = registry_store_context(store, record->subject);
-    if (record->id > context->saved_highest_id ||
-        registry_store_find_id(store, record->schema.context, record->id) != NULL ||
+    if (registry_store_find_id(store, record->schema.context, record->id) != NULL ||
         route_mode(&(struct route){
             .store = store, .name = record->subject, .subject = subject != NULL ? subject : context}) == ROUTE_IMPORT)
         return true;
-    return ROUTE_FAIL(route, REGISTRY_INCOMPATIBLE,
-                      "The id %d may have named a deleted schema. Use an id above %d, or the mode IMPORT.", record->id,
-                      context->highest_id);
+    return route_check_reserved(route, record);
 }
 
 /* What the records of a client's batch have done so far. */
@@ -112,6 +108,15 @@ static uint64_t forms_hash(const struct forms_batch *batch, const struct registr
 static bool forms_is_removed(const struct forms_batch *batch, const struct registry_version *version)
 {
     return version != NULL && map_find(&batch->removed, forms_hash(batch, version), forms_is_same, version) != NULL;
+}
+
+static bool forms_keeps_id(const struct forms_batch *batch, const struct registry_version *removed)
+{
+    for (const struct registry_version *each = removed; each != NULL;
+         each = registry_version_next(removed, each, REGISTRY_BY_ID))
+        if (registry_version_is_in(each, removed->schema.context) && !forms_is_removed(batch, each))
+            return true;
+    return false;
 }
 
 /* The number of a removed version can be given to another schema, which would change what the referrer's id names. */
@@ -175,9 +180,10 @@ static bool forms_check_version(struct route *route, struct forms_batch *batch, 
                ROUTE_FAIL(route, REGISTRY_INCOMPATIBLE, "A record would replace a version, and %s.", problem);
     if (slice_is_null(record->value)) {
         forms_save_highest_id(route, batch, record);
-        if (known != NULL && !forms_is_removed(batch, known))
-            route->lacks_memory |= !map_put(&batch->removed, forms_hash(batch, known), known);
-        return true;
+        if (known == NULL || forms_is_removed(batch, known))
+            return true;
+        route->lacks_memory |= !map_put(&batch->removed, forms_hash(batch, known), known);
+        return forms_keeps_id(batch, known) || route_reserve_id_of(route, known);
     }
     if (!forms_check_record(route, route->store, record) || !forms_check_record(route, &batch->added, record) ||
         !forms_check_reuse(route, record))
@@ -185,6 +191,29 @@ static bool forms_check_version(struct route *route, struct forms_batch *batch, 
     batch->adds |= known == NULL;
     route->lacks_memory |=
         registry_store_apply(&batch->added, record->key, record->value, record->intended_offset, &problem) != ERR_OK;
+    return true;
+}
+
+static bool forms_reserve_deleted(struct route *route, const struct registry_subject *subject)
+{
+    for (int32_t i = 0; subject != NULL && i < subject->version_count; i++)
+        if (subject->versions[i]->is_deleted && !route_reserve_id_of(route, subject->versions[i]))
+            return false;
+    return true;
+}
+
+/* Without a subject, it clears all of the default context. */
+static bool forms_check_clear(struct route *route, struct forms_batch *batch, const struct registry_record *record)
+{
+    forms_save_highest_id(route, batch, record);
+    if (!slice_is_null(record->subject))
+        return forms_reserve_deleted(route, registry_store_find_subject(route->store, record->subject));
+    MAP_EACH(i, &route->store->subjects)
+    {
+        const struct registry_subject *subject = route->store->subjects.entries[i].value;
+        if (!registry_is_qualified(subject->name) && !forms_reserve_deleted(route, subject))
+            return false;
+    }
     return true;
 }
 
@@ -200,8 +229,10 @@ static bool forms_check_batch(struct route *route, struct forms_batch *batch)
         if (record.type == REGISTRY_KEY_SCHEMA && record.version != 0 &&
             !forms_check_version(route, batch, &record, problem))
             return false;
-        if (record.type == REGISTRY_KEY_CLEAR_SUBJECT)
-            forms_save_highest_id(route, batch, &record);
+        if (record.type == REGISTRY_KEY_CLEAR_SUBJECT && !forms_check_clear(route, batch, &record))
+            return false;
+        if (registry_record_is_reservation(&record) && record.reserved.last_id == 0)
+            return ROUTE_FAIL(route, REGISTRY_INCOMPATIBLE, "A record would remove a reservation of ids.");
     }
     if (batch->removed.count > 0 &&
         (!forms_check_referrers(route, batch, route->store) || !forms_check_referrers(route, batch, &batch->added)))

@@ -4,6 +4,7 @@
 #include "io/base/hex.h"
 
 #include <openssl/sha.h>
+#include <stdio.h>
 
 enum { RECORD_GUID_LENGTH = 36, RECORD_DIGEST_DEPTH = 6 };
 
@@ -213,6 +214,26 @@ bool registry_record_is_highest_id(const struct registry_record *record)
            slice_equal(registry_local_name(record->subject), REGISTRY_HIGHEST_ID_SUBJECT);
 }
 
+bool registry_record_is_reservation(const struct registry_record *record)
+{
+    return record->type == REGISTRY_KEY_NOOP &&
+           slice_starts_with(registry_local_name(record->subject), SLICE_LITERAL(REGISTRY_RESERVED_PREFIX));
+}
+
+static const char *record_read_reservation(const struct json_index *fields, struct arena *arena,
+                                           struct registry_record *record)
+{
+    struct registry_reservation reserved = {.last_id = record->id};
+    struct slice digest = registry_string(REGISTRY_FIELD(fields, "digest"), arena);
+    char text[UUID_TEXT_SIZE + 1];
+    snprintf(text, sizeof text, "%.*s", SLICE_ARG(digest));
+    if (!registry_number(REGISTRY_FIELD(fields, "first"), 1, &reserved.first_id) || reserved.first_id > record->id ||
+        (digest.length > 0 && !uuid_parse(text, &reserved.digest)))
+        return "it has no valid reservation";
+    record->reserved = reserved;
+    return NULL;
+}
+
 const char *registry_record_read(struct slice key, struct slice value, struct arena *arena,
                                  struct registry_record *record)
 {
@@ -221,7 +242,8 @@ const char *registry_record_read(struct slice key, struct slice value, struct ar
     *record = (struct registry_record){.key = key, .value = value.length == 0 ? SLICE_NULL : value};
     const char *problem = record_read_key(record, arena);
     if (problem != NULL || value.length == 0 ||
-        (record->type == REGISTRY_KEY_NOOP && !registry_record_is_highest_id(record)))
+        (record->type == REGISTRY_KEY_NOOP && !registry_record_is_highest_id(record) &&
+         !registry_record_is_reservation(record)))
         return problem;
     if (!json_scan_indexed(value, &fields, &fault) || fields.root.kind != JSON_KIND_OBJECT)
         return "its value is not a JSON object";
@@ -232,7 +254,7 @@ const char *registry_record_read(struct slice key, struct slice value, struct ar
     if (!registry_number(REGISTRY_FIELD(&fields, "id"), 0, &record->id))
         return "it has no id";
     if (record->type == REGISTRY_KEY_NOOP)
-        return NULL;
+        return registry_record_is_reservation(record) ? record_read_reservation(&fields, arena, record) : NULL;
     record->is_deleted = REGISTRY_FIELD(&fields, "deleted").kind == JSON_KIND_TRUE;
     problem = registry_schema_read(&fields, registry_context_of(record->subject), arena, &record->schema);
     if (!registry_guid_parse(registry_string(REGISTRY_FIELD(&fields, "guid"), arena), &record->guid))

@@ -10,6 +10,8 @@
 
 /* In each context, the subject of the NOOP record whose value is {"id": its highest id}. */
 #define REGISTRY_HIGHEST_ID_SUBJECT SLICE_LITERAL("__ringmain_highest_id")
+/* The subject of a NOOP record with a reservation begins with this. */
+#define REGISTRY_RESERVED_PREFIX    "__ringmain_reserved_ids_"
 #define REGISTRY_FIELD(index, name) json_index_find(index, SLICE_LITERAL(name))
 
 enum registry_key_type {
@@ -28,6 +30,7 @@ struct registry_record {
     struct slice subject;    /* null: all subjects */
     int64_t intended_offset; /* Redpanda's `seq`; -1: none */
     int32_t version, id;
+    struct registry_reservation reserved; /* without its context; last_id is 0 unless the record is a valid one */
     /* Of a SCHEMA record with a value: */
     bool is_deleted;
     struct uuid guid;
@@ -48,6 +51,7 @@ const char *registry_schema_read(const struct json_index *object, struct slice c
 /* Only the metadata and the rules, which Confluent calls a data contract. */
 const char *registry_contract_read(const struct json_index *object, struct arena *arena,
                                    struct registry_schema *schema);
+bool registry_record_is_reservation(const struct registry_record *record);
 bool registry_record_is_highest_id(const struct registry_record *record);
 /* element: of the schema's references. */
 bool registry_reference_read(const struct registry_schema *schema, struct json_span element, struct arena *arena,

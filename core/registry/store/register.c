@@ -2,6 +2,8 @@
 #include "core/registry/store/routes.h"
 #include "io/base/array.h"
 
+enum { REGISTER_FREE_IDS = 1000000 }; /* that an import leaves for new schemas */
+
 struct register_input {
     struct route *route;
     struct json_index body;
@@ -126,22 +128,6 @@ static bool register_read(struct register_input *input)
     return register_is_valid(input, names.why);
 }
 
-/* Only a new schema must pass this, so that those which another registry has accepted can be found and imported. */
-static bool register_check_strictly(struct register_input *input)
-{
-    struct arena arena;
-    struct schema_source source;
-    arena_init(&arena, input->arena.mem, ROUTE_ARENA_BYTES);
-    struct schema_names names = {.arena = &arena};
-    names.why = registry_store_source(input->route->store, &input->schema, &arena, &source);
-    source.is_strict = true;
-    if (names.why == NULL)
-        schema_format_of(input->schema.type)->parse(&names, &source);
-    bool is_valid = register_is_valid(input, input->references_deleted ? "it references a deleted version" : names.why);
-    route_free_arena(input->route, &arena);
-    return is_valid;
-}
-
 static bool register_run(struct route *route, bool (*run)(struct register_input *input))
 {
     struct register_input input = {.route = route};
@@ -235,6 +221,81 @@ static const struct registry_version *register_find_id(struct register_input *in
     return version != NULL && register_owns_id(input, version) ? version : NULL;
 }
 
+/* ---- faults that other registries accept ---- */
+
+static const char *register_parse_strictly(struct route *route, const struct registry_schema *schema,
+                                           struct schema_names names)
+{
+    struct schema_source source;
+    names.why = registry_store_source(route->store, schema, names.arena, &source);
+    source.is_strict = true;
+    if (names.why == NULL)
+        schema_format_of(schema->type)->parse(&names, &source);
+    return names.why;
+}
+
+/* A fault may have moved to another line. */
+static bool register_is_same_fault(const char *left, const char *right)
+{
+    for (;; left++, right++) {
+        left += strspn(left, "0123456789");
+        right += strspn(right, "0123456789");
+        if (*left != *right || *left == '\0')
+            return *left == *right;
+    }
+}
+
+/* The first fault that the latest version does not have too, or NULL. */
+static const char *register_find_new_fault(struct register_input *input, struct arena *arena)
+{
+    const struct registry_version *latest = registry_subject_find(input->route->subject, -1);
+    const char *why = register_parse_strictly(input->route, &input->schema, (struct schema_names){.arena = arena});
+    if (why == NULL || latest == NULL || latest->schema.type != input->schema.type || arena->failed)
+        return why;
+    struct schema_faults faults = {.is_collecting = true};
+    struct schema_names names = {.arena = arena, .tolerated = &faults};
+    const char *old = register_parse_strictly(input->route, &latest->schema, names);
+    faults.is_collecting = false;
+    why = register_parse_strictly(input->route, &input->schema, names);
+    return why != NULL && old != NULL && !arena->failed && register_is_same_fault(why, old) ? NULL : why;
+}
+
+/* Another registry's spelling has another digest, so this parses the schemas of all subjects, once. */
+static const struct registry_version *register_find_anywhere(struct register_input *input)
+{
+    MAP_EACH(i, &input->route->store->subjects)
+    {
+        const struct registry_subject *subject = input->route->store->subjects.entries[i].value;
+        for (int32_t k = 0; k < subject->version_count && !register_has_ended(input); k++) {
+            struct registry_version *version = subject->versions[k];
+            if (registry_version_is_in(version, input->schema.context) && register_has_schema(input, version) &&
+                register_owns_id(input, version))
+                return version;
+        }
+    }
+    return NULL;
+}
+
+/* A schema that the registry has already stays usable. *same: a version whose id it keeps, or NULL. */
+static bool register_check_strictly(struct register_input *input, const struct registry_version **same)
+{
+    *same = register_find_id(input);
+    if (register_has_ended(input) || *same != NULL || input->references_deleted)
+        return !register_has_ended(input) &&
+               register_is_valid(input, input->references_deleted ? "it references a deleted version" : NULL);
+    struct arena arena;
+    arena_init(&arena, input->arena.mem, ROUTE_ARENA_BYTES);
+    const char *why = register_find_new_fault(input, &arena);
+    const struct registry_version *known = why == NULL ? NULL : register_find_anywhere(input);
+    if (known != NULL && register_has_contract(input, known))
+        *same = known;
+    bool is_valid = !register_has_ended(input) && (known != NULL || register_is_valid(input, why));
+    route_free_arena(input->route, &arena);
+    return is_valid;
+}
+
+/* ---- look-up ---- */
+
 static bool register_look_up(struct register_input *input)
 {
     struct route *route = input->route;
@@ -323,7 +384,8 @@ static bool register_test(struct register_input *input)
 {
     struct route *route = input->route;
     struct names messages = {0};
-    if (!register_inherit(input) || !register_check_strictly(input))
+    const struct registry_version *same;
+    if (!register_inherit(input) || !register_check_strictly(input, &same))
         return false;
     if (slice_is_null(route->argument)) {
         if (!register_compare_by_level(input, &messages))
@@ -417,6 +479,11 @@ static bool register_import(struct register_input *input, struct registry_versio
     input->omits_metadata = input->omits_rule_set = false; /* it inherits nothing */
     if (guid.length > 0 && !registry_guid_parse(guid, &added->guid))
         return ROUTE_FAIL(route, REGISTRY_BAD_SCHEMA, "Invalid request: the guid is not a UUID.");
+    if (added->id > INT32_MAX - REGISTER_FREE_IDS && added->id > route->store->highest_id &&
+        !route_flag(route, "force"))
+        return ROUTE_FAIL(route, REGISTRY_NOT_PERMITTED,
+                          "The id %d would leave only %d ids for new schemas, so it needs force=true.", added->id,
+                          INT32_MAX - added->id);
     struct registry_version *same = registry_store_find_id(route->store, input->schema.context, added->id);
     if (!register_may_share(input, same) ||
         !register_may_share(input, route_find_guid_owner(route->store, &input->schema, added->guid)))
@@ -434,8 +501,11 @@ static bool register_import(struct register_input *input, struct registry_versio
     struct slice text = registry_string(input->schema.text, &route->arena);
     if (input->schema.type == SCHEMA_PROTOBUF && memchr(text.data, ' ', text.length) == NULL)
         text = input->texts[input->form];
-    return (added->number > 0 || register_next_number(route, &added->number)) && route_is_writer(route) &&
-           register_append(input, added, same, text);
+    if ((added->number <= 0 && !register_next_number(route, &added->number)) || !route_is_writer(route))
+        return false;
+    if (same == NULL && route_is_reserved(route, input->schema.context, added->id)) /* a copy of the topic checks it */
+        route_reserve_id(route, input->schema.context, added->id, input->digests[SCHEMA_NORMALIZED]);
+    return register_append(input, added, same, text);
 }
 
 static bool register_new_version(struct register_input *input, int32_t wanted_number)
@@ -447,8 +517,8 @@ static bool register_new_version(struct register_input *input, int32_t wanted_nu
         return false;
     if (wanted_number > 0 && wanted_number != added.number)
         return ROUTE_FAIL(route, REGISTRY_BAD_SCHEMA, "The next version is %d, not %d.", added.number, wanted_number);
-    const struct registry_version *same = register_find_id(input);
-    if (register_has_ended(input) || !register_check_strictly(input) || !register_compare_by_level(input, &messages))
+    const struct registry_version *same;
+    if (!register_check_strictly(input, &same) || !register_compare_by_level(input, &messages))
         return false;
     if (messages.count > 0)
         return ROUTE_FAIL(route, REGISTRY_INCOMPATIBLE,

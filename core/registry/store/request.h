@@ -105,6 +105,8 @@ void registry_request_run(struct registry_request *request, const struct registr
 bool registry_request_fail(struct registry_request *request, enum registry_error error, const char *format, ...)
     PRINTF_LIKE(3, 4);
 bool registry_request_deny(struct registry_request *request, enum registry_right right, struct slice subject);
+/* Writes the records that reserve the next ids, or half of those that are left. Returns the last one. */
+int32_t registry_skip_ids(const struct registry_store *store, int64_t count, struct json_writer *records);
 bool registry_records_next(struct slice *records, struct slice *key, struct slice *value);
 
 #endif

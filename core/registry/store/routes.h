@@ -73,6 +73,12 @@ bool route_digest_forms(struct route *route, const struct registry_schema *schem
 void route_free_arena(struct route *route, struct arena *arena); /* one in which schemas were parsed */
 bool route_check_produced(struct route *route);
 
+/* reserved.c */
+bool route_reserve_id_of(struct route *route, const struct registry_version *removed);
+void route_reserve_id(struct route *route, struct slice context, int32_t id, struct uuid digest);
+bool route_is_reserved(const struct route *route, struct slice context, int32_t id);
+bool route_check_reserved(struct route *route, const struct registry_record *record); /* its schema may have its id */
+
 /* reads.c */
 bool route_has_subject(struct route *route, bool with_deleted);
 bool route_names_latest(const struct route *route);

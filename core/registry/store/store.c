@@ -343,6 +343,16 @@ static void store_remove_deleted(struct registry_store *store, struct registry_s
     }
 }
 
+static bool store_reserve(struct registry_store *store, const struct registry_record *record)
+{
+    if (!ARRAY_GROW(&store->mem, store->reservations, store->reservation_count, store->reservation_capacity, 8))
+        return false;
+    struct registry_reservation *added = &store->reservations[store->reservation_count++];
+    *added = record->reserved;
+    added->context = registry_store_context(store, record->subject);
+    return true;
+}
+
 static bool store_apply_record(struct registry_store *store, const struct registry_record *record, int64_t offset,
                                const char **problem)
 {
@@ -350,7 +360,7 @@ static bool store_apply_record(struct registry_store *store, const struct regist
         struct registry_subject *context = store_find_context(store, registry_context_of(record->subject));
         if (context != NULL && registry_record_is_highest_id(record))
             context->saved_highest_id = record->id;
-        return true;
+        return record->reserved.last_id == 0 || store_reserve(store, record);
     }
     bool is_tombstone = slice_is_null(record->value), is_applied = true;
     struct registry_subject *subject =
@@ -429,6 +439,7 @@ void registry_store_fini(struct registry_store *store)
     MAP_EACH(i, &store->subjects)
     store_free_subject(store, store->subjects.entries[i].value);
     store_free_subject(store, &store->global);
+    mem_free(&store->mem, store->reservations, (size_t)store->reservation_capacity * sizeof *store->reservations);
     map_fini(&store->subjects);
     for (int i = 0; i < REGISTRY_INDEX_COUNT; i++)
         map_fini(&store->indexes[i]);

@@ -68,12 +68,21 @@ struct registry_subject {
     int32_t saved_highest_id; /* in the record that outlives permanent deletes */
 };
 
+/* Ids that no other schema may get. */
+struct registry_reservation {
+    const struct registry_subject *context;
+    int32_t first_id, last_id;
+    struct uuid digest; /* of the normalized schema that had the id; zero: unknown ones, in any context */
+};
+
 struct registry_store {
     struct mem mem; /* counts and limits what the store takes from its parent */
     struct map subjects, indexes[REGISTRY_INDEX_COUNT];
-    struct registry_subject global; /* the default context; the others are among the subjects */
-    int32_t highest_id;             /* of all contexts, so that a new id is in only one */
-    uint64_t removal_count;         /* of versions that were deleted, softly or permanently, or replaced */
+    struct registry_subject global;            /* the default context; the others are among the subjects */
+    int32_t highest_id;                        /* of all contexts, so that a new id is in only one */
+    uint64_t removal_count;                    /* of versions that were deleted, softly or permanently, or replaced */
+    struct registry_reservation *reservations; /* in the order of their records */
+    int32_t reservation_count, reservation_capacity;
     struct mem *_parent;
     uint64_t _seed;
 };

@@ -108,6 +108,7 @@ def highest_id_survives_compaction(cluster: Cluster) -> list[str]:
         '{"keytype":"CONFIG","subject":null,"magic":0}',
         '{"keytype":"MODE","subject":"a","magic":0}',
         '{"keytype":"DELETE_SUBJECT","subject":"b","magic":0}',
+        '{"keytype":"NOOP","subject":"__ringmain_reserved_ids_2_2","magic":0}',
         key_of("b"),
         '{"keytype":"NOOP","subject":"__ringmain_highest_id","magic":0}',
     ]
@@ -594,6 +595,47 @@ def topic_has_no_unclean_election(cluster: Cluster) -> list[str]:
     require_equal("the leader", cluster.leader(TOPIC), None)
     leader.start()
     return difference("the next id", registry.register("t", avro_record("b")), number + 1)
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings=FAILOVER | {"min.insync.replicas": "1"}, start=False)
+def lost_id_is_not_assigned_again_after_unclean_elections(cluster: Cluster) -> list[str]:
+    """Each replica acknowledges an id alone and loses it, the second one together with its own skip."""
+    _, leader, lagging = cluster.nodes
+    registries = dict(zip((node.id for node in cluster.nodes), start_registries(cluster), strict=True))
+    cluster.assign(TOPIC, [leader.id, lagging.id], *COMPACT)
+    numbers = [registries[leader.id].register("kept", avro_record("kept"))]
+    lagging.kill()
+    cluster.wait_for_isr(TOPIC, 1)
+    for name in ("first", "second"):
+        numbers.append(registries[leader.id].register(name, avro_record(name)))
+        leader.kill()
+        wait_until(lambda: cluster.alive() == [1], "both replicas are fenced")
+        lagging.start()
+        wait_until(lambda: len(cluster.alive()) == 2, "the other replica is back")
+        must(cluster, "cluster", "elect", "--unclean")
+        leader, lagging = lagging, leader
+        wait_until(lambda: "skipping their ids" in leader.log(), "the ids are skipped without a request")  # noqa: B023
+    wait_until(lambda: registries[leader.id].get("/subjects") == ["first", "kept"], "the first replica's log is served")
+    require(leader.stop(), "the broker does not stop")
+    leader.start()
+    numbers.append(registries[leader.id].register("third", avro_record("third")))
+    return difference("the ids", numbers, sorted(set(numbers)))
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rb", settings=FAILOVER, start=False)
+def only_replica_skips_ids_only_if_it_has_lost_its_log(cluster: Cluster) -> list[str]:
+    registry, node = start_registries(cluster)[1], cluster.nodes[1]
+    cluster.assign(TOPIC, [node.id], *COMPACT)
+    registry.register("a", avro_record("a"))
+    node.kill()
+    node.start()
+    require_equal("the id after a crash", registry.register("b", avro_record("b")), 2)
+    node.kill()
+    for file in (node.data / f"{TOPIC}-0").glob("0*"):
+        file.unlink()
+    node.start()
+    require(registry.register("c", avro_record("c")) > 10_000, "the lost ids are skipped")
+    return []
 
 
 @scenario(Tier.ALL, nodes="Rb,Abc", settings=SMALL, start=False)

@@ -1,8 +1,8 @@
-/* The log of _schemas: the saved batches at their offsets, a marker that aborts each open transaction, and a record
- * that raises the highest id. Uploaded records and clients may have ids that were assigned after the backup, and those
+/* The log of _schemas: the saved batches at their offsets, a marker that aborts each open transaction, and records
+ * that reserve the next ids. Uploaded records and clients may have ids that were assigned after the backup, and those
  * must not name other schemas. */
 #include "core/producers/producer_state.h"
-#include "core/registry/store/record.h"
+#include "core/registry/store/request.h"
 #include "io/base/array.h"
 #include "net/tools/cli/tier/restore.h"
 #include "net/tools/client/consume/fetched.h"
@@ -70,19 +70,14 @@ static void restore_stamp_schemas(uint8_t *log, size_t length, int32_t leader_ep
 }
 
 /* Returns the length of the batch; 0: out of memory. */
-static size_t restore_put_highest_id(struct restore *restore, uint8_t *to, int32_t id)
+static size_t restore_put_records(struct restore *restore, uint8_t *to, struct slice records)
 {
-    struct json_writer key;
     struct batch_builder builder;
-    char value[32];
-    snprintf(value, sizeof value, "{\"id\":%d}", id);
-    json_writer_init(&key, restore->cli.client.mem, RESTORE_LAST_BATCH_BYTES);
-    registry_key_write(&key, REGISTRY_KEY_NOOP, REGISTRY_HIGHEST_ID_SUBJECT, 0);
     batch_builder_init(&builder, to, RESTORE_LAST_BATCH_BYTES);
-    bool is_added = !key.failed && batch_builder_add(&builder, io_wall_ms(restore->cli.client.io),
-                                                     json_writer_text(&key), slice_from_string(value), SLICE_NULL, 0);
-    json_writer_fini(&key);
-    return is_added ? batch_builder_finish(&builder, NULL).length : 0;
+    for (struct slice key, value; registry_records_next(&records, &key, &value);)
+        if (!batch_builder_add(&builder, io_wall_ms(restore->cli.client.io), key, value, SLICE_NULL, 0))
+            return 0;
+    return batch_builder_finish(&builder, NULL).length;
 }
 
 /* Adds the abort markers and the highest id to the saved batches. */
@@ -94,17 +89,21 @@ static enum err restore_end_schemas(struct restore *restore, struct fetch_respon
     registry_store_init(&store, restore->cli.client.mem, SIZE_MAX, io_random(restore->cli.client.io));
     enum err err = restore_load_schemas(restore->cli.client.mem, data, &store);
     size_t count = store.indexes[REGISTRY_BY_ID].count;
-    int32_t highest_id =
-        store.highest_id + (int32_t)size_min(RESTORE_SCHEMA_ID_MARGIN, (size_t)(INT32_MAX - store.highest_id) / 2);
+    struct json_writer skip;
+    json_writer_init(&skip, restore->cli.client.mem, RESTORE_LAST_BATCH_BYTES);
+    int32_t highest_id = registry_skip_ids(&store, RESTORE_SCHEMA_ID_MARGIN, &skip);
+    struct slice records = slice_of(arena_copy(&restore->cli.arena, skip.data, skip.length), skip.length);
+    bool has_records = !skip.failed && records.data != NULL;
+    json_writer_fini(&skip);
     registry_store_fini(&store);
     uint8_t *log = arena_reserve(&restore->cli.arena, saved.length + producers->entries.count * MARKER_BATCH_BYTES +
                                                           RESTORE_LAST_BATCH_BYTES);
-    if (err != ERR_OK || log == NULL)
+    if (err != ERR_OK || log == NULL || !has_records)
         return err != ERR_OK ? err : ERR_NO_MEMORY;
     memcpy(log, saved.data, saved.length);
     size_t pos = saved.length + restore_put_abort_markers(restore, producers, log + saved.length, &end_offset,
                                                           leader_epoch, io_wall_ms(restore->cli.client.io));
-    size_t length = restore_put_highest_id(restore, log + pos, highest_id);
+    size_t length = restore_put_records(restore, log + pos, records);
     if (length == 0)
         return ERR_NO_MEMORY;
     batch_set_offset(log + pos, end_offset, leader_epoch);

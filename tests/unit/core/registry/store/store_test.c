@@ -18,7 +18,9 @@ static struct registry_store store;
 static char response[TEXT_BYTES];
 static const char *hidden_subject;
 static const char *const *produced;
-static int appended_count;
+static int appended_count, contradiction_count;
+static char journal[16][2][TEXT_BYTES]; /* the first records that requests have appended */
+static size_t journal_count;
 
 static struct slice quoted(const char *text, char *to)
 {
@@ -51,6 +53,18 @@ static bool may(const struct registry_request *request, enum registry_right righ
     return hidden_subject == NULL || !slice_equal_string(subject, hidden_subject);
 }
 
+static void append(struct slice records)
+{
+    appended_count = 0;
+    for (struct slice key, value; registry_records_next(&records, &key, &value); appended_count++) {
+        contradiction_count += apply_bytes(key, value) != NULL;
+        if (journal_count == COUNT_OF(journal))
+            continue;
+        snprintf(journal[journal_count][0], TEXT_BYTES, "%.*s", SLICE_ARG(key));
+        snprintf(journal[journal_count++][1], TEXT_BYTES, "%.*s", SLICE_ARG(value));
+    }
+}
+
 /* Returns the error code, or 200. */
 static int run(struct registry_request request)
 {
@@ -64,10 +78,7 @@ static int run(struct registry_request request)
         registry_request_run(&request, &store);
     assert_int_equal(request.outcome, REGISTRY_RESPOND);
     snprintf(response, sizeof response, "%.*s", SLICE_ARG(json_writer_text(&out)));
-    appended_count = 0;
-    for (struct slice rest = json_writer_text(&records), key, value; registry_records_next(&rest, &key, &value);
-         appended_count++)
-        assert_null(apply_bytes(key, value));
+    append(json_writer_text(&records));
     json_writer_fini(&out);
     json_writer_fini(&records);
     return request.status == 200 ? 200 : (int)strtol(response + strlen("{'error_code':"), NULL, 10);
@@ -111,6 +122,7 @@ static int open_store(void **state)
 {
     mem = mem == NULL ? test_mem() : mem;
     hidden_subject = NULL;
+    journal_count = 0;
     registry_store_init(&store, mem, 1 << 20, 1);
     return 0;
 }
@@ -119,6 +131,7 @@ static int close_store(void **state)
 {
     registry_store_fini(&store);
     assert_int_equal(mem->used, 0);
+    assert_int_equal(contradiction_count, 0);
     return 0;
 }
 
@@ -144,6 +157,9 @@ static void an_id_that_was_given_twice_keeps_its_first_schema(void **state)
     assert_non_null(apply(KEY("b", 1), VALUE(1, "B")));
     assert_int_equal(call("DELETE", "/subjects/a/versions/1", NULL), 200);
     expect("GET", "/schemas/ids/1", NULL, "`A`");
+    assert_int_equal(contradiction_count--,
+                     1); /* the record of b is repeated, so that it is the second after compaction */
+    assert_true(journal_count == 2 && strstr(journal[1][0], "\"b\"") != NULL);
     expect("POST", "/subjects/b/versions", BODY("B"), "'version':2,'id':2,");
 }
 
@@ -246,7 +262,9 @@ static void another_registry_may_use_an_id_once_in_each_context(void **state)
     assert_int_equal(produce(KEY(":.d:b", 1), VALUE(50, "B"), NULL, NULL), 200);
     assert_null(apply(KEY(":.d:b", 1), VALUE(50, "B")));
     assert_int_equal(produce(KEY(":.d:b", 1), NULL, KEY("a", 1), NULL), 200);
-    assert_int_equal(produce(KEY(":.d:c", 1), VALUE(2, "E"), NULL, NULL), REGISTRY_INCOMPATIBLE);
+    assert_null(apply(KEY(":.d:b", 1), NULL));
+    assert_int_equal(produce(KEY(":.d:c", 1), VALUE(50, "E"), NULL, NULL), REGISTRY_INCOMPATIBLE);
+    assert_int_equal(produce(KEY("c", 1), VALUE(50, "E"), NULL, NULL), 200);
     assert_int_equal(produce(KEY("b", 1), VALUE(2, "B"), KEY(":.c:b", 1), VALUE(2, "E")), 200);
     assert_int_equal(
         produce("{'keytype':'NOOP','subject':':.d:__ringmain_highest_id','magic':0}", "{'id':49}", NULL, NULL),
@@ -303,7 +321,7 @@ static void another_registrys_spelling_is_found_and_its_fields_are_kept(void **s
     assert_non_null(memmem(version->value, version->value_length, "\"future\":[1]", 12));
     assert_int_equal(call("GET", "/schemas/guids/01234567-89AB-cdef-0123-456789abcdef", NULL), 200);
     assert_int_equal(call("DELETE", "/subjects/a/versions/1?permanent=true", NULL), 200);
-    assert_int_equal(appended_count, 3); /* two spellings of the key, and the highest id */
+    assert_int_equal(appended_count, 4); /* the reservation, two spellings of the key, and the highest id */
 }
 
 static void a_derived_guid_never_changes(void **state)
@@ -455,6 +473,102 @@ static void a_batch_may_remove_a_referenced_version_only_with_its_referrers(void
     assert_int_equal(produce(KEY("a", 1), NULL, KEY("b", 1), NULL), 200);
 }
 
+/* Copies the last record of each key into an empty store, as a client would. */
+static void copy_compacted_journal(void **state)
+{
+    size_t count = journal_count;
+    assert_true(count < COUNT_OF(journal));
+    close_store(state);
+    open_store(state);
+    journal_count = COUNT_OF(journal);
+    for (size_t i = 0; i < count; i++) {
+        bool is_last = journal[i][1][0] != '\0';
+        for (size_t k = i + 1; k < count; k++)
+            is_last &= strcmp(journal[i][0], journal[k][0]) != 0;
+        if (!is_last)
+            continue;
+        assert_int_equal(produce(journal[i][0], journal[i][1], NULL, NULL), 200);
+        assert_null(apply(journal[i][0], journal[i][1]));
+    }
+}
+
+static void delete_permanently(const char *path)
+{
+    char target[TEXT_BYTES];
+    snprintf(target, sizeof target, "%s?permanent=true", path);
+    assert_int_equal(call("DELETE", path, NULL), 200);
+    assert_int_equal(call("DELETE", target, NULL), 200);
+}
+
+static void a_compacted_topic_can_be_copied_in_order(void **state)
+{
+    assert_int_equal(call("POST", "/subjects/draft/versions", BODY("A")), 200);
+    assert_int_equal(call("POST", "/subjects/test/versions", BODY("B")), 200);
+    delete_permanently("/subjects/test");
+    expect("POST", "/subjects/orders/versions", BODY("A"), "'id':1,");
+    delete_permanently("/subjects/draft");
+    copy_compacted_journal(state);
+    expect("GET", "/subjects/orders/versions/1", NULL, "'id':1,");
+    assert_int_equal(produce(KEY("c", 1), VALUE(2, "C"), NULL, NULL), REGISTRY_INCOMPATIBLE);
+}
+
+static void a_deleted_id_may_return_only_with_its_schema(void **state)
+{
+    assert_null(apply(KEY("a", 1), "{'id':1,'schema':'{`fields`: [], `name`: `A`, `type`: `record`}'}"));
+    apply(KEY("b", 1), VALUE(1, "A")); /* another spelling is logged */
+    assert_int_equal(produce(KEY("a", 1), NULL, KEY("b", 1), NULL), 200);
+    copy_compacted_journal(state);
+    assert_int_equal(produce(KEY("c", 1), VALUE(1, "B"), NULL, NULL), REGISTRY_INCOMPATIBLE);
+    assert_int_equal(produce(KEY("c", 1), VALUE(1, "A"), KEY(":.other:c", 1), VALUE(1, "B")), 200);
+    assert_int_equal(produce(journal[1][0], NULL, NULL, NULL), REGISTRY_INCOMPATIBLE);
+}
+
+static void a_skipped_id_needs_an_import_which_a_copy_keeps(void **state)
+{
+    struct json_writer records;
+    assert_int_equal(call("POST", "/subjects/a/versions", BODY("A")), 200);
+    json_writer_init(&records, mem, SIZE_MAX);
+    assert_int_equal(registry_skip_ids(&store, 100, &records), 101);
+    append(json_writer_text(&records));
+    json_writer_fini(&records);
+    assert_int_equal(produce(KEY("b", 1), VALUE(2, "B"), NULL, NULL), REGISTRY_INCOMPATIBLE);
+    assert_int_equal(produce(KEY(":.c:b", 1), VALUE(101, "B"), NULL, NULL), REGISTRY_INCOMPATIBLE);
+    assert_int_equal(call("PUT", "/mode/b", "{'mode':'IMPORT'}"), 200);
+    assert_int_equal(call("POST", "/subjects/b/versions", "{'id':2,'schema':'`int`'}"), 200);
+    assert_int_equal(call("DELETE", "/mode/b", NULL), 200);
+    copy_compacted_journal(state);
+    expect("GET", "/schemas/ids/2", NULL, "`int`");
+    expect("POST", "/subjects/c/versions", BODY("C"), "'id':102,");
+}
+
+static void an_import_leaves_ids_for_new_schemas(void **state)
+{
+    assert_int_equal(call("PUT", "/mode", "{'mode':'IMPORT'}"), 200);
+    assert_int_equal(call("POST", "/subjects/a/versions", "{'id':2147483647,'schema':'`int`'}"),
+                     REGISTRY_NOT_PERMITTED);
+    assert_int_equal(call("POST", "/subjects/a/versions?force=true", "{'id':2147483647,'schema':'`int`'}"), 200);
+}
+
+static void a_schema_that_another_registry_has_accepted_stays_usable(void **state)
+{
+#define USER(fields) "'schema':'{`type`:`record`,`name`:`U`,`fields`:[" fields "]}'"
+#define BAD(name)    "{`name`:`" name "`,`type`:`string`,`default`:null}"
+#define AGE          "{`name`:`age`,`type`:`int`,`default`:0}"
+#define PROTO(rest)                                                                                                    \
+    "'schemaType':'PROTOBUF','schema':'syntax = `proto3`; " rest " message M { int32 a = 1 [(x) = 1]; }'"
+    assert_int_equal(call("POST", "/subjects/a/versions", "{" USER(BAD("m")) "}"), REGISTRY_BAD_SCHEMA);
+    assert_null(apply(KEY("a", 1), "{'id':7," USER("{`default`: null, `name`: `m`, `type`: `string`}") "}"));
+    expect("POST", "/subjects/retry/versions", "{" USER(BAD("m")) "}", "'id':7,");
+    expect("POST", "/compatibility/subjects/a/versions", "{" USER(AGE "," BAD("m")) "}", "true");
+    expect("POST", "/subjects/a/versions", "{" USER(BAD("m") "," BAD("n")) "}",
+           "does not fit the type of the field `n`");
+    expect("POST", "/subjects/a/versions", "{" USER(AGE "," BAD("m")) "}", "'id':8,");
+    assert_int_equal(call("POST", "/subjects/p/versions", "{" PROTO("") "}"), REGISTRY_BAD_SCHEMA);
+    assert_null(apply(KEY("p", 1), "{'id':9," PROTO("") "}"));
+    expect("POST", "/subjects/q/versions", "{" PROTO("") "}", "'id':9,");
+    expect("POST", "/subjects/p/versions", "{" PROTO("\\nenum E { Z = 0; }\\n") "}", "'id':10,");
+}
+
 static void a_full_registry_has_applied_all_that_it_accepted_and_can_delete(void **state)
 {
     char path[64], body[128];
@@ -511,6 +625,11 @@ int main(void)
         STORE_TEST(a_batch_may_raise_the_highest_id_but_not_lower_it),
         STORE_TEST(the_highest_id_is_saved_before_an_old_registry_clears_a_subject),
         STORE_TEST(a_batch_may_remove_a_referenced_version_only_with_its_referrers),
+        STORE_TEST(a_compacted_topic_can_be_copied_in_order),
+        STORE_TEST(a_deleted_id_may_return_only_with_its_schema),
+        STORE_TEST(a_skipped_id_needs_an_import_which_a_copy_keeps),
+        STORE_TEST(an_import_leaves_ids_for_new_schemas),
+        STORE_TEST(a_schema_that_another_registry_has_accepted_stays_usable),
         STORE_TEST(a_full_registry_has_applied_all_that_it_accepted_and_can_delete),
         STORE_TEST(a_failed_allocation_is_a_retriable_error),
     };
