@@ -126,6 +126,14 @@ bool registry_guid_parse(struct slice text, struct uuid *guid)
 
 /* ---- reading ---- */
 
+/* Some clients send it as a string. */
+static bool record_read_version(struct json_span span, struct arena *arena, int32_t *version)
+{
+    struct json_fault fault;
+    struct slice text = span.kind == JSON_KIND_STRING ? registry_string(span, arena) : SLICE_NULL;
+    return (text.length == 0 || json_scan(text, &span, &fault)) && registry_number(span, -1, version);
+}
+
 bool registry_reference_read(const struct registry_schema *schema, struct json_span element, struct arena *arena,
                              struct registry_reference *reference)
 {
@@ -133,7 +141,7 @@ bool registry_reference_read(const struct registry_schema *schema, struct json_s
     reference->written_subject = registry_string(json_member_named(element, SLICE_LITERAL("subject")), arena);
     reference->subject = registry_qualify(schema->context, reference->written_subject, arena);
     return !slice_is_null(reference->name) && !slice_is_null(reference->subject) &&
-           registry_number(json_member_named(element, SLICE_LITERAL("version")), -1, &reference->version);
+           record_read_version(json_member_named(element, SLICE_LITERAL("version")), arena, &reference->version);
 }
 
 static bool record_read_part(struct json_span value, enum json_kind kind, struct json_span *part)

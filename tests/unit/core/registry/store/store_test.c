@@ -151,6 +151,15 @@ static void a_schema_keeps_its_id_until_its_last_version_is_gone(void **state)
     expect("POST", "/subjects/a/versions", BODY("A"), "'version':1,'id':2,");
 }
 
+static void the_version_of_a_reference_may_be_a_string(void **state)
+{
+#define USES_VERSION(text) "{'schema':'[`null`,`A`]','references':[{'name':'A','subject':'a','version':'" text "'}]}"
+    assert_int_equal(call("POST", "/subjects/a/versions", BODY("A")), 200);
+    expect("POST", "/subjects/b/versions", USES_VERSION("1"), "'id':2,");
+    expect("GET", "/schemas/ids/2", NULL, "'version':1}");
+    assert_int_equal(call("POST", "/subjects/b/versions", USES_VERSION("one")), REGISTRY_BAD_SCHEMA);
+}
+
 static void an_id_that_was_given_twice_keeps_its_first_schema(void **state)
 {
     assert_null(apply(KEY("a", 1), VALUE(1, "A")));
@@ -604,6 +613,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORE_TEST(a_schema_keeps_its_id_until_its_last_version_is_gone),
+        STORE_TEST(the_version_of_a_reference_may_be_a_string),
         STORE_TEST(an_id_that_was_given_twice_keeps_its_first_schema),
         STORE_TEST(an_unreadable_schema_uses_its_id),
         STORE_TEST(an_id_is_resolved_in_the_context_that_the_request_names),
