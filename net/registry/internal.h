@@ -83,7 +83,7 @@ struct registry_job {
     struct registry_task *task; /* NULL: it is not running */
     bool is_write;
     int64_t next_offset;
-    size_t response_bytes, record_bytes;
+    size_t response_bytes, record_bytes, used_bytes;
     struct fetched produced;
     enum err produced_err;
 };

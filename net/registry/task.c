@@ -50,6 +50,28 @@ static bool task_authorize(const struct registry_task *task, const struct regist
     return authorize_session_allows(shard, task->call->session, &action);
 }
 
+static bool task_is_audited(const struct registry_task *task)
+{
+    return task->service->control->shard->broker->audit != NULL;
+}
+
+/* A job cannot write to the audit log, so the rights that a run has used are recorded afterwards. */
+static void task_audit_used(const struct registry_task *task, struct slice used)
+{
+    struct io *io = task->service->io;
+    const struct request request = {.io = io,
+                                    .shard = task->service->control->shard,
+                                    .session = task->call->session,
+                                    .received_ns = task->deadline_ns};
+    uint8_t name[TASK_RESOURCE_BYTES];
+    enum registry_right right;
+    for (struct slice subject; registry_used_next(&used, &right, &subject);) {
+        struct acl_action action = task_action(right, subject, name);
+        action.is_filter = true;
+        authorizer_audit_grant(&request, &action, &action);
+    }
+}
+
 static bool task_any_acl_names_a_subject(const struct image *image)
 {
     struct acl_range acls = image_acls(image, NULL);
@@ -106,7 +128,7 @@ static void task_set_response(struct registry_task *task)
 {
     struct registry_call *call = task->call;
     struct metrics *metrics = &task->service->control->shard->metrics;
-    (void)task_authorize(task, &task->request.decided);
+    (void)task_authorize(task, &task->request.lacking);
     if (task->request.is_full)
         task_log_full(task);
     call->status = call->_out.failed ? 500 : task->request.status;
@@ -142,8 +164,15 @@ void registry_call_close(struct registry_call *call)
 
 static void task_run_inline(struct registry_task *task)
 {
+    struct json_writer used;
+    json_writer_init(&used, io_mem(task->service->io), task->call->_out.limit);
     task->image = task->service->control->shard->image;
+    task->request.used = task_is_audited(task) ? &used : NULL;
     registry_request_run(&task->request, task->service->base.store);
+    task->request.used = NULL;
+    if (!used.failed)
+        task_audit_used(task, json_writer_text(&used));
+    json_writer_fini(&used);
 }
 
 static void task_sync_done(struct registry_wait *wait)
@@ -268,10 +297,12 @@ static void task_work(struct io_job *base, struct fs *fs)
 {
     struct registry_job *job = CONTAINER_OF(base, struct registry_job, base);
     struct registry_task *task = job->task;
-    struct json_writer out, records, *buffer = &task->call->_out;
+    struct json_writer out, records, used, *buffer = &task->call->_out;
     json_writer_init(&out, io_job_mem(base), buffer->limit);
     json_writer_init(&records, io_job_mem(base), buffer->limit);
+    json_writer_init(&used, io_job_mem(base), buffer->limit);
     task->request.out = &out;
+    task->request.used = task_is_audited(task) ? &used : NULL;
     task->request.records = job->is_write ? &records : NULL;
     if (task->produce != NULL)
         task_check_batch(task, job);
@@ -279,13 +310,16 @@ static void task_work(struct io_job *base, struct fs *fs)
         registry_request_run(&task->request, &task->service->follower.store);
     job->response_bytes = out.length;
     job->record_bytes = records.length;
+    job->used_bytes = used.failed ? 0 : used.length;
     buffer->failed = out.failed;
-    if (out.length + records.length <= buffer->length) {
+    if (out.length + records.length + job->used_bytes <= buffer->length) {
         memcpy(buffer->data, json_writer_text(&out).data, out.length);
         memcpy(buffer->data + out.length, json_writer_text(&records).data, records.length);
+        memcpy(buffer->data + out.length + records.length, json_writer_text(&used).data, job->used_bytes);
     }
     task->request.out = buffer;
-    task->request.records = NULL;
+    task->request.records = task->request.used = NULL;
+    json_writer_fini(&used);
     json_writer_fini(&out);
     json_writer_fini(&records);
 }
@@ -296,7 +330,7 @@ static void task_work_done(struct io_job *base)
     struct registry_job *job = &service->job;
     struct registry_task *task = job->task;
     struct json_writer *buffer = &task->call->_out;
-    size_t bytes = job->response_bytes + job->record_bytes;
+    size_t bytes = job->response_bytes + job->record_bytes + job->used_bytes;
     job->task = NULL;
     image_release(io_mem(service->io), task->image);
     service_wake(service);
@@ -307,6 +341,7 @@ static void task_work_done(struct io_job *base)
         list_push_back(is_write ? &service->writer.tasks : &service->job_tasks, &task->link);
         return;
     }
+    task_audit_used(task, slice_of(buffer->data + bytes - job->used_bytes, job->used_bytes));
     buffer->length = job->response_bytes;
     if (job->is_write && task->request.status == 200)
         writer_commit(task, slice_of(buffer->data + job->response_bytes, job->record_bytes), job->next_offset);

@@ -232,13 +232,15 @@ void registry_request_run(struct registry_request *request, const struct registr
     }
     request->outcome = REGISTRY_RESPOND;
     request->status = 200;
-    request->decided.right = REGISTRY_OPEN;
+    request->lacking.right = REGISTRY_OPEN;
+    if (request->used != NULL)
+        json_writer_reset(request->used);
     json_writer_reset(request->out);
     arena_init(&route.arena, request->out->mem, ROUTE_ARENA_BYTES);
     bool has_succeeded = request->next_produced != NULL ? route_check_produced(&route) : request_run_route(&route);
     ASSERT(has_succeeded == (request->status == 200 && request->outcome == REGISTRY_RESPOND));
     if (route.lacks_memory || route.arena.failed || request->out->failed ||
-        (request->records != NULL && request->records->failed))
+        (request->records != NULL && request->records->failed) || (request->used != NULL && request->used->failed))
         registry_request_fail(
             request, REGISTRY_STORE_FAILED,
             "There is not enough memory for this request. A long list can be read with offset and limit.");
@@ -274,11 +276,43 @@ bool registry_request_deny(struct registry_request *request, enum registry_right
 
 bool route_authorize(struct route *route, enum registry_right right, struct slice subject)
 {
-    struct registry_access *decided = &route->request->decided;
-    decided->right = right;
-    decided->length = size_min(subject.length, sizeof decided->subject);
-    memcpy(decided->subject, subject.data, decided->length);
-    return route->request->may(route->request, right, subject) || registry_request_deny(route->request, right, subject);
+    struct registry_access *lacking = &route->request->lacking;
+    if (route->request->may(route->request, right, subject)) {
+        route_note_use(route, right, subject);
+        return true;
+    }
+    lacking->right = right;
+    lacking->length = size_min(subject.length, sizeof lacking->subject);
+    memcpy(lacking->subject, subject.data, lacking->length);
+    return registry_request_deny(route->request, right, subject);
+}
+
+/* In request->used, the subject's name follows this. */
+struct request_use {
+    uint32_t right, length;
+};
+
+void route_note_use(struct route *route, enum registry_right right, struct slice subject)
+{
+    struct json_writer *used = route->request->used;
+    const struct request_use use = {right, (uint32_t)subject.length};
+    if (used == NULL)
+        return;
+    json_write_bytes(used, slice_of(&use, sizeof use));
+    json_write_bytes(used, subject);
+}
+
+bool registry_used_next(struct slice *used, enum registry_right *right, struct slice *subject)
+{
+    struct request_use use;
+    if (used->length < sizeof use)
+        return false;
+    memcpy(&use, used->data, sizeof use);
+    ASSERT(use.length <= used->length - sizeof use);
+    *right = (enum registry_right)use.right;
+    *subject = slice_of(used->data + sizeof use, use.length);
+    *used = slice_of(subject->data + use.length, used->length - sizeof use - use.length);
+    return true;
 }
 
 struct slice route_next_parameter(struct route *route, struct slice *query, const char *name)

@@ -79,6 +79,7 @@ struct registry_request {
     bool (*may)(const struct registry_request *request, enum registry_right right, struct slice subject);
     struct json_writer *out;
     struct json_writer *records; /* for registry_records_next; NULL: the caller cannot append */
+    struct json_writer *used;    /* for registry_used_next; NULL: nothing is audited */
     /* Only for a client's batch instead of a route: returns its records one by one. */
     bool (*next_produced)(struct registry_request *request, struct slice *key, struct slice *value);
 
@@ -91,7 +92,7 @@ struct registry_request {
     enum registry_outcome outcome;
     int status;
     bool is_full;                   /* it was refused because the store has no room */
-    struct registry_access decided; /* a further right that allowed or denied it, for the audit log */
+    struct registry_access lacking; /* a further right that the user lacked */
 
     const struct registry_route *_route;
     struct slice _argument, _query;
@@ -107,6 +108,8 @@ bool registry_request_fail(struct registry_request *request, enum registry_error
 bool registry_request_deny(struct registry_request *request, enum registry_right right, struct slice subject);
 /* Writes the records that reserve the next ids, or half of those that are left. Returns the last one. */
 int32_t registry_skip_ids(const struct registry_store *store, int64_t count, struct json_writer *records);
+/* The further rights that a run has used: on each subject that it needed or showed. */
+bool registry_used_next(struct slice *used, enum registry_right *right, struct slice *subject);
 bool registry_records_next(struct slice *records, struct slice *key, struct slice *value);
 
 #endif

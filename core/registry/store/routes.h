@@ -45,6 +45,7 @@ bool route_parse_number(struct slice text, int32_t *number); /* from -1 on; ends
 bool route_path_has_subject(const struct route *route);
 bool route_read_body(struct route *route, struct json_index *body);
 bool route_authorize(struct route *route, enum registry_right right, struct slice subject);
+void route_note_use(struct route *route, enum registry_right right, struct slice subject); /* for the audit log */
 bool route_is_writer(struct route *route);
 bool route_has_space(struct route *route, size_t bytes);
 /* The caller writes the members of the value in between. */
