@@ -162,7 +162,8 @@ void registry_call_close(struct registry_call *call)
 
 /* ---- the start ---- */
 
-static void task_run_inline(struct registry_task *task)
+/* False: the request has turned out to need a job. */
+static bool task_run_inline(struct registry_task *task)
 {
     struct json_writer used;
     json_writer_init(&used, io_mem(task->service->io), task->call->_out.limit);
@@ -170,9 +171,10 @@ static void task_run_inline(struct registry_task *task)
     task->request.used = task_is_audited(task) ? &used : NULL;
     registry_request_run(&task->request, task->service->base.store);
     task->request.used = NULL;
-    if (!used.failed)
+    if (!used.failed && !task->request.needs_job)
         task_audit_used(task, json_writer_text(&used));
     json_writer_fini(&used);
+    return !task->request.needs_job;
 }
 
 static void task_sync_done(struct registry_wait *wait)
@@ -185,10 +187,9 @@ static void task_sync_done(struct registry_wait *wait)
                   wait->failure);
     } else if (task->produce != NULL) {
         list_push_back(&service->writer.tasks, &task->link);
-    } else if (task->request.needs_job) {
+    } else if (task->request.needs_job || !task_run_inline(task)) {
         list_push_back(&service->job_tasks, &task->link);
     } else {
-        task_run_inline(task);
         task_finish(task);
     }
 }
@@ -228,8 +229,7 @@ static bool task_must_wait(struct registry_task *task)
         return registry_request_deny(request, access->right, slice_of(access->subject, access->length));
     if (!request->is_immutable || request->needs_job || task->service->base.store == NULL)
         return true;
-    task_run_inline(task);
-    return request->status != 200;
+    return !task_run_inline(task) || request->status != 200;
 }
 
 bool task_start(struct service *service, struct registry_call *call, struct registry_produce *produce)

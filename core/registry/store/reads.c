@@ -40,6 +40,38 @@ static bool reads_authorize_references(struct route *route, const struct registr
     return true;
 }
 
+static bool reads_text_has(const struct registry_schema *schema, const char *part)
+{
+    return memmem(schema->text.text.data, schema->text.text.length, part, strlen(part)) != NULL;
+}
+
+/* Earlier releases and other registries have stored Protobuf texts that compilers refuse. */
+static bool reads_needs_repair(const struct registry_schema *schema)
+{
+    return schema->type == SCHEMA_PROTOBUF &&
+           (reads_text_has(schema, "map_entry = true") || reads_text_has(schema, "map_entry=true") ||
+            (reads_text_has(schema, "(confluent.") && !reads_text_has(schema, "meta.proto")));
+}
+
+/* *text becomes the canonical text, or stays null if the stored one cannot be parsed. */
+static bool reads_repair(struct route *route, const struct registry_schema *schema, struct slice *text)
+{
+    if (!route->request->needs_job) {
+        route->request->needs_job = true;
+        route->request->outcome = REGISTRY_RUN_AGAIN;
+        return false;
+    }
+    struct arena arena;
+    arena_init(&arena, route->arena.mem, ROUTE_ARENA_BYTES);
+    struct schema_names names = {.arena = &arena};
+    const void *parsed = route_parse(route, schema, &names);
+    struct slice printed = parsed == NULL ? SLICE_NULL : protobuf_format.print(&names, parsed, SCHEMA_CANONICAL);
+    const char *copy = names.why != NULL ? NULL : arena_string(&route->arena, printed.data, printed.length);
+    *text = copy == NULL ? SLICE_NULL : slice_of(copy, printed.length);
+    route_free_arena(route, &arena);
+    return true;
+}
+
 /* *text stays null if the stored text has the requested format. */
 static bool reads_format(struct route *route, const struct registry_schema *schema, struct slice *text)
 {
@@ -47,10 +79,13 @@ static bool reads_format(struct route *route, const struct registry_schema *sche
     *text = SLICE_NULL;
     bool resolves = schema->type == SCHEMA_AVRO && schema->references.kind != JSON_KIND_MISSING &&
                     slice_equal_string(format, "resolved");
-    if (!resolves && (schema->type != SCHEMA_PROTOBUF || !slice_equal_string(format, "serialized")))
+    bool converts = resolves || (schema->type == SCHEMA_PROTOBUF && slice_equal_string(format, "serialized"));
+    if (!converts && !reads_needs_repair(schema))
         return true;
     if (route->steps > ROUTE_STEPS_MAX)
         return ROUTE_FAIL(route, REGISTRY_TOO_LARGE, "These are too many schemas to convert. Use offset and limit.");
+    if (!converts)
+        return reads_repair(route, schema, text);
     if (resolves && !reads_authorize_references(route, schema))
         return false;
     struct schema_names names = {.arena = &route->arena};

@@ -71,7 +71,7 @@ struct registry_access {
 enum registry_outcome {
     REGISTRY_RESPOND,      /* after `records` have been committed, if there are any */
     REGISTRY_NEEDS_WRITER, /* it would append records, and `records` is NULL */
-    REGISTRY_RUN_AGAIN,    /* it has used its share of time, and has made progress */
+    REGISTRY_RUN_AGAIN,    /* it has made progress in its share of time, or has set needs_job */
 };
 
 struct registry_request {

@@ -77,3 +77,32 @@ def a_refused_protobuf_schema_gets_its_status_and_reason(cluster: Cluster) -> li
         response = registry.call("POST", "/subjects/orders/versions", schema_body(schema, "PROTOBUF"))
         problems += difference(response.text, (response.code, reason in response.text), (code, True))
     return problems
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SMALL, start=False)
+def a_stored_text_that_compilers_refuse_is_repaired_on_every_route(cluster: Cluster) -> list[str]:
+    registry = start_registries(cluster)[0]
+    registry.must("PUT", "/mode", {"mode": "IMPORT"})
+    entry = "message LabelsEntry { option map_entry = true; string key = 1; string value = 2; }"
+    examples = {
+        1: (f"message M {{ {entry} message Item {{}} repeated LabelsEntry labels = 1; }}", "map<string, string> labels = 1;"),
+        2: ('message M { int32 a = 1 [(confluent.field_meta).doc = "a"]; }', 'import "confluent/meta.proto";'),
+        3: ("message M { int32 map_entry = 1; } // Any other text stays as it is.", "// Any other"),
+    }
+    problems = []
+    for number, (body, expected) in examples.items():
+        stored, subject = f'syntax = "proto3"; {body}', f"/subjects/s{number}"
+        registry.register(f"s{number}", stored, "PROTOBUF", id=number)
+        version = registry.get(f"{subject}/versions/1")
+        texts = {
+            version["schema"],
+            registry.get(f"/schemas/ids/{number}")["schema"],
+            registry.get(f"/schemas/guids/{version['guid']}")["schema"],
+            registry.get("/schemas")[-1]["schema"],
+            registry.call("GET", f"/schemas/ids/{number}/schema").text,
+            registry.call("GET", f"{subject}/versions/latest/schema").text,
+            registry.must("POST", subject, schema_body(stored, "PROTOBUF"))["schema"],
+        }
+        problems += difference(f"the texts {texts}", [expected in text and "option map_entry" not in text for text in texts], [True])
+        problems += difference("the id of the returned text", registry.register(f"s{number}", version["schema"], "PROTOBUF"), number)
+    return problems
