@@ -228,6 +228,7 @@ bool route_get_by_metadata(struct route *route)
 /* ---- lists ---- */
 
 struct reads_list {
+    const struct registry_subject *last_shown;
     int32_t offset, limit;
     bool has_live, has_deleted;
 };
@@ -258,6 +259,18 @@ static bool reads_take(struct reads_list *list)
         return false;
     }
     return list->limit < 0 || (list->limit > 0 && list->limit-- > 0);
+}
+
+/* reads_take for an element that shows this subject. Its elements are adjacent, and are audited as one. */
+static bool reads_take_of(struct route *route, struct reads_list *list, enum registry_right right,
+                          const struct registry_subject *subject)
+{
+    if (!reads_take(list))
+        return false;
+    if (subject != list->last_shown)
+        route_note_use(route, right, subject->name);
+    list->last_shown = subject;
+    return true;
 }
 
 static bool reads_end_list(struct route *route)
@@ -331,7 +344,8 @@ bool route_list_subjects(struct route *route)
         return false;
     struct route_versions found = reads_find_subjects(route, REGISTRY_DESCRIBE);
     for (int i = 0; i < found.count; i++)
-        if (reads_includes(&list, registry_subject_find(found.items[i]->subject, -1) == NULL) && reads_take(&list))
+        if (reads_includes(&list, registry_subject_find(found.items[i]->subject, -1) == NULL) &&
+            reads_take_of(route, &list, REGISTRY_DESCRIBE, found.items[i]->subject))
             json_write_string(route->out, found.items[i]->subject->name);
     return reads_end_list(route);
 }
@@ -350,7 +364,7 @@ bool route_get_contexts(struct route *route)
         if (found.items[i]->schema.context.length == 0 || registry_version_is_in(found.items[i], last))
             continue;
         last = found.items[i]->schema.context;
-        if (reads_take(&list))
+        if (reads_take_of(route, &list, REGISTRY_DESCRIBE, found.items[i]->subject))
             json_write_string(route->out, registry_context_name(last));
     }
     return reads_end_list(route);
@@ -370,7 +384,8 @@ bool route_list_guid_ids(struct route *route)
             reads_add(route, &found, version);
     reads_sort(found, reads_compare_contexts);
     for (int i = 0; i < found.count; i++) {
-        if ((i > 0 && registry_version_is_in(found.items[i], found.items[i - 1]->schema.context)) || !reads_take(&list))
+        if ((i > 0 && registry_version_is_in(found.items[i], found.items[i - 1]->schema.context)) ||
+            !reads_take_of(route, &list, REGISTRY_READ, found.items[i]->subject))
             continue;
         json_write_open(route->out, '{');
         json_put_string(route->out, "context", registry_context_name(found.items[i]->schema.context));
@@ -393,7 +408,7 @@ bool route_list_schemas(struct route *route)
         for (int32_t k = 0; k < subject->version_count; k++) {
             const struct registry_version *version = subject->versions[k];
             if ((!is_latest_only || version == latest) && reads_includes(&list, version->is_deleted) &&
-                reads_take(&list) && !route_write_version(route, version))
+                reads_take_of(route, &list, REGISTRY_READ, subject) && !route_write_version(route, version))
                 return false;
         }
     }
@@ -421,7 +436,8 @@ bool route_list_id_subjects(struct route *route)
     if (!reads_begin_id_list(route, &list, &found))
         return false;
     for (int i = 0; i < found.count; i++)
-        if ((i == 0 || found.items[i]->subject != found.items[i - 1]->subject) && reads_take(&list))
+        if ((i == 0 || found.items[i]->subject != found.items[i - 1]->subject) &&
+            reads_take_of(route, &list, REGISTRY_DESCRIBE, found.items[i]->subject))
             json_write_string(route->out, found.items[i]->subject->name);
     return reads_end_list(route);
 }
@@ -433,7 +449,7 @@ bool route_list_id_versions(struct route *route)
     if (!reads_begin_id_list(route, &list, &found))
         return false;
     for (int i = 0; i < found.count; i++) {
-        if (!reads_take(&list))
+        if (!reads_take_of(route, &list, REGISTRY_DESCRIBE, found.items[i]->subject))
             continue;
         json_write_open(route->out, '{');
         json_put_string(route->out, "subject", found.items[i]->subject->name);

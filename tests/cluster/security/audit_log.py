@@ -9,6 +9,7 @@ from typing import Any
 from tests.harness.checks import must
 from tests.harness.monitoring import PATIENCE_S, SMALL, get, metrics, open_metrics_ports
 from tests.harness.nodes import Cluster, Node, wait_for
+from tests.harness.registry import avro_record, start_registries
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.secure import AUTHORIZER, jaas, secure
 
@@ -115,6 +116,29 @@ def audit_log_has_failed_logins_and_delegation_tokens(cluster: Cluster) -> list[
     expect(node, api="DescribeDelegationToken", resource_name=token["id"], result="allowed")
     text = (node.folder / "audit.log").read_text()
     return [f"the audit log contains {secret}" for secret in (token["hmac"], "typed-Password") if secret in text]
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SMALL, start=False)
+def audit_log_names_each_subject_that_is_shown_or_needed(cluster: Cluster) -> list[str]:
+    node = cluster.node(1)
+    node.settings["ringmain.audit.file"] = str(node.folder / "audit.log")
+    registry = start_registries(cluster)[0]
+    for name in ("A", "B", "C"):
+        registry.register(name, avro_record(name))
+    references = [{"name": name, "subject": name, "version": 1} for name in ("A", "B")]
+    registry.register("D", avro_record("D", a="A", b="B"), references=references)
+    registry.get("/schemas?offset=2")
+    registry.get("/subjects?limit=1")
+    must(cluster, "schema", "list")
+    assert node.stop(), node.log_tail()
+
+    def subjects(api: str, operation: str) -> set[str]:
+        names = (line["resource_name"] for line in lines(node) if (line.get("api"), line.get("operation")) == (api, operation))
+        return {name.removeprefix("_schemas:") for name in names if name and name.startswith("_schemas:")}
+
+    assert subjects("HTTP", "READ") == set("ABCD") and subjects("HTTP", "DESCRIBE") == {"A"}, lines(node)
+    assert subjects("DescribeCluster", "READ") | subjects("DescribeCluster", "DESCRIBE") == set("ABCD"), lines(node)
+    return []
 
 
 def wait_for_records(node: Node, status: int) -> None:
