@@ -101,6 +101,43 @@ static struct uuid reads_guid(struct route *route, const struct registry_version
     return route_flag(route, REGISTRY_OLD_FIELDS) ? UUID_ZERO : version->guid;
 }
 
+/* Clients request a reference under their own URL, so it must name its context if the URL has another one. */
+static void reads_put_schema(struct route *route, const struct registry_version *version, struct slice text)
+{
+    struct registry_schema schema = version->schema;
+    if (!registry_is_empty(schema.references) && !registry_version_is_in(version, registry_context_of(route->base))) {
+        struct slice context = schema.context.length > 0 ? schema.context : SLICE_LITERAL(":.:");
+        struct json_items items = json_items_of(schema.references);
+        struct registry_reference reference;
+        json_put_open(route->out, "references", '[');
+        for (struct json_span each;
+             json_next_element(&items, &each) && registry_reference_read(&schema, each, &route->arena, &reference);) {
+            struct slice subject = reference.written_subject;
+            json_write_open(route->out, '{');
+            json_put_string(route->out, "name", reference.name);
+            json_put_string(route->out, "subject",
+                            registry_is_qualified(subject) ? subject
+                                                           : registry_qualify(context, subject, &route->arena));
+            json_put_int(route->out, "version", reference.version);
+            json_write_close(route->out, '}');
+        }
+        json_write_close(route->out, ']');
+        schema.references = (struct json_span){0};
+    }
+    registry_schema_write(route->out, &schema, reads_guid(route, version), text);
+}
+
+/* Whether a fetch by id has given no subject, although another context has the id too. */
+static bool reads_has_guessed_context(struct route *route, const struct registry_version *version)
+{
+    if (route->request->_query.length > 0)
+        return false;
+    const struct registry_version *each = version;
+    while (each != NULL && registry_version_is_in(each, version->schema.context))
+        each = registry_version_next(version, each, REGISTRY_BY_ID);
+    return each != NULL;
+}
+
 bool route_write_version(struct route *route, const struct registry_version *version)
 {
     struct slice text;
@@ -110,7 +147,7 @@ bool route_write_version(struct route *route, const struct registry_version *ver
     json_put_string(route->out, "subject", version->subject->name);
     json_put_int(route->out, "version", version->number);
     json_put_int(route->out, "id", version->id);
-    registry_schema_write(route->out, &version->schema, reads_guid(route, version), text);
+    reads_put_schema(route, version, text);
     if (version->is_deleted && !route_flag(route, REGISTRY_OLD_FIELDS))
         json_put_bool(route->out, "deleted", true);
     json_write_close(route->out, '}');
@@ -124,9 +161,10 @@ static bool reads_write_schema(struct route *route, const struct registry_versio
         return false;
     struct slice context = version->schema.context; /* which the client needs for its references */
     json_write_open(route->out, '{');
-    if ((context.length > 0 || route->base.length > 0) && !route_flag(route, REGISTRY_OLD_FIELDS))
+    if ((context.length > 0 || route->base.length > 0 || reads_has_guessed_context(route, version)) &&
+        !route_flag(route, REGISTRY_OLD_FIELDS))
         json_put_string(route->out, "subject", context.length > 0 ? context : SLICE_LITERAL(":.:"));
-    registry_schema_write(route->out, &version->schema, reads_guid(route, version), text);
+    reads_put_schema(route, version, text);
     json_write_close(route->out, '}');
     return true;
 }

@@ -398,11 +398,16 @@ static enum registry_result registry_decode_frame(struct registry_client *regist
     struct registry_selector selector = {.id = frame_id(frame.schema), .has_id = frame_id(frame.schema) >= 0};
     if (!selector.has_id)
         selector.guid = slice_from_string(frame_name(frame.schema, name));
-    if (selector.has_id && registry->options.url == NULL) { /* a URL has its context in its path */
+    /* A URL may be any registry's, so it gets the topic only after a response that has named the default context. */
+    bool needs_topic = selector.has_id && registry->options.url == NULL;
+    enum registry_result result =
+        needs_topic ? REGISTRY_DONE : registry_client_find(registry, waiter, &selector, value);
+    if (needs_topic ||
+        (selector.has_id && result == REGISTRY_DONE && slice_equal_string(value->schema->context, ":.:"))) {
         selector.topic = topic;
         selector.part = part;
+        result = registry_client_find(registry, waiter, &selector, value);
     }
-    enum registry_result result = registry_client_find(registry, waiter, &selector, value);
     if (result == REGISTRY_UNUSABLE && value->schema->type == SCHEMA_JSON)
         result = REGISTRY_DONE; /* reading JSON needs no schema */
     if (result == REGISTRY_UNKNOWN_SCHEMA || result == REGISTRY_UNUSABLE) {

@@ -48,6 +48,8 @@ def a_record_is_never_decoded_with_the_schema_of_another_context(cluster: Cluste
     require_equal("a chosen context", consume("both", "--schema-context", ".staging"), [staged])
     require_equal("the default context", consume("both", "--schema-context", "."), [plain])
     require_equal("with a URL", consume("both", "--schema-context", "staging", "--schema-registry", registry.url), [staged])
+    require_equal("a URL without a context", consume("linked", "--schema-registry", registry.url), [staged])
+    fails(cluster, 1, "--schema-context", "consume", "both", "--decode", "--exit", "--schema-registry", registry.url)
     require("staged" in schema(cluster, "show", "--id", "1", "--schema-context", "staging")["schema"], "show uses the context")
 
     def shown(topic: str) -> dict[str, str]:

@@ -451,7 +451,7 @@ def removed_acl_ends_the_use_of_a_cached_schema(cluster: Cluster) -> list[str]:
 def source_registry(versions: list[dict[str, Any]], levels: dict[str, Any]) -> Iterator[str]:
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self) -> None:
-            path, _, query = self.path.partition("?")
+            path, _, query = self.path.removeprefix("/contexts/.staging").partition("?")
             routes: dict[str, Any] = {route: {"compatibilityLevel": level} if isinstance(level, str) else level for route, level in levels.items()}
             shown = [each for each in versions if query == "deleted=true" or not each["gone"]]
             routes["/subjects"] = sorted({each["subject"] for each in shown})
@@ -549,6 +549,9 @@ def import_lowers_no_level_and_frees_no_id(cluster: Cluster) -> list[str]:
             result = incomplete_import(cluster, url)
             require_equal("the result", (result["imported"], len(result["names"]), registry.get("/mode")["mode"]), (1, 1, "IMPORT"))
             require("ringmain schema mode --set READWRITE" in result["warnings"][0], "the way out is named")
+        del versions[2]
+        levels["/schemas/ids/7/versions"] = [{"subject": "grouped", "version": 1}]  # Apicurio lists only its default group
+        require_equal("an unlisted id", (incomplete_import(cluster, url)["names"], registry.get("/mode")["mode"]), (["the id 7"], "IMPORT"))
     return []
 
 
@@ -561,6 +564,8 @@ def import_carries_contexts_with_their_own_ids(cluster: Cluster) -> list[str]:
         version(":.staging:box", 1, 2, avro_record("Box", order="Order"), uses=1),
         version(":.test:gone", 1, 1, '"long"', gone=True),
     ]
+    with source_registry([version(":.staging:z/order", 1, 1, ORDER)], {"/config": "NONE"}) as url:
+        require_equal("the levels under a context's URL", schema(cluster, "import", "--from", f"{url}/contexts/.staging", "--dry-run")["levels"], 1)
     with source_registry(versions, {"/config": "FULL", "/config/:.test:": "FORWARD"}) as url:
         runs = [schema(cluster, "import", "--from", url, *options)["imported"] for options in (["--dry-run"], [], [])]
     require_equal("the runs", runs, [4, 4, 0])

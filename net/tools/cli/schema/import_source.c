@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-enum { IMPORT_DEPTH_MAX = 1000, IMPORT_PARSE_BYTES = 64 << 20 };
+enum { IMPORT_DEPTH_MAX = 1000, IMPORT_PARSE_BYTES = 64 << 20, IMPORT_PROBED_IDS = 50 };
 
 static int import_add_context(struct import *import, const char *subject)
 {
@@ -124,6 +124,51 @@ static bool import_read_subjects(struct import *import, const json_t *listed)
     return true;
 }
 
+/* 0: the context has no versions. */
+static long long import_highest_id(const struct import *import, int context)
+{
+    long long highest = 0;
+    for (int i = 0; i < import->version_count; i++) {
+        long long id = schema_member_number(import->versions[i].source, "id");
+        highest = import->versions[i].context == context && id > highest ? id : highest;
+    }
+    return highest;
+}
+
+static bool import_has_read_id(const struct import *import, long long id)
+{
+    for (int i = 0; i < import->version_count; i++)
+        if (schema_member_number(import->versions[i].source, "id") == id)
+            return true;
+    return false;
+}
+
+/* Apicurio lists only the subjects of its default group, although the ids of all groups resolve. No route lists ids,
+ * so this tries those around the highest one. */
+static void import_find_unlisted_ids(struct import *import)
+{
+    long long highest = import_highest_id(import, 0);
+    if (highest > INT32_MAX)
+        return;
+    for (long long id = highest > IMPORT_PROBED_IDS ? highest - IMPORT_PROBED_IDS : 1;
+         id <= highest + IMPORT_PROBED_IDS; id++) {
+        if (import_has_read_id(import, id))
+            continue;
+        const json_t *user = json_array_get(SCHEMA_GET(import->source, "/schemas/ids/%lld/versions", id), 0);
+        if (user == NULL)
+            continue;
+        import->contexts[0].lacks_id |= id > highest;
+        import_leave_out(import, "the id %lld: the source has it in the subject %s, but has not listed that version",
+                         id, import_printable(import, schema_member_text(user, "subject")));
+    }
+}
+
+/* Under such a URL, /config has the level of that context, which is not the global one. */
+static bool import_reads_other_context(const struct import *import)
+{
+    return strstr(import->source->registry.options.url, "/contexts/") != NULL && import_highest_id(import, 0) == 0;
+}
+
 static int import_compare_names(const void *left, const void *right)
 {
     const struct import_version *a = left, *b = right;
@@ -170,7 +215,8 @@ bool import_read(struct import *import)
     import->version_count = ARRAY_SORT_UNIQUE(import->versions, import->version_count, import_compare_names);
     for (int i = 0; i < import->version_count; i++)
         import_order(import, i, 0);
-    for (int i = 0; i < import->context_count; i++) {
+    import_find_unlisted_ids(import);
+    for (int i = import_reads_other_context(import) ? 1 : 0; i < import->context_count; i++) {
         const char *prefix = schema_session_escape(import->source, import->contexts[i].prefix);
         const struct import_level level = {
             .path = import->contexts[i].path,

@@ -313,6 +313,13 @@ static void a_reference_is_in_the_context_of_its_schema_unless_it_names_one(void
     expect("GET", "/contexts/c/schemas/ids/3/schema?format=resolved", NULL, "'name':'A'");
     expect("POST", "/subjects/f/versions", USES("C", ":.c:a"), "'id':4,");
     expect("GET", "/subjects/:.c:a/versions/1/referencedby", NULL, "[2]");
+    expect("GET", "/contexts/c/schemas/ids/2", NULL, "'references':[{'name':'n','subject':'a','version':1}]");
+    expect("GET", "/schemas/ids/2?subject=b", NULL, "'references':[{'name':'n','subject':':.c:a','version':1}]");
+    expect("GET", "/subjects/:.c:b/versions/1", NULL, "'subject':':.c:a'");
+    expect("GET", "/subjects/:.c:e/versions/1", NULL, "'subject':':.:a'");
+    expect("POST", "/subjects/h/versions", USES("A", "a"), "'id':5,");
+    expect("GET", "/contexts/c/subjects/:.:h/versions/1", NULL, "'subject':':.:a'");
+    assert_int_equal(call("DELETE", "/subjects/h", NULL), 200);
     expect("DELETE", "/subjects/a", NULL, "the id 3 in the context :.c: references it");
     assert_int_equal(call("DELETE", "/subjects/:.d:a", NULL), 200);
     hidden_subject = ":.c:a";
