@@ -73,12 +73,21 @@ def image_starts_no_new_cluster_beside_data(checks: Results, engine: Engine) -> 
     cases = [("unknown", {}, ["/kafka/logs"], "/kafka/logs has the data"),
              ("two", {}, ["/tmp/kafka-logs", "/bitnami/kafka/data"], "/bitnami/kafka/data or /tmp/kafka-logs"),
              ("named", kafka(log_dirs="/tmp/new"), ["/var/lib/kafka/data"], "but /var/lib/kafka/data has"),
-             ("log4j", kafka(log_dir="/opt/bitnami/kafka/logs"), ["/bitnami/kafka/data"], "but /bitnami/kafka/data")]
+             ("log4j", kafka(log_dir="/opt/bitnami/kafka/logs"), ["/bitnami/kafka/data"], "but /bitnami/kafka/data"),
+             ("sibling", kafka(log_dirs="/var/lib/kafka/data/log"), ["/var/lib/kafka/data/0"], "data/0 has")]
     for name, variables, paths, text in cases:
         node = engine.create(name, SINGLE | variables)
         for path in paths:
             node.mount(path, data)
         check_refused(checks, node, text)
+    script = engine.create("script", entrypoint=["kafka-server-start", "/tmp/file"])
+    script.write("/tmp/file", "process.roles=broker,controller\nlog.dirs=/tmp/new\n")
+    script.mount("/kafka", data)
+    check_refused(checks, script, "but /kafka has")
+    neighbor = engine.create("neighbor", kafka(node_id=2, log_dirs="/tmp/new"))
+    neighbor.mount("/shared/node-1", data)
+    check_starts(checks, neighbor)
+    neighbor.kill()
     shutil.chown(data, 1001)  # Bitnami's user
     for name, mode, text in (("read-only", 0o755, "belongs to user 1001"), ("private", 0o700, "Cannot read /bitnami")):
         data.chmod(mode)
@@ -137,6 +146,50 @@ def image_runs_or_refuses_mounted_scripts(checks: Results, engine: Engine) -> No
         node = engine.create(f"refused{number}", SINGLE)
         node.mount(path, script)
         check_refused(checks, node, f"cannot use {path}")
+    scripts = engine.work / "scripts"
+    shutil.copytree(engine.image.root / CONFLUENT.lstrip("/"), scripts)
+    (scripts / "configure").write_text("echo own script; exit 1\n")
+    node = engine.create("directory", SINGLE)
+    node.mount(CONFLUENT, scripts)
+    check_refused(checks, node, "own script")
+
+
+@scenario
+def image_drops_no_setting_that_is_added_to_a_file(checks: Results, engine: Engine) -> None:
+    file, denial = "/etc/kafka/kafka.properties", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+    server = f"kafka-server-start {file}"
+    cases = [({}, f"authorizer.class.name={denial}", f"{CONFLUENT}/launch", f"cannot use {file}"),
+             ({}, "broker.rack=a", server, "does not set process.roles"),
+             (kafka(authorizer_class_name=denial), "process.roles=broker,controller", server, "not set authorizer")]
+    for number, (variables, line, command, text) in enumerate(cases):
+        script = f"{CONFLUENT}/configure; echo {line} >>{file}; exec {command}"
+        check_refused(checks, engine.create(f"appends{number}", variables, ["sh", "-ec", script]), text)
+    node = engine.create("conflict", kafka(listeners="PLAINTEXT://:9092"))
+    node.write("/bitnami/kafka/config/server.properties", "listeners=SASL_PLAINTEXT://:9092\n")
+    check_refused(checks, node, "KAFKA_LISTENERS and /bitnami")
+
+
+@scenario
+def image_uses_or_refuses_what_bitnami_does_at_a_first_start(checks: Results, engine: Engine) -> None:
+    variables = {name: value for name, value in bitnami().items() if not name.endswith(("NODE_ID", "VOTERS"))}
+    voters = f"1@a:9093:{CLUSTER_ID},2@b:9093:{CLUSTER_ID}"
+    check_refused(checks, engine.create("dynamic", variables | kafka(initial_controllers=voters)), "does not use")
+    node = engine.create("kafka-5", variables | kafka(
+        node_id_command="echo ${HOSTNAME##*-}", controller_quorum_voters_command="echo 5@localhost:9093",
+        cluster_id_file="/tmp/id"))
+    node.write("/tmp/id", CLUSTER_ID)
+    with node:
+        check_command(checks, node, "cat /var/lib/kafka/data/meta.properties", "node.id=5")
+        check_command(checks, node, f"kafka-cluster cluster-id {SERVER}", CLUSTER_ID)
+        checks.check("all variables have an effect", not node.logged("no effect"), node.log())
+        node.stop()
+    new = engine.create("new", bitnami())
+    for container in (node, new):
+        container.mount("/docker-entrypoint-initdb.d/acls.sh", node.root / "tmp/id")
+    check_refused(checks, new, "cannot run the scripts")
+    node.write("/tmp/id", "another")
+    check_starts(checks, node)
+    node.kill()
 
 
 @scenario
@@ -246,10 +299,12 @@ def image_has_the_certificates_of_bitnami(checks: Results, engine: Engine) -> No
     both.write_text(key.read_text() + pem.read_text())
     run("chmod", "-R", "a+rX", certs)
     trust = ["security.protocol=SSL", "ssl.truststore.type=PEM", f"ssl.truststore.location={inside}/{pem.name}"]
-    for name, more in (("pem", kafka(tls_type="PEM")), ("jks", kafka(certificate_password="phrase"))):
-        node = engine.create(name, more | bitnami(listeners="SSL://:9092,CONTROLLER://:9093",
-                                                  inter_broker_listener_name="SSL",
-                                                  advertised_listeners="SSL://localhost:9092"))
+    keys = dict(listeners="SSL://:9092,CONTROLLER://:9093", inter_broker_listener_name="SSL",
+                advertised_listeners="SSL://localhost:9092")
+    for name, variables in (("pem", bitnami(**keys) | kafka(tls_type="PEM")),
+                            ("jks", bitnami(**keys) | kafka(certificate_password="phrase")),
+                            ("no-prefix", SINGLE | kafka(tls_type="PEM", **keys))):
+        node = engine.create(name, variables)
         node.mount(inside, certs)
         with node:
             checks.check(f"{name}: a client with a certificate is admitted", is_admitted(
