@@ -9,7 +9,10 @@
 
 #include "net/tools/cli/cli.h"
 
-#define CONFIRM_OPTION(is_confirmed) {"--yes", NULL, "Do not ask for confirmation.", .flag = (is_confirmed)}
+#define CONFIRM_OPTION(is_confirmed)                                                                                   \
+    {                                                                                                                  \
+        "--yes", NULL, "Do not ask for confirmation.", .flag = (is_confirmed)                                          \
+    }
 
 /* Asks if standard input and standard error are terminals and --json was not given, and otherwise returns true.
  * False: the answer was not yes, and "Nothing was changed." has been printed. */

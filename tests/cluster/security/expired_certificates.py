@@ -38,7 +38,7 @@ def shorten(own: Identity, issuer: Identity, end: float) -> None:
     (folder / "ca.cnf").write_text(AUTHORITY_CONFIG.format(folder))
     request = openssl("x509", "-x509toreq", "-in", own.certificate, "-key", own.key, "-copy_extensions", "copyall")
     (folder / "request").write_bytes(request)
-    signer = ("-selfsign",) if own == issuer else ("-cert", issuer.certificate)
+    signer: tuple[str | Path, ...] = ("-selfsign",) if own == issuer else ("-cert", issuer.certificate)
     words = ("-config", folder / "ca.cnf", "-in", folder / "request", "-keyfile", issuer.key, *signer)
     own.certificate.write_bytes(openssl("ca", "-batch", "-notext", *words, "-enddate", time.strftime("%y%m%d%H%M%SZ", time.gmtime(end))))
 
