@@ -455,6 +455,8 @@ def source_registry(versions: list[dict[str, Any]], levels: dict[str, Any]) -> I
             routes: dict[str, Any] = {route: {"compatibilityLevel": level} if isinstance(level, str) else level for route, level in levels.items()}
             shown = [each for each in versions if query == "deleted=true" or not each["gone"]]
             routes["/subjects"] = sorted({each["subject"] for each in shown})
+            if query == "deleted=true" and "/config/planned" in levels:  # Karapace lists a subject that has only a level
+                routes["/subjects"].append("planned")
             for each in shown:
                 routes.setdefault(f"/subjects/{each['subject']}/versions", []).append(each["version"])
                 if not each.get("disabled"):  # Apicurio lists such a version, but does not return it
@@ -541,8 +543,9 @@ def import_lowers_no_level_and_frees_no_id(cluster: Cluster) -> list[str]:
         left_out = ["compatibilityLevel=NONE of /config/a", "compatibilityLevel=BACKWARD of /config", "alias=x of /config"]
         require_equal("what is left out", incomplete_import(cluster, url)["names"], left_out)
         require_equal("the settings", (level("/config/a"), registry.get("/config")), ("FORWARD", {"compatibilityLevel": "FORWARD", "normalize": True}))
-        levels |= {"/config": "FULL", "/config/a": "FULL_TRANSITIVE"}
+        levels |= {"/config": "FULL", "/config/a": "FULL_TRANSITIVE", "/config/planned": "FULL_TRANSITIVE"}
         schema(cluster, "import", "--from", url)
+        require_equal("a subject without versions", (level("/config/planned"), registry.get("/mode")["mode"]), ("FULL_TRANSITIVE", "READWRITE"))
         require_equal("the higher levels", (level("/config"), level("/config/a")), ("FULL", "FULL_TRANSITIVE"))
         for number, bad in enumerate((version("c", 1, 9, "{"), version("c", 1, 9, '"long"') | {"disabled": True}), 3):
             versions[2:] = [bad, version(f"d{number}", 1, number, '"long"')]

@@ -52,14 +52,24 @@ static bool import_miss(struct import *import, int context, const char *what)
     return import_refused(import, import->source, what);
 }
 
+/* Karapace lists a subject without any version among the deleted ones. It may have a level. */
+static bool import_is_empty_subject(const struct import *import, const char *subject, const json_t *live_subjects)
+{
+    bool is_empty = registry_reply_is_missing(import->source->reply) && json_is_array(live_subjects);
+    for (size_t i = 0; is_empty && i < json_array_size(live_subjects); i++)
+        is_empty = !slice_equal_string(slice_from_string(json_string_value(json_array_get(live_subjects, i))), subject);
+    return is_empty;
+}
+
 /* The live versions are listed last, so that one that is registered meanwhile does not seem to be deleted. */
-static bool import_read_versions(struct import *import, const char *subject, int context)
+static bool import_read_versions(struct import *import, const char *subject, int context, const json_t *live_subjects)
 {
     struct schema_session *source = import->source;
     const char *name = schema_session_escape(source, subject), *printable = import_printable(import, subject);
     const json_t *all = SCHEMA_GET(source, "/subjects/%s/versions?deleted=true", name);
     const json_t *live = json_is_array(all) ? SCHEMA_GET(source, "/subjects/%s/versions", name) : NULL;
-    if (!json_is_array(all) || (!json_is_array(live) && !registry_reply_is_missing(source->reply)))
+    if (json_is_array(all) ? !json_is_array(live) && !registry_reply_is_missing(source->reply)
+                           : context > 0 || !import_is_empty_subject(import, subject, live_subjects))
         return import_miss(import, context, arena_printf(import->arena, "the subject %s", printable));
     for (size_t i = 0; i < json_array_size(all); i++) {
         struct import_version version = {
@@ -113,11 +123,12 @@ static bool import_read_subjects(struct import *import, const json_t *listed)
     import->subject_count = subjects.count = ARRAY_SORT_UNIQUE(subjects.items, subjects.count, import_compare_texts);
     if (json_array_size(listed) == 0)
         return cli_error("The source registry lists no subject. Check its URL and the rights of its user.");
+    const json_t *live_subjects = SCHEMA_GET(import->source, "/subjects");
     for (int i = 0; i < subjects.count; i++) {
         int context = import_add_context(import, subjects.items[i]);
         if (context < 0)
             return cli_out_of_memory();
-        if (!import_read_versions(import, subjects.items[i], context))
+        if (!import_read_versions(import, subjects.items[i], context, live_subjects))
             return false;
     }
     import_warn_of_modes(import, &subjects);
