@@ -342,8 +342,8 @@ static bool json_is_other_branch(struct json_walk *walk, const struct json_schem
     return false;
 }
 
-/* Whether the branch requires a property that the writer does not declare, or forbids one that it does. A value may
- * still match both, but a oneOf of such objects is the usual schema of a topic with several types of events. */
+/* Whether the branch requires a property that the writer neither declares nor requires, or forbids a declared one.
+ * A value may still match both, but such a oneOf is the usual schema of a topic with several types of events. */
 static bool json_is_other_object(const struct json_claim *claim, const struct json_schema *branch)
 {
     struct json_walk *walk = claim->walk;
@@ -355,7 +355,8 @@ static bool json_is_other_object(const struct json_claim *claim, const struct js
         return false;
     const struct schema_node *required = json_schema_get(branch, KEYWORD_REQUIRED);
     for (size_t i = 0; i < required->count && schema_step(walk->walk.names, 1); i++)
-        if (!json_schema_declares(walk, writer, required->items[i].text))
+        if (!json_schema_declares(walk, writer, required->items[i].text) &&
+            !schema_node_contains(walk->walk.names, json_schema_get(writer, KEYWORD_REQUIRED), &required->items[i]))
             return true;
     for (size_t i = 0; i < properties->count && walk->walk.names->why == NULL; i++)
         if (json_target(&walk->walk, json_property(walk, branch, properties->items[i].name))->types == JSON_TYPE_NONE)

@@ -402,6 +402,13 @@ static void a_branch_of_a_one_of_may_grow_if_a_required_constant_tells_it_apart(
     }
 }
 
+static void a_one_of_gains_no_branch_that_every_old_value_matches_too(void **state)
+{
+#define OLD_BRANCH "{'type':'object','properties':{'a':{}},'required':['a','undeclared']}"
+    assert_contains(compare("{'oneOf':[" OLD_BRANCH ",{'type':'object'}]}", "{'oneOf':[" OLD_BRANCH "]}"),
+                    "several branches may match");
+}
+
 static void the_format_of_a_number_may_grow(void **state)
 {
     assert_string_equal(compare("{'format':'int64'}", "{'format':'int32'}"), "");
@@ -462,6 +469,7 @@ int main(void)
         TEST(json_values_are_validated, use_json),
         TEST(a_json_change_that_cannot_be_judged_is_incompatible, use_json),
         TEST(a_branch_of_a_one_of_may_grow_if_a_required_constant_tells_it_apart, use_json),
+        TEST(a_one_of_gains_no_branch_that_every_old_value_matches_too, use_json),
         TEST(the_format_of_a_number_may_grow, use_json),
         TEST(a_reference_finds_an_id_of_jackson_and_the_id_changes_no_other_reference, use_json),
         TEST(a_logical_type_beside_a_wrapped_primitive_is_kept, use_avro),
