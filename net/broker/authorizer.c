@@ -174,8 +174,14 @@ void authorizer_audit_rule(const struct request *request, const struct acl_actio
 {
     struct acl_action recorded = *action;
     recorded.is_filter = true; /* it cannot be denied any more */
+    const struct audit_entry entry = {.request = request,
+                                      .config = request->shard->image->config,
+                                      .action = &recorded,
+                                      .is_allowed = is_allowed,
+                                      .rule = rule,
+                                      .needs_no_right = action->operation == ACL_DESCRIBE};
     if (request->shard->broker->audit != NULL)
-        authorizer_audit(request, &recorded, (struct authorizer_result){is_allowed, rule, NULL}, NULL);
+        audit_log_record(request->shard->broker->audit, &entry);
 }
 
 void authorizer_audit_open_read(struct shard *shard, const struct request_session *session, const char *what)

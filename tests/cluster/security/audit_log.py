@@ -114,6 +114,11 @@ def audit_log_has_failed_logins_and_delegation_tokens(cluster: Cluster) -> list[
         must(cluster, "token", verb, token["id"])
         expect(node, operation=operation, resource_type="DELEGATION_TOKEN", resource_name=token["id"], result="allowed")
     expect(node, api="DescribeDelegationToken", resource_name=token["id"], result="allowed")
+
+    alice = security.client("alice")  # she has no ACL
+    for verb in ["create"] * 32 + ["list"] * 32:
+        security.run(alice, "token", verb).check_returncode()
+    expect(node, event="omitted", kind="open_reads", user="alice")
     text = (node.folder / "audit.log").read_text()
     return [f"the audit log contains {secret}" for secret in (token["hmac"], "typed-Password") if secret in text]
 
