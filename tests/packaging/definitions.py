@@ -88,6 +88,12 @@ def image_starts_no_new_cluster_beside_data(checks: Results, engine: Engine) -> 
     neighbor.mount("/shared/node-1", data)
     check_starts(checks, neighbor)
     neighbor.kill()
+    (data / "orders-0").chmod(0o555)
+    foreign = engine.create("foreign", SINGLE)
+    foreign.mount("/var/lib/kafka/data", data)
+    foreign.launch()
+    checks.check("a partition that cannot be written is named", foreign.wait_for_log("path=/var/lib/kafka/data/orders-0"))
+    foreign.kill()
     shutil.chown(data, 1001)  # Bitnami's user
     for name, mode, text in (("read-only", 0o755, "belongs to user 1001"), ("private", 0o700, "Cannot read /bitnami")):
         data.chmod(mode)
