@@ -46,6 +46,11 @@ enum err log_dirs_mark_newest(struct fs *fs, const char *path, const char *over,
 {
     char file_path[FS_PATH_MAX], text[MARK_BYTES];
     enum err err = over == NULL ? ERR_NOT_FOUND : read_mark_text(fs, over, text);
+    if (over != NULL && err == ERR_NOT_FOUND) { /* a power cut must not bring back a mark that was just removed */
+        enum err sync_err = fs_sync_directory(fs, over);
+        if (sync_err != ERR_OK && sync_err != ERR_NOT_FOUND)
+            return sync_err == ERR_IO ? ERR_SEALED : sync_err; /* ERR_IO would blame the drive of `path` */
+    }
     int64_t other = err == ERR_OK ? parse_mark(text) : 0; /* the clock may have gone back */
     int length = snprintf(text, sizeof(text), "%lld%s\n", (long long)(wall_ms > other ? wall_ms : other + 1),
                           err == ERR_NOT_FOUND ? "" : keep_suffix);
