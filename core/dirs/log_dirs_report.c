@@ -331,6 +331,8 @@ static void writer_work(struct io_job *job, struct fs *fs)
             log_dirs_note_no_space(dirs, dir);
         if (!err_is_shortage(err)) /* the old file is still whole, and the next report writes it anew */
             log_dirs_fail(dirs, dir);
+        if (kind == CHECKPOINT_RECOVERY_POINT) /* beside newer checkpoints, a start would take its entries for lost */
+            break;
     }
     writer->has_begun = false;
 }
