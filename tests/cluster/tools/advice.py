@@ -119,7 +119,7 @@ def check(cluster: Cluster, advice: Advice) -> str:
     return "" if is_accepted else f"{advice.path}: `ringmain {advice.text}`: {done.stderr.splitlines()[:1]}"
 
 
-@scenario(Tier.CHECK, nodes="", needs=[Need.NAMESPACES])
+@scenario(Tier.CI, nodes="", needs=[Need.NAMESPACES])
 def recommended_commands_can_be_typed(cluster: Cluster) -> list[str]:
     problems = []
     for reader, patterns in SOURCES:
