@@ -21,7 +21,8 @@ void log_journal_join(struct log *log)
 static void log_journal_written(struct journal_source *source, int64_t end_offset, int64_t flushed_offset, enum err err)
 {
     struct log *log = CONTAINER_OF(source, struct log, journaled.source);
-    if (err == ERR_OK && end_offset > log->journaled.written_offset) /* ignores blocks from before a bypass */
+    /* This ignores blocks from before a bypass, and the marks of a log that has no records in the journal. */
+    if (err == ERR_OK && end_offset > log->journaled.written_offset && end_offset <= log->journaled.end_offset)
         log->journaled.written_offset = end_offset;
     log_journal_join(log);
     if (err == ERR_OK && flushed_offset > log->journaled.replay_offset)
