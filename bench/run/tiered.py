@@ -213,6 +213,8 @@ def large_catalog(rig: Rig, adder: Callable[[int], Add]) -> None:
     partitions, segments = (20, 100) if rig.is_smoke else (10_000, 100)
     rig.command("topic", "create", "idle", "--partitions", partitions, "--config", "remote.storage.enable=true", "--config", "retention.ms=-1")
     topic_id = urlsafe_b64decode(json.loads(rig.command("topic", "describe", "idle", "--json"))[0]["id"] + "==")
+    with rig.connect() as connection:  # an empty log would resume from the last listed segment, whose objects do not exist
+        wait_until(lambda: not any(frames.produce(connection, "idle", range(partitions), frames.random_batch(10))), "a produce", 1)
     rig.restart(rig.proxy.endpoint, {})
     wait_until(lambda: rig.metric("remote_log_segments") > 0, "loading the catalog", 0.2)
     listed, empty_rss, crc32c = rig.metric("remote_log_segments"), rss_bytes(rig.broker.pid), native_crc32c(rig.folder)
