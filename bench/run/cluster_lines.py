@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import itertools
 import json
 import subprocess
@@ -49,6 +50,7 @@ class Target:
         self.is_peer = name in ("kafka", "peer")
         self.cache = Cache()
         self.prefix: list[str] = []  # of the clients' commands
+        self.pids: list[int] = []  # of the brokers, if they run on this machine
 
     def cpu_seconds(self) -> float | None:
         """Of all brokers together."""
@@ -179,9 +181,11 @@ def run(targets: Sequence[Target], workloads: Sequence[Workload], scale: Scale, 
                     topics[target].fill(0 if scale.is_smoke else CACHE_FILLS * target.cache.size_bytes / workload.shape.replicas)
             for target in measured[turn:] + measured[:turn]:
                 if target in topics and not workload.needs_empty_topic:
-                    found = workload.measure(topics[target], workload.options, scale)
+                    once = functools.partial(workload.measure, topics[target], workload.options, scale)
                 else:
-                    found = measure_on_new_topic(target, workload, scale)
+                    once = functools.partial(measure_on_new_topic, target, workload, scale)
+                jvms = target.pids if target.is_peer and not scale.is_smoke else []
+                found = warm.repeat_while_compiling(f"{workload.key} on {target.name}", once, say, jvms)
                 say(f"  {workload.key}, {target.name}: " + ", ".join(f"{measure} {value:.5g}" for measure, value in found.items()))
                 for measure, value in found.items():
                     add(number, f"{workload.key}-{measure}", target.name, value)
@@ -217,7 +221,7 @@ def warm_up(peer: Target, workloads: Sequence[Workload], scale: Scale, say: Say,
     is_cluster = topics[0].shape.replicas > 1
     name, note = f"the {peer.name} {'cluster' if is_cluster else 'broker'}", ""
     if fixed_s is None:
-        warm.until_steady(name, one_pass, say, 120 if is_cluster else 60)
+        warm.until_steady(name, one_pass, say, 120 if is_cluster else 60, peer.pids)
     else:
         note = warm.for_seconds(name, one_pass, say, fixed_s)
     for topic in topics:

@@ -180,7 +180,7 @@ class Bench:
         """The lines of special.py use the peer's produce and fetch paths too, so these are always among the work."""
         lines = chosen + [line for line in map(lines_of.BY_KEY.get, ("produce-16k", "fetch-4k")) if line not in chosen]
         warm.until_steady(self.peer.name, lambda: [self.measure(self.peer, line, 1.0, 0.2)["groups"][0]["requests_per_cpu_s"]
-                                                   for line in lines], self.say, 60)
+                                                   for line in lines], self.say, 60, [self.peer.pid])
 
     def one_round(self, line, number):
         targets = ["limit", "ringmain"] + ([self.peer_name] if self.peer and not line.config else [])

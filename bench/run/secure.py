@@ -58,7 +58,8 @@ def run(bench: Any, found: Any, _: int) -> None:
         stack.callback(remove, folder)
         brokers = start(bench, stack, folder, settings)
         if len(brokers) > 1:
-            warm.until_steady("kafka with TLS", lambda: [measure(brokers[1], key) for key in WORK.values()], bench.say, 60)
+            warm.until_steady("kafka with TLS", lambda: [measure(brokers[1], key) for key in WORK.values()], bench.say, 60,
+                              [brokers[1].pid])
         for number in range(bench.options.rounds):
             for row, key in WORK.items():
                 for broker in brokers[:: -1 if number % 2 else 1]:

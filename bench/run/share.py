@@ -35,7 +35,7 @@ def prepare(bench: Any, server: Any) -> None:
     bench.run(server, "produce", ["--topic", TOPIC, "--partitions", 4, "--batch-bytes", BATCH_BYTES, "--record-bytes", 100,
                                   "--connections", 4, "--in-flight", 5, "--rate", int(bench.options.fill / BATCH_BYTES)], 2.0, 0)
     if server is bench.peer and not bench.options.smoke:
-        warm.until_steady(server.name, lambda: [measure(bench, server)], bench.say, 30)
+        warm.until_steady(server.name, lambda: [measure(bench, server)], bench.say, 30, [server.pid])
 
 
 def run(bench: Any, found: Any, number: int) -> None:

@@ -2,26 +2,61 @@
 
 from __future__ import annotations
 
+import contextlib
 import time
 from collections.abc import Callable, Sequence
+from pathlib import Path
 from statistics import geometric_mean
+from typing import TypeVar
+
+from servers import cpu_seconds
+
+Result = TypeVar("Result")
 
 GAIN = 1.1  # a pass that beats the best one before by less than this is no improvement
-PASSES_MAX = 30
+COMPILING_SHARE = 0.05  # of the JVM's CPU time; its speed stays level for minutes while much more than this goes to the compiler
+WARMING_MAX_S = 1800
 
 
-def until_steady(name: str, one_pass: Callable[[], Sequence[float]], say: Callable[[str], None], least_s: float) -> None:
-    """Repeats a pass, which returns one speed for each workload, until two in a row are no improvement."""
+def compiler_seconds(pid: int) -> float:
+    """The CPU time of HotSpot's compiler threads."""
+    seconds = 0.0
+    for thread in Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has ended
+            if "CompilerThre" in (thread / "comm").read_text():
+                seconds += cpu_seconds(f"{pid}/task/{thread.name}")
+    return seconds
+
+
+def with_compiler_share(work: Callable[[], Result], pids: Sequence[int]) -> tuple[Result, float]:
+    compiler_s, all_s = sum(map(compiler_seconds, pids)), sum(map(cpu_seconds, pids))
+    result = work()
+    return result, (sum(map(compiler_seconds, pids)) - compiler_s) / max(sum(map(cpu_seconds, pids)) - all_s, 0.01)
+
+
+def repeat_while_compiling(name: str, work: Callable[[], Result], say: Callable[[str], None], pids: Sequence[int]) -> Result:
+    """Other requests than those of the warm-up make a JVM discard compiled code and compile it again."""
+    began = time.monotonic()
+    while time.monotonic() - began < WARMING_MAX_S:
+        result, share = with_compiler_share(work, pids)
+        if share < COMPILING_SHARE:
+            return result
+        say(f"  {name} is repeated: it was compiling for {100 * share:.0f} % of its CPU time")
+    raise RuntimeError(f"{name} was still compiling after {WARMING_MAX_S} s")
+
+
+def until_steady(name: str, one_pass: Callable[[], Sequence[float]], say: Callable[[str], None], least_s: float,
+                 pids: Sequence[int] = ()) -> None:
+    """Repeats a pass, which returns one speed for each workload, until two in a row are no improvement and the JVMs hardly compile."""
     began, best, steady = time.monotonic(), 0.0, 0
-    for number in range(1, PASSES_MAX + 1):
-        speed = geometric_mean(one_pass())
-        say(f"warming {name}, pass {number}: {speed:.4g}")
-        steady = steady + 1 if speed < GAIN * best else 0
+    while steady < 2 or time.monotonic() - began < least_s:
+        if time.monotonic() - began > WARMING_MAX_S:
+            raise RuntimeError(f"{name} was still getting faster after {WARMING_MAX_S} s of warming")
+        speeds, share = with_compiler_share(one_pass, pids)
+        speed = geometric_mean(speeds)
+        say(f"warming {name}: {speed:.4g}" + (f", compiling for {100 * share:.0f} % of its CPU time" if pids else ""))
+        steady = steady + 1 if speed < GAIN * best and share < COMPILING_SHARE else 0
         best = max(best, speed)
-        if steady >= 2 and time.monotonic() - began >= least_s:
-            return
-    if steady < 2:
-        raise RuntimeError(f"{name} was still getting faster after {PASSES_MAX} passes of warming")
 
 
 def for_seconds(name: str, one_pass: Callable[[], Sequence[float]], say: Callable[[str], None], seconds: float) -> str:
