@@ -18,7 +18,9 @@ struct replicas_leader lead_position(const struct partition *partition)
 {
     const struct partition_context *context = partition->_context;
     int64_t lag_ms = interval_bound_ms(context->config->replica_lag_time_max_ms);
-    return (struct replicas_leader){.end_offset = log_end_offset(partition->log),
+    int64_t start = partition->_repair == NULL ? log_start_offset(partition->log) : repair_log_start(partition);
+    return (struct replicas_leader){.start_offset = start,
+                                    .end_offset = log_end_offset(partition->log),
                                     .counted_offset = partition_counted_end(partition),
                                     .now_ns = io_now_ns(context->io),
                                     .lag_ns = lag_ms * NS_PER_MS,
@@ -231,7 +233,8 @@ void lead_note_position(struct partition *partition, const struct partition_read
     replicas_fetched(partition->replicas, replica, read->fetch_offset, read->replica_start_offset, read->replica_epoch,
                      &leader);
     lead_advance(partition);
-    if (!replica->in_isr && !partition->replicas->is_changing && replicas_catches_up(partition->replicas, replica))
+    if (!replica->in_isr && !partition->replicas->is_changing &&
+        replicas_catches_up(partition->replicas, replica, &leader))
         partition->_context->listener->isr_change_due(partition);
 }
 

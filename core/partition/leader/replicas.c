@@ -210,8 +210,11 @@ bool replicas_lags(const struct replicas *replicas, const struct replica *replic
     return replica->in_isr && replica->id != replicas->own_id && !is_caught_up(replica, leader);
 }
 
-bool replicas_catches_up(const struct replicas *replicas, const struct replica *replica)
+bool replicas_catches_up(const struct replicas *replicas, const struct replica *replica,
+                         const struct replicas_leader *leader)
 {
+    if (leader->start_offset > 0 && replica->start_offset < leader->start_offset)
+        return false;
     return !replica->in_isr && replica->may_join && replica->end_offset >= replicas->high_watermark &&
            replica->end_offset >= replicas->epoch_start;
 }
@@ -227,7 +230,7 @@ bool replicas_open_change(struct replicas *replicas, const struct replicas_leade
         struct replica *replica = &replicas->items[i];
         replica->leaves =
             has_stalled ? replica->in_isr && replica->is_stalled : shrinks && replicas_lags(replicas, replica, leader);
-        replica->joins = !has_stalled && !shrinks && replicas_catches_up(replicas, replica);
+        replica->joins = !has_stalled && !shrinks && replicas_catches_up(replicas, replica, leader);
         replicas->is_changing |= replica->leaves || replica->joins;
     }
     return replicas->is_changing;

@@ -16,6 +16,8 @@
  *      that follows a fetch which has seen the check. When the maximal ISR has confirmed, none of them was leader then.
  *   7. A stalled follower (replica_stall.h) leaves the ISR at once. Until it has joined again, the high watermark waits
  *      for it only while it is almost caught up.
+ *   8. A follower joins only after it has reported the leader's log start offset. Otherwise it would serve deleted
+ *      records if it were elected before its next fetch response.
  *
  * Invariants: the leader is a member of both ISRs; at most one change is pending. Core: (pure) nothing but the struct
  * is touched; time and offsets are arguments. Memory: one block from the caller's mem, replicas_bytes() long. Errors:
@@ -72,6 +74,7 @@ struct replicas {
 
 /* The leader's own state at the time of a call. */
 struct replicas_leader {
+    int64_t start_offset;   /* as followers are told it */
     int64_t end_offset;     /* of the log */
     int64_t counted_offset; /* the limit of the high watermark: at durability `flushed`, the durable offset */
     int64_t now_ns, lag_ns; /* lag: replica.lag.time.max.ms */
@@ -115,10 +118,11 @@ int32_t replicas_maximal_count(const struct replicas *replicas);
 /* Enough to begin an append with acks=all (else NOT_ENOUGH_REPLICAS), and to confirm it (else .._AFTER_APPEND). */
 bool replicas_may_append(const struct replicas *replicas, int32_t min_in_sync);
 bool replicas_may_confirm(const struct replicas *replicas, int32_t min_in_sync);
-/* Whether the replica must leave the ISR by rule 3, and whether it may join by rule 4. */
+/* Whether the replica must leave the ISR by rule 3, and whether it may join by rules 4 and 8. */
 bool replicas_lags(const struct replicas *replicas, const struct replica *replica,
                    const struct replicas_leader *leader);
-bool replicas_catches_up(const struct replicas *replicas, const struct replica *replica);
+bool replicas_catches_up(const struct replicas *replicas, const struct replica *replica,
+                         const struct replicas_leader *leader);
 /* Opens a change if none is pending and one is due, and marks who leaves or joins. Stalled followers always leave.
  * Otherwise `shrinks` chooses between rule 3 and rule 4. True: a change was opened. */
 bool replicas_open_change(struct replicas *replicas, const struct replicas_leader *leader, bool shrinks) MUST_CHECK;

@@ -29,15 +29,21 @@ static void pass(int ms)
         sim_broker_turn(&handler.host);
 }
 
-static fetched *fetch_as(int64_t epoch, int64_t offset)
+static fetched *fetch_with_start(int64_t epoch, int64_t start_offset, int64_t offset)
 {
     struct fetch_request request;
     static struct fetch_response response;
     handler_fetch_request(&topic, 0, offset, 0, &request);
     request.replica_state.replica_id = FOLLOWER;
     request.replica_state.replica_epoch = epoch;
+    request.topics.items[0].partitions.items[0].log_start_offset = start_offset;
     handler_ask(API_FETCH, &request, &response);
     return &response.responses.items[0].partitions.items[0];
+}
+
+static fetched *fetch_as(int64_t epoch, int64_t offset)
+{
+    return fetch_with_start(epoch, 0, offset);
 }
 
 static void make_registration(bool is_fenced)
@@ -142,6 +148,21 @@ static void who_has_caught_up_joins_and_who_lags_leaves(void **state)
     pass(3 * LAG_MS);
     assert_int_equal(in_sync(), 1);
     assert_int_equal(handler_fetch(&topic, 0, 1, 0)->high_watermark, 2);
+}
+
+/* As the leader, it would serve the deleted record again. */
+static void a_follower_joins_only_after_it_has_learned_the_log_start(void **state)
+{
+    struct delete_records_request_delete_records_partition partition = {.offset = 1};
+    struct delete_records_request_delete_records_topic of = {.name = topic.name, .partitions = {&partition, 1}};
+    struct delete_records_response response;
+    handler_ask(API_DELETE_RECORDS, &(struct delete_records_request){.topics = {&of, 1}}, &response);
+    assert_int_equal(fetch_with_start(follower_epoch, 0, 1)->log_start_offset, 1);
+    pass(50);
+    assert_int_equal(in_sync(), 1);
+    fetch_with_start(follower_epoch, 1, 1);
+    pass(50);
+    assert_int_equal(in_sync(), 2);
 }
 
 /* It was started again, and the leader has not heard of it: its log may have lost what it had. */
@@ -308,6 +329,7 @@ int main(void)
         TEST(who_has_caught_up_joins_and_who_lags_leaves),
         TEST(on_the_brokers_listener_its_id_makes_a_follower),
         cmocka_unit_test_setup_teardown(on_a_listener_of_clients_it_takes_the_brokers_epoch_too, open_apart, close_all),
+        TEST(a_follower_joins_only_after_it_has_learned_the_log_start),
         TEST(one_of_an_earlier_life_does_not_join),
         TEST(an_offline_replica_joins_only_when_it_has_a_directory_again),
         TEST(one_that_is_started_anew_meanwhile_joins_with_its_next_life),
