@@ -12,6 +12,7 @@ from tests.harness.scenario import Need, Tier, scenario
 FAILING = "the connection to a node is failing"
 RESTORED = "the connection to a node is restored"
 REPAIR_MAX_SECONDS = 2.0
+NOTICE_MAX_SECONDS = 9
 
 
 def set_filter(node: Node, hook: str = "input", rule: str = "") -> None:
@@ -57,6 +58,26 @@ def interrupted_link_is_logged_and_restored_at_once(cluster: Cluster) -> list[st
         time.sleep(2)
         problems += interrupt_fetcher(follower, leader, hook, rule, seconds)
     return problems
+
+
+@scenario(Tier.ALL, needs=[Need.NFTABLES], nodes="Rc,Rb,Rb", namespaces=True, timed=True)
+def second_outage_is_noticed_as_early_as_the_first(cluster: Cluster) -> list[str]:
+    """The first one ends with a retransmitted SYN-ACK, so the kernel takes seconds of the outage for a round trip."""
+    leader, follower = cluster.brokers
+    cluster.assign("orders", [leader.id, follower.id])
+    cluster.wait_for_isr("orders", 2)
+    time.sleep(2)
+    set_filter(follower, "input", f"ip saddr {leader.host} drop")
+    assert wait_for(lambda: bool(link_lines(follower, 0, FAILING, leader)), 15, 0.05)
+    time.sleep(1.7)
+    set_filter(follower, "output", f"ip daddr {leader.host} tcp flags syn drop")
+    assert wait_for(lambda: bool(link_lines(follower, 0, RESTORED, leader)), 15, 0.05)
+    since, began = len(follower.log()), time.monotonic()
+    set_filter(follower, "output", f"ip daddr {leader.host} drop")
+    is_noticed = wait_for(lambda: bool(link_lines(follower, since, FAILING, leader)), NOTICE_MAX_SECONDS, 0.05)
+    print(f"    waited {time.monotonic() - began:.1f} s", flush=True)
+    set_filter(follower)
+    return [] if is_noticed else [f"the second outage was not noticed within {NOTICE_MAX_SECONDS} s"]
 
 
 def change_controller(cluster: Cluster, kills: bool) -> None:
