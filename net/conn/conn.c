@@ -1,4 +1,5 @@
 #include "net/conn/conn.h"
+#include "core/wire/produce_codec.h"
 
 #include "core/config/listener_keys.h"
 #include "io/base/hash.h"
@@ -369,7 +370,7 @@ static bool conn_is_full(const struct conn *conn)
 bool conn_must_pause(const struct conn *conn)
 {
     return !list_empty(&conn->starved) || conn_is_full(conn) || conn->server->_stopping || conn_is_muted(conn) ||
-           (UNLIKELY(conn->awaits_login) && conn->request_count > 0);
+           conn->is_draining || (UNLIKELY(conn->awaits_login) && conn->request_count > 0);
 }
 
 /* Chooses how to go on reading when nothing is being received. */
@@ -406,12 +407,27 @@ void conn_read_on(struct conn *conn)
     stream_receive_start(&conn->stream, &conn->receiver);
 }
 
+/* With acks=0 a producer counts records as delivered once it has sent them, and may close at once. Kafka reads a
+ * request only when it can handle it, and so finds the end of the connection after the last one. */
+static bool conn_must_drain(const struct conn *conn)
+{
+    LIST_EACH_ENTRY (const struct request, request, &conn->requests, _link)
+        if (request->_state == REQUEST_WAITING && request->header.api_key == API_PRODUCE &&
+            produce_codec_has_acks_0(request->header.version, request->body))
+            return true;
+    return conn->stash_size > 0;
+}
+
 /* The peer has finished, or the connection is broken. */
 static void conn_end(struct conn *conn, enum err err)
 {
     if (err == ERR_TLS && !conn->closing)
         conn_complain(conn, CONN_BROKEN_TLS, "TLS failed: %s", stream_failure(&conn->stream));
-    conn_close(conn);
+    conn->is_draining = !conn->closing && conn_must_drain(conn);
+    if (conn->is_draining)
+        conn_stop_reading(conn);
+    else
+        conn_close(conn);
 }
 
 static void on_bytes(struct io_receiver *receiver, const uint8_t *data, size_t length, enum err err)

@@ -107,6 +107,7 @@ struct conn {
     uint8_t bulk_left;                 /* frames until small mode is tried again; 0: large ones are not expected */
     uint8_t block_scale, block_misses; /* a power of two; grows while receives fill their blocks */
     bool closing;
+    bool is_draining;  /* the client has closed; the connection follows when its requests are complete */
     bool awaits_login; /* SASL: frames are read one at a time, in the large modes, and never beyond their end */
     bool in_run; /* conn_run_requests is at work: what handlers conclude meanwhile waits for its end */
     /* The frame that is being received is block->data[frame_begin ..]; it has come up to block_filled. */

@@ -255,7 +255,7 @@ void conn_send_answers(struct conn *conn)
         conn->send.done = on_sent;
         stream_send(&conn->stream, &conn->send);
     }
-    if (conn->server->_stopping) {
+    if (conn->server->_stopping || (conn->is_draining && conn->stash_size == 0)) {
         if (conn->request_count == 0)
             conn_close(conn);
     } else if (conn->reading == CONN_PAUSED && !conn_must_pause(conn)) {

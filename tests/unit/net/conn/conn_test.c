@@ -359,6 +359,38 @@ static void a_connection_that_breaks_tells_its_handlers_and_gives_everything_bac
     close_server();
 }
 
+/* Sends a Metadata request and three Produce requests that wait for it, and closes. Returns how many were handled. */
+static int produce_and_hang_up(int16_t acks, size_t body_bytes)
+{
+    open_server(1, NULL, 0);
+    struct client *client = connect_client(0);
+    size_t total = make_frame(bytes, API_METADATA, 0, 10);
+    for (int i = 1; i <= 3; i++) {
+        uint8_t *body = bytes + total + 14;
+        total += make_frame(bytes + total, API_PRODUCE, i, body_bytes);
+        put_i16(body, -1); /* no transactional id */
+        put_i16(body + 2, acks);
+    }
+    send_bytes(client, bytes, total);
+    hang_up(client);
+    int count = 0;
+    for (; taken_count > 0; count++) {
+        assert_int_equal(taken[0]->header.correlation_id, count);
+        answer(0);
+        run_ms(20);
+    }
+    assert_int_equal(server.conn_count, 0);
+    close_server();
+    return count;
+}
+
+static void records_with_acks_0_are_handled_although_their_client_has_closed(void **state)
+{
+    assert_int_equal(produce_and_hang_up(0, 10), 4);
+    assert_int_equal(produce_and_hang_up(0, 50000), 4);
+    assert_int_equal(produce_and_hang_up(1, 10), 1);
+}
+
 static void an_answer_that_there_is_no_memory_to_send_ends_its_connection(void **state)
 {
     enum { RANGES = 40 }; /* more than one list of pieces has */
@@ -502,6 +534,7 @@ int main(void)
         cmocka_unit_test(a_request_that_waits_holds_its_own_bytes_only),
         cmocka_unit_test(idle_connections_are_closed_and_waiting_ones_are_not),
         cmocka_unit_test(a_connection_that_breaks_tells_its_handlers_and_gives_everything_back),
+        cmocka_unit_test(records_with_acks_0_are_handled_although_their_client_has_closed),
         cmocka_unit_test(an_answer_that_there_is_no_memory_to_send_ends_its_connection),
         cmocka_unit_test(a_stop_finishes_what_is_in_flight),
         cmocka_unit_test(a_client_that_does_not_read_delays_a_stop_by_a_second),
