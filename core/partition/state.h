@@ -92,6 +92,7 @@ struct partition_cleaner {      /* core/shard/log_cleaner.c */
     int64_t offset;             /* compacted up to here */
     bool has_logged_old_format; /* that compaction skips such messages */
     bool is_uncleanable;        /* compaction met unreadable data; it is retried after the next start */
+    int32_t failure_count;      /* of the compactions since the last one that succeeded */
 };
 
 #endif

@@ -58,6 +58,13 @@ static double dirtiness(struct partition *partition, int64_t now_ms, struct log_
     return dirt->is_overdue || ratio > partition->config->min_cleanable_dirty_ratio ? ratio : -1;
 }
 
+/* A partition whose compaction fails stays the dirtiest, so each failure lets more of the others go first. */
+static double cleaner_priority(const struct partition *partition, double ratio)
+{
+    double attempts = (double)partition->_cleaner.failure_count + 1;
+    return ratio < 0 ? ratio : ratio / (attempts * attempts * attempts);
+}
+
 static struct partition *find_dirtiest(struct shard_data *data, int64_t now_ms, struct log_dirt *best_dirt)
 {
     struct partition *best = NULL;
@@ -70,7 +77,7 @@ static struct partition *find_dirtiest(struct shard_data *data, int64_t now_ms, 
         struct log_dirt dirt = {0};
         if (PARTITION_OF(link)->_dir < 0 || (excluded_dirs & log_dirs_bit(PARTITION_OF(link)->_dir)) != 0)
             continue;
-        double ratio = dirtiness(PARTITION_OF(link), now_ms, &dirt);
+        double ratio = cleaner_priority(PARTITION_OF(link), dirtiness(PARTITION_OF(link), now_ms, &dirt));
         data->cleaner.awaits_flush |= dirt.is_being_flushed;
         if (ratio <= best_ratio)
             continue;
@@ -167,6 +174,18 @@ static void tell_left_alone(struct partition *partition, const struct log_clean 
          "topic=%s partition=%d messages=%lld", partition->topic, partition->index, (long long)clean->old_messages);
 }
 
+/* Warns at the second failure in a row, then at the fourth, the eighth and so on. */
+static void cleaner_note_failure(struct partition *partition, enum err err)
+{
+    if (err == ERR_CLOSED || partition->_cleaner.failure_count == INT32_MAX)
+        return;
+    int32_t count = ++partition->_cleaner.failure_count;
+    if (count > 1 && (count & (count - 1)) == 0)
+        DIAG(partition->_context->io, DIAG_WARN, "the compaction of a partition keeps failing and will be retried",
+             "topic=%s partition=%d failures=%d reason=\"%s\"", partition->topic, partition->index, (int)count,
+             err_text(err));
+}
+
 static void cleaner_end_turn(struct shard_data *data)
 {
     data->cleaner.current = NULL;
@@ -185,7 +204,10 @@ static void cleaned(struct log_clean *clean)
         cleaner_end_turn(data);
     if (has_succeeded) {
         partition->_cleaner.offset = clean->end_offset;
+        partition->_cleaner.failure_count = 0;
         metrics_add(data->context.metrics, METRIC_COMPACTIONS, 1);
+    } else {
+        cleaner_note_failure(partition, clean->err);
     }
     tell_left_alone(partition, clean);
     partition->_cleaner.is_uncleanable |= clean->err == ERR_CORRUPT || clean->err == ERR_LIMIT;
@@ -256,7 +278,9 @@ static bool clean_next(struct shard_data *data)
     };
     bool ready = collect_producers(compaction, partition, data->mem);
     compaction->clean.producers = compaction->producers;
-    if (!ready || log_clean(partition->log, &compaction->clean) != ERR_OK) {
+    enum err err = ready ? log_clean(partition->log, &compaction->clean) : ERR_NO_MEMORY;
+    if (err != ERR_OK) {
+        cleaner_note_failure(partition, err);
         compaction_free(compaction, data->mem);
         return false; /* memory is short, or a file cannot be read: tried again later */
     }

@@ -2,6 +2,8 @@
 #include "core/shard/internal.h"
 #include "tests/unit/core/partition/replicated.h"
 
+#include <sys/stat.h>
+
 static void compacted(void)
 {
     topic.config.cleanup_policy = CONFIG_CLEANUP_COMPACT;
@@ -17,7 +19,7 @@ static void compacted(void)
     shard_data_configure(data, &broker);
 }
 
-static void send_key(int key, int value)
+static void send_key_to(struct partition *partition, int key, int value)
 {
     static struct sent sent;
     struct batch_builder builder;
@@ -29,9 +31,14 @@ static void send_key(int key, int value)
     sent.append = (struct partition_append){.done = sent_done, .records = sent.bytes, .acks = -1};
     sent.append.length = batch_builder_finish(&builder, NULL).length;
     partition_prepare(&sent.append, sent.bytes, sent.append.length);
-    partition_append(first(), &sent.append);
+    partition_append(partition, &sent.append);
     await(&sent);
     assert_int_equal(sent.append.error, KAFKA_ERROR_NONE);
+}
+
+static void send_key(int key, int value)
+{
+    send_key_to(first(), key, value);
 }
 
 static void fill(int count)
@@ -208,6 +215,27 @@ static void a_damaged_log_is_tried_once(void **state)
     assert_int_equal(partition_log_end(first()), 201);
 }
 
+static void a_partition_whose_compaction_fails_lets_the_others_go_first_and_is_retried(void **state)
+{
+    struct partition *second = shard_data_find(data, topic.id, 1);
+    char path[400];
+    compacted();
+    snprintf(path, sizeof(path), "%s/orders-0/00000000000000000000.log.cleaned", directory);
+    assert_int_equal(mkdir(path, 0700), 0);
+    fill(60);
+    for (int i = 0; i < 60; i++)
+        send_key_to(second, 10, i);
+    int64_t until_ns = io_now_ns(io) + 60000000000;
+    while ((second->_cleaner.offset == 0 || first()->_cleaner.failure_count == 0) && io_now_ns(io) < until_ns)
+        machine_turn(machine, true);
+    assert_true(second->_cleaner.offset > 0);
+    assert_int_equal(first()->_cleaner.offset, 0);
+    assert_int_equal(rmdir(path), 0);
+    while (first()->_cleaner.offset == 0)
+        machine_turn(machine, true);
+    assert_int_equal(first()->_cleaner.failure_count, 0);
+}
+
 /* During the replay the producer state lacks open transactions, so the last stable offset is too high. */
 static void no_compaction_begins_during_a_truncation(void **state)
 {
@@ -260,6 +288,7 @@ int main(void)
         ON_DISK(no_compaction_begins_during_a_truncation),
         ON_DISK(a_truncation_stops_a_compaction_and_waits_for_its_end),
         ON_DISK(a_damaged_log_is_tried_once),
+        ON_DISK(a_partition_whose_compaction_fails_lets_the_others_go_first_and_is_retried),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
