@@ -8,7 +8,8 @@ enum err clean_map_init(struct clean_map *map, struct mem *mem, int64_t keys, in
                         const uint64_t seeds[2])
 {
     ASSERT(load > 0 && keys >= 0);
-    int64_t slots = bytes_most / (int64_t)sizeof(struct clean_slot);
+    /* A smaller map only needs more passes, and requests need memory while it is held. */
+    int64_t slots = MIN(bytes_most, (int64_t)(mem_available(mem) / 2)) / (int64_t)sizeof(struct clean_slot);
     if ((double)keys / load + 1 < (double)slots)
         slots = (int64_t)((double)keys / load) + 1;
     if (slots < SLOTS_MIN)
@@ -35,8 +36,9 @@ void clean_map_fini(struct clean_map *map)
 /* The slot that has the key, or the empty one where it would be. */
 static struct clean_slot *find(const struct clean_map *map, struct slice key, uint64_t hash[2])
 {
-    hash[0] = hash_bytes(key.data, key.length, map->seeds[0]);
-    hash[1] = hash_bytes(key.data, key.length, map->seeds[1]);
+    /* Equal hashes delete a record. With one seed for all lengths, some pairs of keys collide whatever it is. */
+    for (int i = 0; i < 2; i++)
+        hash[i] = hash_bytes(key.data, key.length, hash_u64(key.length, map->seeds[i]));
     uint64_t at = (uint64_t)(((unsigned __int128)hash[0] * map->slot_count) >> 64);
     for (;;) {
         struct clean_slot *slot = &map->slots[at];

@@ -349,7 +349,8 @@ static void begin_copy(struct log_clean *clean)
     clean->end_offset = clean->_map_full ? clean->_latest_offset + 1 : clean->below_offset;
     clean->_latest_offset = clean->end_offset - 1;
     if (clean->end_offset <= clean->first_dirty_offset && clean->_map_full) {
-        fail(clean, ERR_LIMIT);
+        bool is_reduced = (int64_t)((clean->_map.slot_count + 1) * sizeof(struct clean_slot)) <= clean->map_bytes;
+        fail(clean, is_reduced ? ERR_NO_MEMORY : ERR_LIMIT);
         return;
     }
     clean_txns_rewind(&clean->_txns);

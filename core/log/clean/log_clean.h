@@ -18,7 +18,8 @@
  * Core:    the log's shard. Work is done by jobs of `step_bytes` each, so that the slow lane is never held for long;
  * the caller may make each of them wait. Memory: the map from the shard's mem, for the run; buffers from the job's.
  * Errors:  in done(): ERR_CLOSED when it was told to stop, ERR_CORRUPT, ERR_LIMIT when not even one batch's keys fit
- *          the map, ERR_NO_MEMORY, ERR_NO_SPACE, the device's. The log is whole after each of them.
+ *          the map or a segment would reach 2 GiB, ERR_NO_MEMORY, ERR_NO_SPACE, the device's. The log is whole after
+ *          each of them.
  */
 #ifndef RINGMAIN_CORE_LOG_CLEAN_LOG_CLEAN_H
 #define RINGMAIN_CORE_LOG_CLEAN_LOG_CLEAN_H

@@ -274,6 +274,9 @@ static enum err add_batch(struct log_clean *clean, struct additions *more, struc
     struct batch_header header;
     enum err err = batch_read_stored(kept.data, kept.length, &header);
     ASSERT(err == ERR_OK && header.size == kept.length);
+    /* Batches can grow by a delete horizon or by the default compression level, and positions have 31 bits. */
+    if (clean->_output.size + (int64_t)(more->bytes.length + kept.length) > INT32_MAX)
+        return ERR_LIMIT;
     err = note(clean, more, &header, kept.length);
     if (err == ERR_OK)
         err = compress_buffer_reserve(&more->bytes, kept.length);

@@ -4,6 +4,7 @@
 #include "core/log/clean/clean_txns.h"
 #include "core/log/clean/log_clean.h"
 #include "core/wire/marker.h"
+#include "io/base/hash.h"
 #include "tests/unit/core/log/fixture.h"
 
 static struct mem *mem_of_test(void)
@@ -37,6 +38,33 @@ static void a_full_map_takes_no_new_key_and_still_moves_those_it_has(void **stat
         assert_int_equal(clean_map_get(&map, key_of(i)), i + 5000);
     }
     clean_map_fini(&map);
+}
+
+/* The first word of the longer key makes up for what its length adds to the state of hash_bytes. */
+static void keys_that_collide_in_hash_bytes_under_every_seed_are_told_apart(void **state)
+{
+    static const uint64_t seeds[2] = {1, 2};
+    uint8_t one[8] = {0}, other[9] = {0};
+    put_u64(other, hash_u64(sizeof(one), 0) ^ hash_u64(sizeof(other), 0));
+    assert_true(hash_bytes(one, sizeof(one), 77) == hash_bytes(other, sizeof(other), 77));
+    struct clean_map map;
+    assert_int_equal(clean_map_init(&map, mem_of_test(), 10, 1, 0.5, seeds), ERR_OK);
+    assert_true(clean_map_put(&map, slice_of(other, sizeof(other)), 5));
+    assert_int_equal(clean_map_get(&map, slice_of(one, sizeof(one))), -1);
+    clean_map_fini(&map);
+}
+
+static void the_map_leaves_half_of_the_free_memory(void **state)
+{
+    static const uint64_t seeds[2] = {1, 2};
+    struct mem *mem = mem_of_test();
+    size_t limit = mem->limit;
+    struct clean_map map;
+    mem->limit = mem->used + 1000000;
+    assert_int_equal(clean_map_init(&map, mem, 1000000, 990000, 0.9, seeds), ERR_OK);
+    assert_in_range(mem_available(mem), 500000, 500100);
+    clean_map_fini(&map);
+    mem->limit = limit;
 }
 
 /* ---- transactions ------------------------------------------------------------------------------------------------ */
@@ -207,6 +235,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_full_map_takes_no_new_key_and_still_moves_those_it_has),
+        cmocka_unit_test(keys_that_collide_in_hash_bytes_under_every_seed_are_told_apart),
+        cmocka_unit_test(the_map_leaves_half_of_the_free_memory),
         cmocka_unit_test(a_marker_is_needed_as_long_as_a_batch_of_its_transaction_is_there),
         cmocka_unit_test(lines_of_markers_that_stay_are_chained_in_the_order_of_the_markers),
         cmocka_unit_test(what_was_over_before_the_first_batch_does_not_make_a_later_transaction_aborted),

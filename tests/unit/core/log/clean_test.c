@@ -96,6 +96,27 @@ static void a_map_that_is_too_small_cleans_as_far_as_it_reaches(void **state)
     close_log(log);
 }
 
+static int64_t pretend_output_is_large(struct log_clean *running, int64_t bytes)
+{
+    if (running->_output.is_open)
+        running->_output.size = INT32_MAX - BATCH_HEADER_BYTES;
+    return 0;
+}
+
+static void a_segment_that_would_reach_2_gib_ends_the_compaction_and_leaves_the_log_whole(void **state)
+{
+    begin();
+    struct log *log = open_log(true, 0, NULL);
+    for (int i = 0; i < 100; i++)
+        add(log, (struct batch_plan){.records = 2, .producer = -1, .key = i, .value = 1});
+    save(log);
+    clean_start(log, 0, NOW_MS);
+    clean.pause_ns = pretend_output_is_large;
+    assert_int_equal(clean_end(), ERR_LIMIT);
+    log_is_as_the_model(log, 0, true);
+    close_log(log);
+}
+
 static void the_window_of_a_producer_stays_as_headers_for_its_sequences(void **state)
 {
     begin();
@@ -312,6 +333,7 @@ int main(void)
         ON_DISK(the_segments_after_an_empty_one_keep_their_records),
         ON_DISK(tombstones_go_when_their_horizon_is_over_and_not_before),
         ON_DISK(a_map_that_is_too_small_cleans_as_far_as_it_reaches),
+        ON_DISK(a_segment_that_would_reach_2_gib_ends_the_compaction_and_leaves_the_log_whole),
         ON_DISK(the_window_of_a_producer_stays_as_headers_for_its_sequences),
         ON_DISK(aborted_records_go_at_once_and_markers_when_nothing_needs_them),
         ON_DISK(nested_transactions_are_told_apart_and_so_are_their_lines_in_the_index),
