@@ -17,6 +17,7 @@ struct node_tls_listener {
     enum config_security security;
     struct tls_context *contexts[2]; /* by enum tls_role; NULL: the node does not have that side */
     bool must_trust_itself;          /* other brokers present certificates like ours and check ours */
+    bool trusts_itself;              /* the stores in use would; only known where the node connects to others */
     bool is_optional;                /* the node starts even if its settings do not work; it is the last listener */
     bool is_closed;
     uint64_t admission_hash; /* of the dynamic settings in use, but for the key store */
@@ -48,7 +49,8 @@ struct node_tls_candidate {
     struct tls_settings settings; /* only during the checks */
     struct tls_context *contexts[2];
     uint64_t admission_hash;
-    bool has_predecessor, may_fall_back;
+    bool has_predecessor, may_fall_back, trusts_itself;
+    bool keeps_trust; /* like its predecessor, it must trust itself */
     enum node_tls_outcome outcome;
     char why[WHY_SIZE]; /* the settings as they are do not work */
 };
@@ -270,6 +272,23 @@ static enum err node_tls_check_successor(const struct node_tls_listener *listene
     return node_tls_check_trust(listener->contexts[TLS_SERVER], candidate->contexts[TLS_CLIENT], candidate, problem);
 }
 
+/* A node that only connects to the listener tries its settings as those of the other side. The nodes of a controller
+ * listener need not have the same authority, so only stores that have accepted each other must continue to. */
+static enum err node_tls_check_own_trust(const struct node_tls_listener *listener, struct node_tls_candidate *candidate,
+                                         struct fs *fs, struct mem *mem)
+{
+    struct tls_context *server = candidate->contexts[TLS_SERVER], *opened = NULL;
+    enum err err = ERR_OK;
+    if (server == NULL)
+        err = tls_context_open(TLS_SERVER, &candidate->settings, fs, mem, &opened, candidate->why);
+    if (err == ERR_OK)
+        err = node_tls_check_trust(server != NULL ? server : opened, candidate->contexts[TLS_CLIENT], candidate,
+                                   "nodes with this key store and trust store cannot connect to each other");
+    tls_context_close(opened);
+    candidate->trusts_itself = err == ERR_OK;
+    return listener->must_trust_itself || (candidate->has_predecessor && candidate->keeps_trust) ? err : ERR_OK;
+}
+
 /* As in Kafka, a node starts with an expired certificate on a listener that only clients use. */
 static enum err node_tls_examine(const struct node_tls_renewal *renewal, const struct node_tls_listener *listener,
                                  struct node_tls_candidate *candidate, struct fs *fs, struct mem *mem)
@@ -288,9 +307,8 @@ static enum err node_tls_examine(const struct node_tls_renewal *renewal, const s
         return ERR_OK;
     if (candidate->has_predecessor || renewal->trial != NULL || listener->contexts[TLS_CLIENT] != NULL)
         err = tls_context_check_dates(next, candidate->why);
-    if (err == ERR_OK && listener->must_trust_itself)
-        err = node_tls_check_trust(candidate->contexts[TLS_SERVER], candidate->contexts[TLS_CLIENT], candidate,
-                                   "brokers with this key store and trust store cannot connect to each other");
+    if (err == ERR_OK && listener->contexts[TLS_CLIENT] != NULL)
+        err = node_tls_check_own_trust(listener, candidate, fs, mem);
     return err == ERR_OK && candidate->has_predecessor ? node_tls_check_successor(listener, candidate) : err;
 }
 
@@ -443,11 +461,14 @@ static struct node_tls_renewal *node_tls_renewal_new(struct node_tls *tls, const
         node_tls_renewal_free(renewal);
         return NULL;
     }
+    const struct image *image = tls->is_loaded ? tls->control->image : NULL;
+    bool has_peers = image != NULL && (image->config->names_others || image->broker_count > 1);
     for (int i = 0; i < tls->listener_count; i++) {
         const struct node_tls_listener *listener = &tls->listeners[i];
         struct node_tls_candidate *candidate = &renewal->candidates[i];
         candidate->admission_hash = config_listener_hash(&admission, listener->name, "ssl.");
         candidate->has_predecessor = tls->is_loaded && !listener->is_closed;
+        candidate->keeps_trust = has_peers && listener->trusts_itself;
         candidate->may_fall_back = candidate->has_predecessor
                                        ? candidate->admission_hash != listener->admission_hash
                                        : config_listener_hash(layers->broker, listener->name, "ssl.") != 0;
@@ -488,6 +509,8 @@ static void node_tls_use(struct node_tls *tls, int index, const struct node_tls_
         return;
     }
     listener->admission_hash = candidate->admission_hash;
+    if (outcome != NODE_TLS_FAILED && outcome != NODE_TLS_UNCHANGED)
+        listener->trusts_itself = candidate->trusts_itself;
     listener->is_closed = outcome == NODE_TLS_CLOSED || outcome == NODE_TLS_FAILED;
     if (listener->is_closed && listener->contexts[TLS_SERVER] != NULL)
         tls_context_refuse_clients((outcome == NODE_TLS_CLOSED ? candidate->contexts : listener->contexts)[TLS_SERVER]);

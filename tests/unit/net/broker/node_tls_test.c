@@ -1,0 +1,140 @@
+/* Goal:   a reload does not give the connections to other nodes stores that those nodes would reject.
+ * Method: the contexts of a node that is not started, with its stores on the disk of a simulated one. */
+#include "io/reactor/fs.h"
+#include "io/sim/sim_drive.h"
+#include "net/broker/node_tls.h"
+#include "net/broker/shard.h"
+#include "tests/support/sim_broker.h"
+#include "tests/support/test.h"
+#include "tests/support/test_certificates.h"
+
+#define CONTROLLER "process.roles=controller\nnode.id=1\nlisteners=CONTROLLER://10.0.0.1:9093\n"
+#define BROKER     "process.roles=broker\nnode.id=2\nlisteners=PLAINTEXT://10.0.0.2:9092\n"
+#define COMMON                                                                                                         \
+    "controller.quorum.voters=1@10.0.0.1:9093\ncontroller.listener.names=CONTROLLER\n"                                 \
+    "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL\nssl.client.auth=required\n"                    \
+    "ssl.keystore.location=/tls/keys\nssl.truststore.location=/tls/trust\n"
+
+static struct sim_broker host;
+static struct config_settings settings;
+static struct image image;
+static struct shard control;
+static struct node_tls *tls;
+static struct test_identity authority, other_authority;
+
+static void write_store(const char *path, const char *first, const char *second)
+{
+    const char *text = arena_printf(&host.arena, "%s%s", first, second);
+    assert_int_equal(fs_write_file(sim_disk_fs(sim_node_disk(host.node)), path, text, strlen(text)), ERR_OK);
+}
+
+/* Each call has a shorter lifetime, by which the certificate in use is recognized. */
+static void write_keys(const struct test_identity *issuer, const char *usage)
+{
+    static int seconds = 80000;
+    const struct test_identity own =
+        test_identity_new(&host.arena, (struct test_identity_options){.name = "node",
+                                                                      .issuer = issuer,
+                                                                      .alternative_names = "IP:10.0.0.1",
+                                                                      .seconds = seconds -= 1000,
+                                                                      .usage = usage});
+    write_store("/tls/keys", own.key, own.certificate);
+}
+
+static void load(const char *properties)
+{
+    const struct broker_config *config;
+    struct config_problems problems = {0};
+    char why[WHY_SIZE];
+    settings = (struct config_settings){0};
+    assert_int_equal(config_parse_properties(slice_from_string(properties), &host.arena, &settings, &problems), ERR_OK);
+    image.layers.node = &settings;
+    assert_int_equal(config_load(&image.layers, &host.arena, &problems, &config), ERR_OK);
+    image.config = config;
+    assert_int_equal(node_tls_open(&control, config, NULL, &tls), ERR_OK);
+    assert_int_equal(node_tls_load(tls, &image.layers, why), ERR_OK);
+}
+
+static bool reload_takes_keys(void)
+{
+    int64_t before_ms = node_tls_expiry_ms(tls);
+    node_tls_reload(tls);
+    while (!node_tls_is_idle(tls))
+        sim_broker_turn(&host);
+    return node_tls_expiry_ms(tls) != before_ms;
+}
+
+static int set_up(void **state)
+{
+    sim_broker_open(&host, 1, NULL, 0);
+    control = (struct shard){.io = broker_control(host.broker)->io, .image = &image};
+    authority = test_identity_new(&host.arena, (struct test_identity_options){.name = "authority"});
+    other_authority = test_identity_new(&host.arena, (struct test_identity_options){.name = "other"});
+    assert_int_equal(fs_make_directories(sim_disk_fs(sim_node_disk(host.node)), "/tls"), ERR_OK);
+    write_store("/tls/trust", authority.certificate, "");
+    write_keys(&authority, NULL);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    node_tls_close(tls);
+    sim_broker_close(&host);
+    return 0;
+}
+
+static void reject_and_then_change_the_authority(void)
+{
+    write_keys(&authority, "serverAuth");
+    assert_false(reload_takes_keys());
+    write_keys(&other_authority, NULL);
+    assert_false(reload_takes_keys());
+    write_store("/tls/trust", authority.certificate, other_authority.certificate);
+    assert_true(reload_takes_keys());
+    write_store("/tls/trust", authority.certificate, "");
+    write_keys(&other_authority, NULL);
+    assert_false(reload_takes_keys());
+    write_store("/tls/trust", other_authority.certificate, "");
+    assert_true(reload_takes_keys());
+}
+
+static void a_controller_keeps_the_stores_that_its_peers_accept(void **state)
+{
+    load(CONTROLLER COMMON);
+    reject_and_then_change_the_authority();
+}
+
+static void a_broker_keeps_the_stores_that_the_controllers_accept(void **state)
+{
+    load(BROKER COMMON);
+    reject_and_then_change_the_authority();
+}
+
+/* The controllers may have another authority than the brokers, or ask for no certificate. */
+static void stores_that_never_accepted_each_other_are_reloaded(void **state)
+{
+    write_keys(&other_authority, "clientAuth");
+    load(BROKER COMMON);
+    write_keys(&other_authority, "clientAuth");
+    assert_true(reload_takes_keys());
+}
+
+static void a_listener_without_client_certificates_needs_no_client_usage(void **state)
+{
+    load(CONTROLLER COMMON "listener.name.controller.ssl.client.auth=none\n");
+    write_keys(&authority, "serverAuth");
+    assert_true(reload_takes_keys());
+}
+
+#define TLS_TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TLS_TEST(a_controller_keeps_the_stores_that_its_peers_accept),
+        TLS_TEST(a_broker_keeps_the_stores_that_the_controllers_accept),
+        TLS_TEST(stores_that_never_accepted_each_other_are_reloaded),
+        TLS_TEST(a_listener_without_client_certificates_needs_no_client_usage),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
