@@ -223,6 +223,18 @@ int tls_trust_count_needed(const struct key_store *store, STACK_OF(X509) * chain
     return count;
 }
 
+/* Without a store, the system's authorities are trusted. Kafka does not start if a store was meant to be set. */
+static enum err tls_trust_check_absence(const struct tls_settings *settings, char why[WHY_SIZE])
+{
+    const struct tls_setting *location = &settings->truststore_location, *pem = &settings->truststore_certificates;
+    if (location->value != NULL || pem->value != NULL)
+        return tls_explain(why, WHY_SIZE, "%s: the value is empty, and no other trust store is set",
+                           location->value != NULL ? location->key : pem->key);
+    if (tls_setting_is_set(&settings->truststore_password))
+        return tls_explain(why, WHY_SIZE, "%s is set, but %s is not", settings->truststore_password.key, location->key);
+    return ERR_OK;
+}
+
 enum err tls_trust_set(SSL_CTX *ssl_ctx, enum tls_role role, const struct tls_settings *settings,
                        const struct key_store *store, char why[WHY_SIZE])
 {
@@ -230,6 +242,8 @@ enum err tls_trust_set(SSL_CTX *ssl_ctx, enum tls_role role, const struct tls_se
     SSL_CTX_set_verify(ssl_ctx, mode, tls_trust_verify);
     if (mode == SSL_VERIFY_NONE)
         return ERR_OK;
+    if (role == TLS_SERVER && store->trusted == NULL && tls_trust_check_absence(settings, why) != ERR_OK)
+        return ERR_TLS;
     bool is_set = X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ssl_ctx), X509_V_FLAG_PARTIAL_CHAIN) == 1 &&
                   tls_trust_fill(SSL_CTX_get_cert_store(ssl_ctx), store);
     if (is_set && role == TLS_SERVER)

@@ -180,6 +180,25 @@ static void host_names_match_as_in_java(void **state)
             fail_msg("%s with %s", cases[i].host, cases[i].names);
 }
 
+static bool opens_without_trust_store(enum tls_role role, const char *properties)
+{
+    char why[WHY_SIZE];
+    const char *text = arena_printf(&arena, "%s\n%s", properties, test_tls_properties(&arena, &broker, NULL));
+    struct tls_context *context = test_tls_context(&arena, role, text, NULL, why);
+    tls_context_close(context);
+    return context != NULL;
+}
+
+static void the_systems_authorities_admit_no_clients_in_place_of_a_missing_store(void **state)
+{
+    assert_false(opens_without_trust_store(TLS_SERVER, "ssl.client.auth=required\nssl.truststore.location="));
+    assert_false(opens_without_trust_store(TLS_SERVER, "ssl.client.auth=requested\nssl.truststore.certificates="));
+    assert_false(opens_without_trust_store(TLS_SERVER, "ssl.client.auth=required\nssl.truststore.password=secret"));
+    assert_true(opens_without_trust_store(TLS_SERVER, "ssl.client.auth=required"));
+    assert_true(opens_without_trust_store(TLS_SERVER, "ssl.truststore.location="));
+    assert_true(opens_without_trust_store(TLS_CLIENT, "ssl.truststore.location="));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -191,6 +210,7 @@ int main(void)
         cmocka_unit_test(the_expiry_is_that_of_the_first_certificate_that_matters),
         cmocka_unit_test(an_expired_certificate_beyond_the_trusted_root_is_no_problem),
         cmocka_unit_test(host_names_match_as_in_java),
+        cmocka_unit_test(the_systems_authorities_admit_no_clients_in_place_of_a_missing_store),
     };
     arena_init(&arena, test_mem(), 64 << 20);
     root = ISSUE("root");
