@@ -165,6 +165,16 @@ static void listener_check_security(struct listener_check *check, const char *li
                               "listener.name.<listener>.ssl.client.auth says so");
 }
 
+/* What follows a mechanism's name and a dot, or NULL. */
+static const char *listener_key_after_mechanism(const char *name)
+{
+    static const char *const mechanisms[] = {"plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "gssapi"};
+    const char *rest = NULL;
+    for (size_t i = 0; rest == NULL && i < COUNT_OF(mechanisms); i++)
+        rest = listener_key_after(name, mechanisms[i]);
+    return rest;
+}
+
 /* Only the keys of SASL may have a mechanism after the listener. With anything else there, as in
  * listener.name.internal.ssl.ssl.client.auth, the prefix names another listener. */
 static bool listener_key_has_listener(const char *name, struct slice listener, const struct config_key *key)
@@ -173,7 +183,9 @@ static bool listener_key_has_listener(const char *name, struct slice listener, c
     if (after == NULL || strncasecmp(after, (const char *)listener.data, listener.length) != 0 ||
         after[listener.length] != '.')
         return false;
-    return !string_starts_with(key->name, "ssl.") || strcmp(after + listener.length + 1, key->name) == 0;
+    after += listener.length + 1;
+    return strcmp(after, key->name) == 0 ||
+           (!string_starts_with(key->name, "ssl.") && listener_key_after_mechanism(after) != NULL);
 }
 
 static bool listener_check_is_known(const struct broker_config *config, const char *name, const struct config_key *key)
@@ -251,10 +263,11 @@ static void listener_check_prefixed(struct listener_check *check, const struct c
     bool is_known = listener_check_is_known(check->config, setting->name, key);
     if (!is_known && listener_check_is_restriction(check, setting, key))
         listener_check_report(check, true, setting,
-                              "there is no such listener, and the key cannot be ignored safely; correct the listener's "
-                              "name or remove the key");
+                              "there is no such listener or mechanism, and the key cannot be ignored safely; correct "
+                              "its prefix or remove the key");
     else if (!is_known)
-        listener_check_report(check, false, setting, "there is no such listener, so the key has no effect");
+        listener_check_report(check, false, setting,
+                              "there is no such listener or mechanism, so the key has no effect");
     else if (key->is_per_listener && !config_store_value(key, setting->value, NULL, why))
         listener_check_report(check, true, setting, why);
     else if (config_key_has_upper_case(setting->name))
@@ -331,18 +344,14 @@ uint64_t config_listener_hash(const struct config_settings *settings, const char
 static bool listener_key_is_read(const struct broker_config *config, const struct config_setting *setting,
                                  const struct config_key *key)
 {
-    static const char *const mechanisms[] = {"plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "gssapi"};
     const char *rest = listener_key_after(setting->name, "listener.name");
     bool is_jaas = strcmp(key->name, "sasl.jaas.config") == 0;
     if (rest == NULL)
         return !is_jaas;
     if (!listener_check_is_known(config, setting->name, key))
         return false;
-    rest = strchr(rest, '.') + 1;
-    for (size_t i = 0; i < COUNT_OF(mechanisms); i++)
-        if (listener_key_after(rest, mechanisms[i]) != NULL)
-            return string_starts_with(key->name, "sasl.");
-    return !is_jaas;
+    bool has_mechanism = listener_key_after_mechanism(strchr(rest, '.') + 1) != NULL;
+    return has_mechanism ? string_starts_with(key->name, "sasl.") : !is_jaas;
 }
 
 const char *config_security_setting_problem(const struct broker_config *config, const struct config_setting *setting,

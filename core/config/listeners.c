@@ -293,6 +293,44 @@ static void check_controller_names(struct load *load)
     }
 }
 
+static void report_map(struct load *load, bool is_error, const char *listener, const char *text)
+{
+    static const char key[] = "listener.security.protocol.map";
+    enum err err = config_problem_add(load->problems, load->arena, is_error, config_line_of(load->node, key),
+                                      "%s: the listener %s %s", key, listener, text);
+    if (load->err == ERR_OK)
+        load->err = err;
+}
+
+/* Kafka uses a listener's last entry, and releases up to 0.4 the first, which stays in use if it protects no less. */
+static void check_repeated_entries(struct load *load, const struct config_listener *listener)
+{
+    enum config_security last = listener->security;
+    struct slice protocol, entry;
+    for (const char *rest = load->config->listener_security_protocol_map;
+         !slice_is_null(entry = security_entry(rest, listener->name, &protocol));
+         rest = (const char *)entry.data + entry.length)
+        security_named(protocol, &last);
+    bool protects_less = (config_security_uses_tls(last) && !config_security_uses_tls(listener->security)) ||
+                         (config_security_uses_sasl(last) && !config_security_uses_sasl(listener->security));
+    if (last != listener->security)
+        report_map(load, protects_less, listener->name, "has entries with different protocols; remove all but one");
+}
+
+/* Kafka does not start if the controller listener of a secured node has no entry. */
+static void check_map(struct load *load)
+{
+    const struct broker_config *config = load->config;
+    struct slice protocol;
+    for (int i = 0; i < config->listener_count; i++) {
+        const struct config_listener *listener = &config->listeners_parsed[i];
+        if (!slice_is_null(security_entry(config->listener_security_protocol_map, listener->name, &protocol)))
+            check_repeated_entries(load, listener);
+        else if (load->problems->error_count == 0 && config_has_secured_listener(config))
+            report_map(load, false, listener->name, "has no entry, so it uses PLAINTEXT and admits anybody");
+    }
+}
+
 static void set_limits(struct load *load, struct config_listener *listener)
 {
     listener->max_connections = listener_limit(load, listener->name, "max.connections", load->config->max_connections);
@@ -344,6 +382,7 @@ enum err config_load_listeners(struct broker_config *config, struct arena *arena
     config->listener_count = count;
     config->inter_broker_listener = find_inter_broker(config, listeners, count);
     check_inter_broker_protocol(&load);
+    check_map(&load);
     config->controller_listener = find_controller_listener(config);
     if (!config->is_controller)
         check_controller_names(&load);

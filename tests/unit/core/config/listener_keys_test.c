@@ -99,6 +99,29 @@ static void an_audience_for_an_unknown_listener_is_an_error_if_a_sasl_listener_h
     assert_non_null(strstr(all, "error listener.name.sasl.oauthbearer.sasl.oauthbearer.expected.audience: there is"));
 }
 
+static void a_key_under_a_misspelled_mechanism_is_reported(void **state)
+{
+#define SASL_PREFIX "listeners=SASL_SSL://:9093\nlistener.name.sasl_ssl."
+    assert_non_null(strstr(problems_of(SASL_PREFIX "oauth.sasl.oauthbearer.expected.issuer=x"), "error listener."));
+    assert_non_null(strstr(problems_of(SASL_PREFIX "scram-sha256.connections.max.reauth.ms=1"), "warning listener."));
+    assert_string_equal(problems_of(SASL_PREFIX "scram-sha-256.connections.max.reauth.ms=1"), "");
+    assert_string_equal(problems_of(SASL_PREFIX "sasl.oauthbearer.expected.issuer=x"), "");
+}
+
+static void a_listener_is_not_more_open_than_in_kafka_without_a_word(void **state)
+{
+#define MAP "listeners=OUT://:9093\nlistener.security.protocol.map="
+    assert_non_null(strstr(problems_of(MAP "OUT:PLAINTEXT,OUT:SASL_SSL"), "error listener.security.protocol.map"));
+    assert_non_null(strstr(problems_of(MAP "out:SSL,IN:SSL, OUT:SASL_SSL"), "error listener.security.protocol.map"));
+    assert_non_null(strstr(problems_of(MAP "OUT:SASL_SSL,OUT:SSL"), "warning listener.security.protocol.map"));
+    assert_string_equal(problems_of(MAP "OUT:SSL,IN:SSL,OUT:SSL,IN:PLAINTEXT"), "");
+#define COMBINED                                                                                                       \
+    "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@localhost:9093\n"                          \
+    "controller.listener.names=C\nlisteners=C://:9093,"
+    assert_non_null(strstr(problems_of(COMBINED "SSL://:9092"), "warning listener.security.protocol.map: the lis"));
+    assert_string_equal(problems_of(COMBINED "PLAINTEXT://:9092"), "");
+}
+
 static void a_controller_accepts_the_keys_of_the_brokers_listeners(void **state)
 {
     const char *all = problems_of("process.roles=controller\nnode.id=1\ncontroller.quorum.voters=1@localhost:9093\n"
@@ -152,6 +175,8 @@ int main(void)
         cmocka_unit_test(a_dynamic_setting_wins_only_if_its_key_may_change),
         cmocka_unit_test(a_setting_that_would_be_misread_is_an_error_that_names_its_key),
         cmocka_unit_test(an_audience_for_an_unknown_listener_is_an_error_if_a_sasl_listener_has_none),
+        cmocka_unit_test(a_key_under_a_misspelled_mechanism_is_reported),
+        cmocka_unit_test(a_listener_is_not_more_open_than_in_kafka_without_a_word),
         cmocka_unit_test(a_controller_accepts_the_keys_of_the_brokers_listeners),
         cmocka_unit_test(a_broker_accepts_the_key_of_a_mapped_listener_if_all_its_own_authenticate),
         cmocka_unit_test(a_committed_setting_does_not_change_the_protocol_of_a_listener),
