@@ -60,6 +60,12 @@ bool controller_may_renew_token(const struct delegation_token_record *token,
     return tokens_may_renew(token, caller->type, caller->name);
 }
 
+bool controller_may_expire_token(const struct delegation_token_record *token, const struct token_caller *caller,
+                                 int64_t period_ms)
+{
+    return (caller->is_super_user && period_ms < 0) || controller_may_renew_token(token, caller->principal);
+}
+
 static enum err tokens_write(struct controller *controller, const struct delegation_token_record *token)
 {
     struct meta_record *record = meta_records_add(&controller->records, controller->arena, META_DELEGATION_TOKEN);
@@ -204,7 +210,7 @@ enum err controller_expire_token(struct controller *controller, const struct tok
     enum err err = tokens_find(controller, request->hmac, &token, &response->error_code);
     if (err != ERR_OK || response->error_code != KAFKA_ERROR_NONE)
         return err;
-    if (!tokens_may_renew(&token, caller->principal->type, caller->principal->name)) {
+    if (!controller_may_expire_token(&token, caller, request->expiry_time_period_ms)) {
         response->error_code = KAFKA_ERROR_DELEGATION_TOKEN_OWNER_MISMATCH;
         return ERR_OK;
     }

@@ -43,6 +43,7 @@ enum err controller_describe_scram_users(const struct image *image, struct arena
 struct token_caller {
     const struct default_principal_data *principal;
     int64_t now_ms; /* wall clock */
+    bool is_super_user;
 };
 
 /* "User:alice", in the arena; null: no memory. */
@@ -58,6 +59,9 @@ enum err controller_create_token(struct controller *controller, const struct tok
 /* Its owner and its renewers may renew a token, and expire it. */
 bool controller_may_renew_token(const struct delegation_token_record *token,
                                 const struct default_principal_data *caller);
+/* Unlike in Kafka, a super user may remove any token, because nobody else can if its owner has been deleted. */
+bool controller_may_expire_token(const struct delegation_token_record *token, const struct token_caller *caller,
+                                 int64_t period_ms);
 enum err controller_renew_token(struct controller *controller, const struct token_caller *caller,
                                 const struct renew_delegation_token_request *request,
                                 struct renew_delegation_token_response *response) MUST_CHECK;

@@ -38,7 +38,7 @@ enum err authorizer_open(struct broker *broker, const struct broker_config *conf
 
 /* ---- the decision ------------------------------------------------------------------------------------------------ */
 
-static bool authorizer_is_super_user(const struct broker_config *config, const struct default_principal_data *principal)
+bool authorizer_is_super_user(const struct broker_config *config, const struct default_principal_data *principal)
 {
     for (int i = 0; i < config->super_user_count; i++)
         if (slice_equal(config->super_users_parsed[i].name, principal->name) &&

@@ -23,6 +23,7 @@ struct image;
 /* Opens broker->audit and sets the hook, as far as they are configured. ios: of all shards. */
 enum err authorizer_open(struct broker *broker, const struct broker_config *config, struct io *const *ios,
                          char why[WHY_SIZE]) MUST_CHECK;
+bool authorizer_is_super_user(const struct broker_config *config, const struct default_principal_data *principal);
 bool authorizer_allows(const struct request *request, const struct acl_action *action);
 /* The same for one of Ringmain's commands, which the API does not tell apart. The audit log records its text. */
 bool authorizer_allows_command(const struct request *request, const struct acl_action *action, const char *command);

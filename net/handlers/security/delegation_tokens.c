@@ -89,17 +89,22 @@ void handle_create_delegation_token(struct request *request)
 /* ---- renew and expire -------------------------------------------------------------------------------------------- */
 
 /* The controller decides, and records it too. A token that this node does not know yet has no name here. */
-static void tokens_audit_change(struct request *request, enum acl_operation operation, struct slice hmac)
+static void tokens_audit_change(struct request *request, enum acl_operation operation, struct slice hmac,
+                                int64_t period_ms)
 {
     const struct image *image = request->shard->image;
+    const struct default_principal_data *principal = &request->session->principal;
+    const struct token_caller caller = {.principal = principal,
+                                        .is_super_user = authorizer_is_super_user(image->config, principal)};
     struct delegation_token_record token;
     size_t index;
     if (request->shard->broker->audit == NULL)
         return;
     bool is_known = image_enables_delegation_tokens(image) && image_delegation_token_by_hmac(image, hmac, &index) &&
                     image_delegation_token_at(image, index, &request->arena, &token) == ERR_OK;
-    bool is_allowed =
-        is_known && tokens_allows_client(request) && controller_may_renew_token(&token, &request->session->principal);
+    bool is_allowed = is_known && tokens_allows_client(request) &&
+                      (operation == ACL_DELETE ? controller_may_expire_token(&token, &caller, period_ms)
+                                               : controller_may_renew_token(&token, principal));
     tokens_audit(request,
                  (struct acl_action){.resource = ACL_DELEGATION_TOKEN,
                                      .operation = operation,
@@ -122,7 +127,7 @@ void handle_renew_delegation_token(struct request *request)
     struct renew_delegation_token_request decoded;
     if (!request_decode(request, &decoded))
         return;
-    tokens_audit_change(request, ACL_ALTER, decoded.hmac);
+    tokens_audit_change(request, ACL_ALTER, decoded.hmac, decoded.renew_period_ms);
     if (tokens_allows_client(request))
         control_change_handle(request, &api);
     else
@@ -133,6 +138,7 @@ static enum err expire_token_decide(struct controller_call *call, struct control
                                     void *response)
 {
     struct token_caller caller = tokens_caller(call);
+    caller.is_super_user = authorizer_is_super_user(controller->image->config, caller.principal);
     return controller_expire_token(controller, &caller, request, response);
 }
 
@@ -144,7 +150,7 @@ void handle_expire_delegation_token(struct request *request)
     struct expire_delegation_token_request decoded;
     if (!request_decode(request, &decoded))
         return;
-    tokens_audit_change(request, ACL_DELETE, decoded.hmac);
+    tokens_audit_change(request, ACL_DELETE, decoded.hmac, decoded.expiry_time_period_ms);
     if (tokens_allows_client(request))
         control_change_handle(request, &api);
     else

@@ -98,6 +98,18 @@ def a_token_logs_in_as_its_owner_until_it_expires(cluster: Cluster) -> list[str]
     return security.leaks() + [f"node {node.id} logs a secret" for node in cluster.nodes if any(each in node.log() for each in secrets)]
 
 
+@scenario(Tier.ALL, nodes="Rc,Rb", settings=TOKENS, start=False)
+def a_super_user_expires_the_token_of_another_user(cluster: Cluster) -> list[str]:
+    security = secure(cluster, brokers="SASL_PLAINTEXT/SCRAM-SHA-512", controllers="SASL_PLAINTEXT/PLAIN")
+    cluster.start()
+    token = json.loads(output(security.run(security.client("alice"), "token", "create", "--json")))
+    wait_on_every_broker(cluster, 1, "token", "list")
+    assert "OWNER_MISMATCH" in cluster.run("token", "expire", token["id"], "--period", "3600000").stderr
+    document(cluster, "token", "expire", token["id"])
+    wait_on_every_broker(cluster, 0, "token", "list")
+    return [] if security.run(token_login(security, token), "topic", "list").returncode == 1 else ["the token still logs in"]
+
+
 @scenario(Tier.CI, nodes="Rbc,Rbc", settings={"authorizer.class.name": AUTHORIZER, "allow.everyone.if.no.acl.found": "true"}, start=False)
 def a_controller_that_has_not_caught_up_serves_only_super_users(cluster: Cluster) -> list[str]:
     """Its empty metadata would allow everything to everybody."""

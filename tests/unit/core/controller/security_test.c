@@ -205,7 +205,7 @@ static struct create_delegation_token_response create_token(struct cluster *clus
 {
     struct controller controller = cluster_controller(cluster);
     struct create_delegation_token_response response;
-    assert_int_equal(controller_create_token(&controller, &(struct token_caller){&alice, now_ms},
+    assert_int_equal(controller_create_token(&controller, &(struct token_caller){&alice, now_ms, false},
                                              &(struct create_delegation_token_request){.max_lifetime_ms = life_ms},
                                              &response),
                      ERR_OK);
@@ -218,8 +218,9 @@ static struct renew_delegation_token_response renew_token(struct cluster *cluste
     struct controller controller = cluster_controller(cluster);
     struct renew_delegation_token_request request = {.hmac = hmac, .renew_period_ms = INT64_MAX};
     struct renew_delegation_token_response response;
-    assert_int_equal(controller_renew_token(&controller, &(struct token_caller){&alice, now_ms}, &request, &response),
-                     ERR_OK);
+    assert_int_equal(
+        controller_renew_token(&controller, &(struct token_caller){&alice, now_ms, false}, &request, &response),
+        ERR_OK);
     cluster_commit(cluster, &controller.records);
     return response;
 }
@@ -253,6 +254,28 @@ static void only_expired_tokens_are_removed_and_the_others_keep_their_hmacs(void
     }
 }
 
+static int16_t expire_as_bob(struct cluster *cluster, struct slice hmac, bool is_super_user, int64_t period_ms)
+{
+    static const struct default_principal_data bob = {SLICE_LITERAL("User"), SLICE_LITERAL("bob"), false, 0};
+    struct controller controller = cluster_controller(cluster);
+    struct expire_delegation_token_request request = {.hmac = hmac, .expiry_time_period_ms = period_ms};
+    struct expire_delegation_token_response response;
+    assert_int_equal(
+        controller_expire_token(&controller, &(struct token_caller){&bob, 0, is_super_user}, &request, &response),
+        ERR_OK);
+    cluster_commit(cluster, &controller.records);
+    return response.error_code;
+}
+
+static void a_super_user_removes_the_token_of_another_user_but_does_not_prolong_it(void **state)
+{
+    struct slice hmac = create_token(*state, 0, -1).hmac;
+    assert_int_equal(expire_as_bob(*state, hmac, false, -1), KAFKA_ERROR_DELEGATION_TOKEN_OWNER_MISMATCH);
+    assert_int_equal(expire_as_bob(*state, hmac, true, 2 * DAY_MS), KAFKA_ERROR_DELEGATION_TOKEN_OWNER_MISMATCH);
+    assert_int_equal(expire_as_bob(*state, hmac, true, -1), KAFKA_ERROR_NONE);
+    assert_int_equal(renew_token(*state, hmac, 0).error_code, KAFKA_ERROR_DELEGATION_TOKEN_NOT_FOUND);
+}
+
 static void tokens_need_a_secret_key(void **state)
 {
     assert_int_equal(create_token(*state, 0, -1).error_code, KAFKA_ERROR_DELEGATION_TOKEN_AUTH_DISABLED);
@@ -273,6 +296,7 @@ int main(void)
         OPEN_TEST(both_mechanisms_of_a_user_change_together_or_not_at_all),
         OPEN_TEST(users_are_found_whatever_the_length_of_their_names),
         SECURED_TEST(a_token_is_renewed_a_day_at_a_time_up_to_its_lifetime),
+        SECURED_TEST(a_super_user_removes_the_token_of_another_user_but_does_not_prolong_it),
         SECURED_TEST(only_expired_tokens_are_removed_and_the_others_keep_their_hmacs),
         OPEN_TEST(tokens_need_a_secret_key),
     };
