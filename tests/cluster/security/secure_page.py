@@ -198,6 +198,17 @@ def check_http(manual: Manual, password: str) -> list[str]:
     return problems
 
 
+@scenario(Tier.ALL, nodes="")
+def a_renewal_does_not_create_a_second_authority(cluster: Cluster) -> list[str]:
+    folder = cluster.folder / "security"
+    command = [cluster.binary, "secure", "one,two", "--directory", str(folder)]
+    subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+    for name in ("ca.key", "ca.pem", "node-one.properties"):
+        (folder / name).unlink()
+    done = subprocess.run(command, capture_output=True, text=True)
+    return [] if done.returncode == 1 and "Restore it" in done.stderr and not (folder / "ca.key").exists() else [done.stdout + done.stderr]
+
+
 @scenario(Tier.CI, needs=[Need.KCAT], nodes="Rbc,Rbc,Rbc,Rb", settings=SETTINGS | STABLE_LEADERS, start=False)
 def new_cluster_is_secured_in_one_step(cluster: Cluster) -> list[str]:
     manual = Manual(cluster, "Secure a new cluster")

@@ -155,6 +155,20 @@ static const char *secure_inline(struct arena *arena, const char *pem)
 
 /* ---- the CA and the users ---------------------------------------------------------------------------------------- */
 
+/* The path of a file that an earlier run has written with its CA, or NULL. */
+static const char *secure_find_dependent(const struct secure *secure)
+{
+    struct fs_info info;
+    for (int i = 0; i <= secure->hosts.count; i++) {
+        const char *path = i < secure->hosts.count
+                               ? secure_node_file(secure->arena, secure->plan->directory, &secure->hosts.items[i])
+                               : secure_path(secure, secure->admin.client_file);
+        if (path != NULL && fs_info(io_fs(secure->io), path, &info) == ERR_OK)
+            return path;
+    }
+    return NULL;
+}
+
 static bool secure_write_authority(struct secure *secure)
 {
     char why[WHY_SIZE];
@@ -164,8 +178,9 @@ static bool secure_write_authority(struct secure *secure)
         return false;
     if (authority->certificate != NULL)
         return true;
-    if (authority->key != NULL)
-        return cli_error("%s exists, but %s does not. Restore it, or use an empty directory.", key, certificate);
+    const char *kept = authority->key != NULL ? key : secure_find_dependent(secure);
+    if (kept != NULL)
+        return cli_error("%s exists, but %s does not. Restore it, or use an empty directory.", kept, certificate);
     if (!authority_create(io_wall_ms(secure->io), secure->arena, authority, why))
         return cli_error("%s", why);
     return secure_save(secure, key, authority->key) && secure_save(secure, certificate, authority->certificate);
