@@ -240,7 +240,7 @@ def inter_broker_tls_stores_must_accept_each_other(cluster: Cluster) -> list[str
         "ssl.truststore.location": str(trusted),
     }
     checked = subprocess.run([site.binary, "start", "--check", node.write_properties()], capture_output=True, text=True)
-    site.expect("--check", f"{checked.returncode} {checked.stderr}", "(?s)^2 .*own.pem: brokers with this key store and trust store")
+    site.expect("--check", f"{checked.returncode} {checked.stderr}", "(?s)^2 .*own.pem: nodes with this key store and trust store")
     trusted.write_text(first_text)
     cluster.start()
 
