@@ -2,6 +2,7 @@
 
 #include "core/wire/error.h"
 #include "io/base/host_port.h"
+#include "io/base/prefix.h"
 #include "io/base/utf8.h"
 #include "net/tools/cli/command_config.h"
 #include "net/handlers/api.h"
@@ -93,6 +94,28 @@ static int take_value(struct cli *cli, const struct cli_option *option, const ch
     return -1;
 }
 
+/* The last value of an option counts, so that it can override that of an alias or a script. But whoever names two
+ * partitions or users means both, and would take the result for one as complete. */
+static bool cli_selects_again(const struct cli_option *option, char **argv, int value_at)
+{
+    static const char *const selectors[] = {"--partition", "--broker", "--user",        "--client-id", "--ip",
+                                            "--pattern",   "--id",     "--producer-id", "--start-offset"};
+    bool selects = false, has_other = false;
+    for (size_t i = 0; i < COUNT_OF(selectors); i++)
+        selects |= option->count == NULL && is_called(option, selectors[i]);
+    for (int i = 1; selects && i < value_at; i++)
+        has_other |= *option->texts == argv[i] && strcmp(argv[i], argv[value_at]) != 0;
+    return has_other;
+}
+
+/* After an unset shell variable, an option such as --dry-run stands where the value should. */
+static bool cli_is_option(struct cli *cli, const char *argument)
+{
+    struct cli_option of_all[COMMON_OPTIONS];
+    return string_starts_with(argument, "--") &&
+           (find_option(cli, of_all, argument) != NULL || (!cli->local && strcmp(argument, "--json") == 0));
+}
+
 static int check_timeout(const struct cli *cli)
 {
     int64_t timeout_ms;
@@ -126,8 +149,10 @@ int cli_parse(struct cli *cli, int argc, char **argv)
             *option->flag = true;
             continue;
         }
-        if (i + 1 == argc)
+        if (i + 1 == argc || cli_is_option(cli, argv[i + 1]))
             return wrong(cli, "needs a value.", argument);
+        if (cli_selects_again(option, argv, i + 1))
+            return wrong(cli, "takes only one value. Run the command once for each.", argument);
         int code = take_value(cli, option, argv[++i]);
         if (code >= 0)
             return code;

@@ -138,8 +138,13 @@ static int list(struct cli *cli)
     int width = sort_topics(&response);
     struct json *names = cli_json_array();
     const struct cli_table table = {.gap = 2, .widths = {-width}};
+    bool ok = true;
     for (int32_t i = 0; i < response.topics.count; i++) {
         const struct metadata_response_metadata_response_topic *topic = &response.topics.items[i];
+        if (cli->word_count > 1 && topic->error_code != KAFKA_ERROR_NONE) {
+            ok = cli_refused("Cannot list topic", topic->name, topic->error_code, SLICE_NULL);
+            continue;
+        }
         json_push(names, cli_json_text(topic->name));
         if (!cli->json)
             CLI_ROW(&table, cli_table_text(&cli->arena, topic->name),
@@ -147,7 +152,7 @@ static int list(struct cli *cli)
     }
     cli_print_json_if(cli->json, names);
     cluster_warn_without_quorum(cli);
-    return CLI_OK;
+    return ok ? CLI_OK : CLI_FAILED;
 }
 
 /* What was set for the topic itself: one line, or nothing. NULL: said why it is not known. */
@@ -256,10 +261,38 @@ static int alter_settings(struct cli *cli, const struct topic_options *options)
     return config_alter(cli, &change);
 }
 
+typedef struct create_partitions_request_create_partitions_topic grown_topic;
+
+/* As in kafka-topics.sh, the list has all partitions, and the entries of the existing ones are ignored. */
+static int topic_assign_added(struct cli *cli, const char *text, grown_topic *topic)
+{
+    assignment *all = NULL;
+    int32_t count = 0;
+    struct metadata_response metadata;
+    if (!read_assignments(cli, text, &all, &count))
+        return CLI_USAGE;
+    if (count != topic->count)
+        return cli_exit_with(CLI_USAGE, "--replica-assignment must list all %d partitions.", topic->count);
+    if (!cli_metadata(cli, &topic->name, 1, &metadata) || (metadata.topics.count != 1 && !cli_unfit("Metadata")))
+        return CLI_FAILED;
+    topic->assignments.items =
+        ARENA_ARRAY(&cli->arena, struct create_partitions_request_create_partitions_assignment, (size_t)count);
+    if (topic->assignments.items == NULL)
+        return cli_out_of_memory() ? CLI_OK : CLI_FAILED;
+    topic->assignments.count = 0;
+    for (int32_t i = metadata.topics.items[0].partitions.count; i < count; i++)
+        topic->assignments.items[topic->assignments.count++] =
+            (struct create_partitions_request_create_partitions_assignment){
+                .broker_ids = {all[i].broker_ids.items, all[i].broker_ids.count}};
+    return CLI_OK;
+}
+
 static int alter(struct cli *cli, const struct topic_options *options)
 {
     int64_t partitions;
     bool has_settings = options->configs.set_count + options->configs.delete_count > 0;
+    if (options->replicas != NULL && options->partitions == NULL)
+        return cli_exit_with(CLI_USAGE, "--replica-assignment places only new partitions, so it needs --partitions.");
     if (has_settings && options->partitions == NULL && options->replication == NULL && cli->word_count == 2)
         return alter_settings(cli, options);
     if (has_settings && cli->word_count == 2)
@@ -278,8 +311,11 @@ static int alter(struct cli *cli, const struct topic_options *options)
     if (options->replication != NULL)
         cli_error("Warning: --replication-factor is ignored with --partitions. Change it in a second command.");
     struct create_partitions_response response;
-    struct create_partitions_request_create_partitions_topic topic = {
+    grown_topic topic = {
         .name = slice_from_string(cli->words[1]), .count = (int32_t)partitions, .assignments.count = -1};
+    int code = options->replicas == NULL ? CLI_OK : topic_assign_added(cli, options->replicas, &topic);
+    if (code != CLI_OK)
+        return code;
     struct create_partitions_request request = {
         .topics = {&topic, 1}, .timeout_ms = cli->client.timeout_ms, .validate_only = options->validate};
     if (!cli_call(cli, CLIENT_ANY_BROKER, API_CREATE_PARTITIONS, &request, &response) ||
@@ -412,7 +448,8 @@ int topic_command(int argc, char **argv)
         return names_a_part ? cli_misused(&cli) : topic_delete_records(&cli, records);
     if (records->offset != NULL || records->timestamp != NULL || records->partition != NULL || records->is_all ||
         (options.configs.delete_count > 0 && strcmp(what, "alter") != 0) ||
-        ((options.validate || names_a_part) && strcmp(what, "delete") == 0))
+        ((options.validate || names_a_part) && strcmp(what, "delete") == 0) ||
+        (names_a_part && strcmp(what, "list") == 0))
         return cli_misused(&cli);
     return run_subcommand(&cli, what, &options);
 }

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { FILE_LIMIT = 1 << 30, INDEX_ENTRY = 8, TIME_INDEX_ENTRY = 12, TXN_INDEX_ENTRY = 34 };
+enum { FILE_LIMIT = INT32_MAX, INDEX_ENTRY = 8, TIME_INDEX_ENTRY = 12, TXN_INDEX_ENTRY = 34 };
 
 struct dump {
     struct cli *cli;
@@ -177,10 +177,17 @@ static bool dump_checkpoint(const struct dump *dump)
            broken(dump, dump->bytes.length, "the number of entries differs from the count in the header");
 }
 
-static bool dump_text(const struct dump *dump)
+/* A file with another name may be a copy of a segment. */
+static bool dump_other(const struct dump *dump)
 {
+    struct batch_header header;
+    if (batch_read_header(dump->bytes.data, dump->bytes.length, &header) == ERR_OK && header.magic == BATCH_MAGIC &&
+        header.size <= dump->bytes.length && batch_crc_matches(dump->bytes.data, &header))
+        return dump_batches(dump);
     if (!dump->verify)
         cli_print_bytes(dump->bytes);
+    else if (memchr(dump->bytes.data, '\0', dump->bytes.length) != NULL)
+        cli_error("Warning: %s was not verified, because its name is not that of a segment or an index.", dump->path);
     return true;
 }
 
@@ -200,8 +207,9 @@ static bool read_log(const struct dump *dump, void **data, size_t *length)
 
 static bool dump_as_named(struct dump *dump)
 {
-    const char *path = dump->path;
-    if (string_ends_with(path, ".log") || string_ends_with(path, ".checkpoint") ||
+    const char *path = dump->path, *suffix = strstr(path, ".log.");
+    bool is_renamed = suffix != NULL && strchr(suffix, '/') == NULL; /* such as .log.deleted or .log.swap */
+    if (is_renamed || string_ends_with(path, ".log") || string_ends_with(path, ".checkpoint") ||
         string_ends_with(path, ".truncated") || string_ends_with(path, ".discarded"))
         return dump_batches(dump);
     return string_ends_with(path, ".timeindex")          ? dump_time_index(dump)
@@ -210,7 +218,7 @@ static bool dump_as_named(struct dump *dump)
            : string_ends_with(path, ".snapshot")         ? dump_checked(dump, SLICE_LITERAL("\0\1"))
            : string_ends_with(path, "ringmain-manifest") ? dump_checked(dump, SLICE_LITERAL("RMMF\0\0\0\1"))
            : string_ends_with(path, "-checkpoint")       ? dump_checkpoint(dump)
-                                                         : dump_text(dump);
+                                                         : dump_other(dump);
 }
 
 static bool dump_file(struct dump *dump)
@@ -237,6 +245,20 @@ static bool dump_file(struct dump *dump)
     return ok;
 }
 
+/* A broker has more files than cli_parse takes words, so it gets only the options. Returns the first file's index. */
+static int dump_move_options_first(int argc, char **argv)
+{
+    int first = 1;
+    for (int i = 1; i < argc; i++) {
+        char *argument = argv[i];
+        if (argument[0] != '-' || argument[1] == '\0')
+            continue;
+        memmove(&argv[first + 1], &argv[first], (size_t)(i - first) * sizeof *argv);
+        argv[first++] = argument;
+    }
+    return first;
+}
+
 int dump_command(int argc, char **argv)
 {
     struct dump dump = {0};
@@ -251,17 +273,17 @@ int dump_command(int argc, char **argv)
                                   "  ringmain dump --verify ringmain-data/*-*/*.log && echo intact\n",
                       .local = true,
                       CLI_OPTIONS(options)};
-    int code = cli_parse(&cli, argc, argv);
+    int first = dump_move_options_first(argc, argv), code = cli_parse(&cli, first, argv);
     if (code >= 0)
         return code;
-    if (cli.word_count == 0)
+    if (first == argc)
         return cli_misused(&cli);
     if (!cli_connect(&cli)) /* reads files only; connects to nothing */
         return CLI_FAILED;
     bool ok = true;
     dump.cli = &cli;
-    for (int i = 0; i < cli.word_count; i++) {
-        dump.path = cli.words[i];
+    for (int i = first; i < argc; i++) {
+        dump.path = argv[i];
         ok &= dump_file(&dump);
     }
     return cli_finish(&cli, ok);

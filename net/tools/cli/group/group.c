@@ -291,9 +291,10 @@ static bool clamp_offsets(struct group_view *view, int64_t offset)
     return true;
 }
 
+/* The end is read first, or a record that arrives between the two requests would be skipped. */
 static bool choose_by_time(struct group_view *view, int64_t timestamp)
 {
-    if (!group_ask_offsets(view, timestamp, true) || !group_ask_offsets(view, AT_END, false))
+    if (!group_ask_offsets(view, AT_END, false) || !group_ask_offsets(view, timestamp, true))
         return false;
     for (int32_t i = 0; i < view->count; i++)
         if (view->items[i].chosen == GROUP_NO_RECORD) /* none is that young */
@@ -531,8 +532,8 @@ static bool is_sensible(const struct cli *cli, const struct group_options *optio
         return targets == 0 && options->state_count + options->topic_count == 0 && options->partition == NULL;
     if (options->lag.watches || options->lag.interval != NULL || options->lag.count != NULL)
         return false;
-    if (strcmp(what, "list") == 0)
-        return cli->word_count == 1 && targets == 0;
+    if (strcmp(what, "list") == 0) /* it has no such filters */
+        return cli->word_count == 1 && targets + options->topic_count == 0 && options->partition == NULL;
     if (strcmp(what, "delete") == 0) /* an ignored --topic would delete too much */
         return (cli->word_count > 1 || has_conditions(options)) && targets + options->topic_count == 0 &&
                options->partition == NULL;

@@ -240,6 +240,12 @@ static bool report_failure(struct consumer *consumer)
                          (long long)failure->range->next_offset, err_text(failure->err));
     if (!failure->is_retriable && failure->err != ERR_OK)
         return cli_error("%s", failure->why);
+    if (failure->error == KAFKA_ERROR_OFFSET_OUT_OF_RANGE && consumer->group != NULL)
+        return cli_error("Cannot fetch from topic '%.*s': OFFSET_OUT_OF_RANGE: partition %d does not have the group's "
+                         "offset. To continue at the nearest one, run: ringmain group reset-offsets GROUP --topic %.*s "
+                         "--partition %d --to-offset %lld",
+                         SLICE_ARG(consumer->topic), failure->range->partition, SLICE_ARG(consumer->topic),
+                         failure->range->partition, (long long)failure->range->next_offset);
     cli_refused("Cannot fetch from topic", consumer->topic, failure->error, SLICE_NULL);
     return failure->is_retriable && !consumer->exit_at_end;
 }
@@ -447,6 +453,7 @@ int consume_command(int argc, char **argv)
     if (end)
         consumer.timestamp = FROM_END;
     consumer.cli = &cli;
+    consumer.group = group;
     consumer.topic = slice_from_string(cli.words[0]);
     if (!choose(&consumer, texts))
         return CLI_USAGE;

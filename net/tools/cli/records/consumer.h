@@ -29,6 +29,7 @@ struct consumer {
     int32_t partition_count; /* of the topic */
     struct arena kept;
     const char *format;
+    const char *group; /* NULL: none */
     int64_t only, offset, timestamp, count; /* -1: all partitions; -1: not given; special or milliseconds; -1: all */
     bool exit_at_end;
     bool reads_committed; /* --isolation committed */

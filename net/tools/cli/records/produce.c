@@ -109,10 +109,15 @@ static void show_progress(struct produce *produce)
             (double)produce->byte_count / 1e6 / (seconds > 0 ? seconds : 1));
 }
 
-/* Ends the command at the current line. Without a transaction, the earlier lines are still written. */
+/* Before the command ends for its input: without a transaction, the earlier lines are still written. */
+static bool produce_write_earlier(struct produce *produce)
+{
+    return produce->txn_id != NULL || fine(produce, sender_flush(produce->sender));
+}
+
 static bool produce_fail_line(struct produce *produce, const char *why)
 {
-    if (produce->txn_id == NULL && !fine(produce, sender_flush(produce->sender)))
+    if (!produce_write_earlier(produce))
         return false;
     return cli_error("%s, line %lld: %s", name_of(produce, produce->input),
                      (long long)(produce->line_count - produce->lines[produce->input]), why);
@@ -279,7 +284,7 @@ static bool add_input(struct produce *produce, int input, FILE *file)
         if (!await_input(produce, file))
             return false;
         if (!console_read(file, chunk, sizeof chunk, &got, &why)) {
-            if (produce->txn_id == NULL && !fine(produce, sender_flush(produce->sender)))
+            if (!produce_write_earlier(produce))
                 return false;
             return cli_error("Cannot read %s: %s.", name_of(produce, input), why);
         }
@@ -452,6 +457,8 @@ static bool run(struct produce *produce)
         ok = file != NULL && add_input(produce, i, file);
         if (file != NULL)
             cli_close_file(file);
+        else
+            produce_write_earlier(produce);
     }
     if (ok && cli->word_count == 1)
         ok = add_input(produce, 0, stdin);

@@ -7,6 +7,7 @@ typedef struct delete_records_request_delete_records_partition records_partition
 typedef struct delete_records_response_delete_records_partition_result records_result;
 
 enum { RECORDS_LATEST = -1, RECORDS_EARLIEST = -2 };
+#define RECORDS_MICROSECONDS_FROM INT64_C(100000000000000) /* 1973 in microseconds, and 5138 in milliseconds */
 
 struct records_deletion {
     struct group_view view; /* `chosen` of a partition is its new log start offset */
@@ -46,6 +47,11 @@ static bool records_choose(struct records_deletion *deletion)
 {
     for (int32_t i = 0; i < deletion->view.count; i++) {
         struct group_position *one = &deletion->view.items[i];
+        if (deletion->timestamp >= RECORDS_MICROSECONDS_FROM && one->chosen == GROUP_NO_RECORD &&
+            one->end > deletion->old_starts[i])
+            return cli_error("--before-timestamp takes milliseconds, and %lld would delete all records of %.*s-%d. "
+                             "Use --all for that. Nothing was deleted.",
+                             (long long)deletion->timestamp, SLICE_ARG(one->topic), one->partition);
         if (deletion->offset >= 0)
             one->chosen = deletion->offset;
         else if (deletion->timestamp < 0 || one->chosen == GROUP_NO_RECORD)

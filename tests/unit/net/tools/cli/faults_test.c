@@ -16,7 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { OUT_MAX = 256 << 10, ERR_MAX = 8192, PICKS = 8, METRICS_PORT = 9404, LINES = 300 };
+enum { OUT_MAX = 256 << 10, ERR_MAX = 8192, PICKS = 8, METRICS_PORT = 9404, LINES = 300, LINE_BYTES = 2048 };
 
 enum fault_kind {
     FAULT_NONE,
@@ -222,7 +222,7 @@ static int call_command(const char *line)
                  {"consume", consume_command}, {"cluster", cluster_command}, {"top", top_command},
                  {"dump", dump_command},       {"format", format_command},   {"recover", recover_command},
                  {"acl", acl_command},         {"user", user_command}};
-    char words[512], *argv[40], *rest = words;
+    char words[LINE_BYTES], *argv[LINE_BYTES / 2], *rest = words;
     int argc = 0;
     snprintf(words, sizeof words, "%s%s", line,
              needs_broker(line) ? " --bootstrap " SIM_BROKER_ADDRESS " --timeout 20000" : "");
@@ -567,6 +567,126 @@ static void a_reset_can_create_a_share_group(void **state)
     assert_int_equal(got->code, CLI_FAILED);
 }
 
+static void no_argument_is_dropped_silently(void **state)
+{
+    static const char *const lines[] = {"consume t --exit --partition 1 --partition 0",
+                                        "topic delete-records t --partition 1 --partition 0 --all",
+                                        "group delete --pattern a --pattern g",
+                                        "topic alter t --config retention.ms=1 --delete-config --dry-run",
+                                        "consume t --count 1 --group --json",
+                                        "config describe topic t --set retention.ms=1",
+                                        "group list --topic e",
+                                        "topic list --config cleanup.policy=compact",
+                                        "topic alter t --replication-factor 1 --replica-assignment 2",
+                                        "topic alter t --partitions 3 --replica-assignment 1,1"};
+    fault = (struct fault){0};
+    for (size_t i = 0; i < COUNT_OF(lines); i++) {
+        run_here(lines[i], NULL);
+        if (got->code != CLI_USAGE)
+            fail_msg("%s: code %d, %s", lines[i], got->code, got->err);
+    }
+    expect_done("consume t --partition 0 --partition 0 --count 5 --count 1 --format --%v", NULL);
+    assert_string_equal(got->out, "--0");
+}
+
+static void the_deletion_of_a_mistyped_key_fails(void **state)
+{
+    static const char *const lines[] = {
+        "topic alter t --delete-config retention.ms=-1", "topic alter t --delete-config retention.ms,segment.ms",
+        "config alter topic t --delete log.retention.ms", "config alter broker 1 --delete retention.ms",
+        "config alter group g --delete session.timeout.ms"};
+    fault = (struct fault){0};
+    for (size_t i = 0; i < COUNT_OF(lines); i++) {
+        run_here(lines[i], NULL);
+        if (got->code != CLI_FAILED || strstr(got->err, "There is no key") == NULL)
+            fail_msg("%s: code %d, %s", lines[i], got->code, got->err);
+    }
+    expect_done("config alter topic t --delete segment.ms", NULL);
+    expect_done("config alter group g --delete consumer.session.timeout.ms", NULL);
+    expect_done("config alter broker 1 --set retention.ms=1", NULL);
+    expect_done("config alter broker 1 --delete retention.ms", NULL);
+    expect_done("config alter broker  --set retention.ms=1", NULL); /* the name is empty */
+    expect_done("config alter broker  --delete retention.ms", NULL);
+}
+
+static void the_files_before_a_missing_one_are_produced(void **state)
+{
+    fault = (struct fault){0};
+    run_here("produce first /dev/null /nonexistent", "a\nb\n");
+    assert_int_equal(got->code, CLI_FAILED);
+    expect_done("consume first --exit", NULL);
+    assert_string_equal(got->out, "a\nb\n");
+}
+
+static void a_group_below_the_log_start_is_told_how_to_continue(void **state)
+{
+    fault = (struct fault){0};
+    expect_done("produce expires", "a\nb\nc\n");
+    expect_done("consume expires --group late --count 1", NULL);
+    expect_done("topic delete-records expires --before-offset 2", NULL);
+    run_here("consume expires --group late --exit", NULL);
+    assert_non_null(strstr(got->err, "group reset-offsets GROUP --topic expires --partition 0 --to-offset 1\n"));
+    expect_done("group reset-offsets late --topic expires --partition 0 --to-offset 1", NULL);
+    expect_done("consume expires --group late --exit", NULL);
+    assert_string_equal(got->out, "c\n");
+}
+
+static void a_missing_topic_is_not_listed(void **state)
+{
+    fault = (struct fault){0};
+    run_here("topic list t missing", NULL);
+    assert_int_equal(got->code, CLI_FAILED);
+    assert_non_null(strstr(got->out, "1 partition"));
+    assert_null(strstr(got->out, "missing"));
+}
+
+static void added_partitions_are_placed_as_assigned(void **state)
+{
+    fault = (struct fault){0};
+    expect_done("topic create grows", NULL);
+    run_here("topic alter grows --partitions 2 --replica-assignment 1,7", NULL);
+    assert_non_null(strstr(got->err, "INVALID_REPLICA_ASSIGNMENT"));
+    expect_done("topic alter grows --partitions 3 --replica-assignment 7,1,1", NULL);
+}
+
+static void a_time_in_microseconds_deletes_no_records(void **state)
+{
+    fault = (struct fault){0};
+    expect_done("produce timed --input json --keep-timestamp", "{\"timestamp\":1000,\"value\":\"a\"}\n");
+    run_here("topic delete-records timed --before-timestamp 1767225600000000", NULL);
+    assert_int_equal(got->code, CLI_FAILED);
+    expect_done("consume timed --exit", NULL);
+    assert_string_equal(got->out, "a\n");
+    expect_done("topic delete-records timed --before-timestamp 9999999999999", NULL);
+    expect_done("consume timed --exit", NULL);
+    assert_string_equal(got->out, "");
+}
+
+static void a_renamed_segment_is_verified_among_many_files(void **state)
+{
+    static const char *const names[] = {"/copy/0.log.deleted", "/copy/segment"};
+    static char line[LINE_BYTES] = "dump";
+    struct fs *fs = sim_disk_fs(sim_node_disk(host.other));
+    struct mem *mem = test_mem();
+    void *data;
+    size_t length;
+    fault = (struct fault){0};
+    assert_int_equal(fs_read_file(fs, mem, "/copy/00000000000000000000.log", 1 << 30, &data, &length), ERR_OK);
+    assert_int_equal(fs_write_file(fs, "/a.log", data, length), ERR_OK);
+    for (int i = 0; i < CLI_WORDS_MAX + 1; i++)
+        strcat(line, " /a.log");
+    expect_done(strcat(line, " --verify"), NULL);
+    size_t end = strlen(line);
+    for (size_t i = 0; i < COUNT_OF(names); i++) {
+        assert_int_equal(fs_write_file(fs, names[i], data, length - 1), ERR_OK);
+        snprintf(line + end, sizeof line - end, " %s", names[i]);
+        run_here(line, NULL);
+        assert_int_equal(got->code, CLI_FAILED);
+        assert_non_null(strstr(got->err, "truncated"));
+    }
+    mem_free(mem, data, length + 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -578,6 +698,14 @@ int main(void)
         cmocka_unit_test(an_ipv6_host_selects_acls_with_either_spelling),
         cmocka_unit_test(a_deletion_that_names_a_topic_keeps_the_group),
         cmocka_unit_test(a_reset_can_create_a_share_group),
+        cmocka_unit_test(no_argument_is_dropped_silently),
+        cmocka_unit_test(the_deletion_of_a_mistyped_key_fails),
+        cmocka_unit_test(the_files_before_a_missing_one_are_produced),
+        cmocka_unit_test(a_group_below_the_log_start_is_told_how_to_continue),
+        cmocka_unit_test(a_missing_topic_is_not_listed),
+        cmocka_unit_test(added_partitions_are_placed_as_assigned),
+        cmocka_unit_test(a_time_in_microseconds_deletes_no_records),
+        cmocka_unit_test(a_renamed_segment_is_verified_among_many_files),
     };
     return cmocka_run_group_tests(tests, open_room, NULL);
 }
