@@ -23,7 +23,7 @@ struct lag_partition {
     struct topic_partition key;
     int32_t leader; /* the broker to query; LEADER_HERE: this broker is in sync */
     uint64_t wanted_round, sampled_round;
-    uint64_t start_wanted_round, start_sampled_round; /* the start matters only to a group without an offset */
+    uint64_t start_wanted_round, start_sampled_round; /* the start matters only where a group may lag */
     int64_t start_offset, end_offset, probe_after_ms;
     int64_t probed_end_offset, marker_end_offset; /* one above the last probed offset; and the last that had a marker */
     struct offset_times times;
@@ -409,11 +409,17 @@ static void lag_measure(struct lag_tracker *tracker, struct lag *lag)
         return;
     }
     int64_t next_offset = lag->offset + lag->finished_count;
+    lag->records = partition->end_offset - next_offset;
+    /* If the rest has been deleted, a consumer has nothing to read, and so librdkafka commits nothing. */
+    partition->start_wanted_round = tracker->_round + 1;
+    if (partition->start_sampled_round == tracker->_round && partition->start_offset >= partition->end_offset) {
+        lag->ms = 0;
+        return;
+    }
     struct offset_age age = offset_times_age(&partition->times, next_offset, io_wall_ms(lag_io(tracker)));
     /* A group that has read a whole transaction may commit the offset of its marker, which is no record. */
     bool is_last = next_offset + 1 == partition->end_offset;
     if (is_last && partition->marker_end_offset == partition->end_offset) {
-        lag->records = 1;
         lag->ms = 0;
         return;
     }
@@ -421,7 +427,6 @@ static void lag_measure(struct lag_tracker *tracker, struct lag *lag)
         (is_last && age.ms > MARKER_PROBE_MS && partition->probed_end_offset != partition->end_offset))
         lag_probe(tracker, lag->topic, partition, next_offset);
     bool is_known = age.is_certain || age.ms > LAG_WAIT_MS; /* the first sample alone says nothing */
-    lag->records = partition->end_offset - next_offset;
     lag->ms = is_known ? age.ms : -1;
 }
 

@@ -203,7 +203,18 @@ static void write_record(struct uuid topic_id, int32_t index)
     assert_int_equal(response.responses.items[0].partition_responses.items[0].error_code, 0);
 }
 
-static void an_unread_record_ages_but_a_last_transaction_marker_does_not(void **state)
+static void delete_all_records(const char *name, int32_t index)
+{
+    struct delete_records_request_delete_records_partition partition = {.partition_index = index, .offset = -1};
+    struct delete_records_request_delete_records_topic topic = {.name = slice_from_string(name),
+                                                                .partitions = {&partition, 1}};
+    struct delete_records_request request = {.topics = {&topic, 1}, .timeout_ms = 60 * SECOND_MS};
+    struct delete_records_response response;
+    assert_int_equal(client_call(&client, CLIENT_ANY_BROKER, API_DELETE_RECORDS, &request, &response, &arena), ERR_OK);
+    assert_int_equal(response.topics.items[0].partitions.items[0].error_code, 0);
+}
+
+static void an_unread_record_ages_but_a_last_marker_or_a_deleted_record_does_not(void **state)
 {
     struct start start;
     struct asked asked = {0};
@@ -212,10 +223,10 @@ static void an_unread_record_ages_but_a_last_transaction_marker_does_not(void **
     assert_int_equal(monitor_open(broker_control(host.broker)->control, &monitor), ERR_OK);
     advice_stop(&monitor->advice); /* it would read the real machine */
     scrape = monitor->scrape;
-    struct uuid few = create_topic("few", 2);
+    struct uuid few = create_topic("few", 3);
     find_coordinator("readers");
-    commit("readers", few, 0, 0);
-    commit("readers", few, 1, 0);
+    for (int32_t i = 0; i < 3; i++)
+        commit("readers", few, i, 0);
     for (int round = 0; round < 8; round++) {
         scrape_text_release(asked.request.text);
         ask(&start, &asked, 1);
@@ -223,11 +234,15 @@ static void an_unread_record_ages_but_a_last_transaction_marker_does_not(void **
         if (round == 0) {
             write_marker("few", 0);
             write_record(few, 1);
+            write_record(few, 2);
+            delete_all_records("few", 2);
         }
         client_pause(&client, 15 * SECOND_MS);
     }
     assert_true(says(&asked, "\nringmain_group_lag_seconds{group=\"readers\",topic=\"few\",partition=\"0\"} 0"));
     assert_true(says(&asked, "\nringmain_group_lag_seconds{group=\"readers\",topic=\"few\",partition=\"1\"} 1"));
+    assert_true(says(&asked, "\nringmain_group_lag_seconds{group=\"readers\",topic=\"few\",partition=\"2\"} 0"));
+    assert_true(says(&asked, "\nringmain_group_lag_records{group=\"readers\",topic=\"few\",partition=\"2\"} 1"));
     scrape_text_release(asked.request.text);
     monitor->hooks.stop(&monitor->hooks);
     while (!monitor->hooks.is_idle(&monitor->hooks) || history_is_sampling(monitor->history))
@@ -307,7 +322,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_the_broker_did_is_in_the_text, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_groups_have_committed_is_compared_with_where_partitions_end, set_up,
                                         tear_down),
-        cmocka_unit_test_setup_teardown(an_unread_record_ages_but_a_last_transaction_marker_does_not, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_unread_record_ages_but_a_last_marker_or_a_deleted_record_does_not, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_asks_at_once_gets_one_text_and_who_asks_later_the_next, set_up, tear_down),
         cmocka_unit_test_setup_teardown(topics_may_go_while_they_are_looked_at, set_up, tear_down),
         cmocka_unit_test_setup_teardown(without_memory_the_answer_says_so_and_the_next_one_comes, set_up, tear_down),
