@@ -40,8 +40,9 @@ static void print_record(const char *path, const struct batch_header *header, co
 {
     struct slice topic = header->attributes & BATCH_CONTROL ? SLICE_NULL : internal_topic_of_path(path);
     struct internal_message message;
+    bool has_append_time = (header->attributes & BATCH_LOG_APPEND_TIME) != 0;
     printf("  offset %lld time %lld", (long long)(header->base_offset + record->offset_delta),
-           (long long)(header->base_timestamp + record->timestamp_delta));
+           (long long)(has_append_time ? header->max_timestamp : header->base_timestamp + record->timestamp_delta));
     if (header->attributes & BATCH_CONTROL && record->key.length >= 4) {
         int16_t type = get_i16(record->key.data + 2);
         printf(" %s\n", type == 0 ? "ABORT" : type == 1 ? "COMMIT" : "control");

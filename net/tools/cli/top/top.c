@@ -121,8 +121,8 @@ static void show_replication(const struct top_pair *pair)
     char controller[16] = "none";
     if (top_quorum_leader(now) >= 0)
         snprintf(controller, sizeof controller, "%d", top_quorum_leader(now));
-    printf("brokers %.0f, fenced %.0f  active controller %s, epoch %.0f\n", up, fenced, controller,
-           top_value(now, "ringmain_quorum_epoch"));
+    printf("brokers %.0f, fenced %.0f  active controller %s, epoch %.0f  leaderless %.0f\n", up, fenced, controller,
+           top_value(now, "ringmain_quorum_epoch"), top_value(now, "ringmain_leaderless_partitions"));
     printf("leaders %.0f, under-replicated %.0f, under min ISR %.0f  ISR changes -%.0f +%.0f\n",
            sum_value(now, "ringmain_leader_partitions"), sum_value(now, "ringmain_under_replicated_partitions"),
            sum_value(now, "ringmain_under_min_isr_partitions"), sum_growth(pair, "ringmain_isr_shrinks_total"),
