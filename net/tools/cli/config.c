@@ -143,9 +143,13 @@ static bool config_check_deleted(struct cli *cli, const struct config_change *ch
     for (int32_t i = 0; i < result->configs.count; i++)
         if (slice_equal(result->configs.items[i].name, name))
             return true;
-    return cli_error("There is no key '%s' to delete. Give one key without a value for each option. Nothing was "
-                     "changed.",
-                     key);
+    if (change->type == CONFIG_RESOURCE_BROKER || strpbrk(key, "=, ") != NULL || config_broker_key(name) != NULL)
+        return cli_error("There is no key '%s' to delete. Give one key without a value for each option. Nothing was "
+                         "changed.",
+                         key);
+    /* A topic from Apache Kafka 3 may have a key that has since been removed, and that no broker lists. */
+    cli_error("Warning: The broker does not know the key '%s', so its deletion has no effect.", key);
+    return true;
 }
 
 int config_alter(struct cli *cli, const struct config_change *change)

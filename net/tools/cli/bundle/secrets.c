@@ -22,9 +22,22 @@ static bool bundle_is_url_with_secret(struct slice value)
     return bundle_contains(value, "://") && (bundle_contains(value, "@") || bundle_contains(value, "?"));
 }
 
+/* A backslash too many, or a missing line break, makes the next setting a part of the value. */
+static bool bundle_has_secret_setting(struct slice value)
+{
+    static const char *const signs[] = {"password", "secret", "jaas", "credential", ".key", "user_"};
+    for (size_t i = 0; i < COUNT_OF(signs) && value.length > 0; i++) {
+        const uint8_t *at = memmem(value.data, value.length, signs[i], strlen(signs[i]));
+        if (at != NULL && memchr(at, '=', (size_t)(value.data + value.length - at)) != NULL)
+            return true;
+    }
+    return false;
+}
+
 bool bundle_may_show(struct slice key, struct slice value)
 {
-    return bundle_key(key) != NULL && !config_key_sensitive(bundle_key(key)) && !bundle_is_url_with_secret(value);
+    return bundle_key(key) != NULL && !config_key_sensitive(bundle_key(key)) && !bundle_is_url_with_secret(value) &&
+           !bundle_has_secret_setting(value);
 }
 
 /* Anything else is probably the rest of a value whose previous line lacks its backslash. */
@@ -68,6 +81,9 @@ static bool bundle_remember_value(struct bundle *bundle, const char *value)
         if (!is_user && !bundle_remember(bundle, slice_of(start + 1, (size_t)(end - start - 1))))
             return false;
     }
+    if (bundle_has_secret_setting(slice_from_string(value)) && /* an error may quote only a part of the value */
+        !bundle_remember(bundle, slice_trim(slice_from_string(strrchr(value, '=') + 1))))
+        return false;
     return bundle_remember(bundle, slice_from_string(value));
 }
 

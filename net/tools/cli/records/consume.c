@@ -242,8 +242,8 @@ static bool report_failure(struct consumer *consumer)
         return cli_error("%s", failure->why);
     if (failure->error == KAFKA_ERROR_OFFSET_OUT_OF_RANGE && consumer->group != NULL)
         return cli_error("Cannot fetch from topic '%.*s': OFFSET_OUT_OF_RANGE: partition %d does not have the group's "
-                         "offset. To continue at the nearest one, run: ringmain group reset-offsets GROUP --topic %.*s "
-                         "--partition %d --to-offset %lld",
+                         "offset. To continue at the nearest one, run `ringmain group reset-offsets GROUP --topic %.*s "
+                         "--partition %d --to-offset %lld`.",
                          SLICE_ARG(consumer->topic), failure->range->partition, SLICE_ARG(consumer->topic),
                          failure->range->partition, (long long)failure->range->next_offset);
     cli_refused("Cannot fetch from topic", consumer->topic, failure->error, SLICE_NULL);

@@ -3,6 +3,7 @@
  * Method: a simulated broker with a topic, a group and transactions; from there each run of a command is a fork, in
  * which one write, read, allocation, operation of the disk or connection goes wrong. */
 #include "core/wire/batch.h"
+#include "net/tools/cli/bundle/bundle.h"
 #include "net/tools/cli/cli.h"
 #include "net/tools/cli/security/access.h"
 #include "net/tools/cli/security/acl_selection.h"
@@ -594,14 +595,17 @@ static void the_deletion_of_a_mistyped_key_fails(void **state)
     static const char *const lines[] = {
         "topic alter t --delete-config retention.ms=-1", "topic alter t --delete-config retention.ms,segment.ms",
         "config alter topic t --delete log.retention.ms", "config alter broker 1 --delete retention.ms",
-        "config alter group g --delete session.timeout.ms"};
+        "config alter group g --delete group.min.session.timeout.ms"};
     fault = (struct fault){0};
     for (size_t i = 0; i < COUNT_OF(lines); i++) {
         run_here(lines[i], NULL);
         if (got->code != CLI_FAILED || strstr(got->err, "There is no key") == NULL)
             fail_msg("%s: code %d, %s", lines[i], got->code, got->err);
     }
+    expect_done("config alter topic t --delete message.format.version", NULL);
+    assert_non_null(strstr(got->err, "has no effect"));
     expect_done("config alter topic t --delete segment.ms", NULL);
+    assert_string_equal(got->err, "");
     expect_done("config alter group g --delete consumer.session.timeout.ms", NULL);
     expect_done("config alter broker 1 --set retention.ms=1", NULL);
     expect_done("config alter broker 1 --delete retention.ms", NULL);
@@ -625,7 +629,7 @@ static void a_group_below_the_log_start_is_told_how_to_continue(void **state)
     expect_done("consume expires --group late --count 1", NULL);
     expect_done("topic delete-records expires --before-offset 2", NULL);
     run_here("consume expires --group late --exit", NULL);
-    assert_non_null(strstr(got->err, "group reset-offsets GROUP --topic expires --partition 0 --to-offset 1\n"));
+    assert_non_null(strstr(got->err, "group reset-offsets GROUP --topic expires --partition 0 --to-offset 1`"));
     expect_done("group reset-offsets late --topic expires --partition 0 --to-offset 1", NULL);
     expect_done("consume expires --group late --exit", NULL);
     assert_string_equal(got->out, "c\n");
@@ -687,6 +691,13 @@ static void a_renamed_segment_is_verified_among_many_files(void **state)
     mem_free(mem, data, length + 1);
 }
 
+static void a_bundle_hides_a_password_that_has_become_part_of_another_value(void **state)
+{
+    const struct slice key = SLICE_LITERAL("ssl.keystore.location");
+    assert_false(bundle_may_show(key, SLICE_LITERAL("/etc/a.jks ssl.keystore.password=hunter2")));
+    assert_true(bundle_may_show(key, SLICE_LITERAL("/run/secrets/a.keystore")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -706,6 +717,7 @@ int main(void)
         cmocka_unit_test(added_partitions_are_placed_as_assigned),
         cmocka_unit_test(a_time_in_microseconds_deletes_no_records),
         cmocka_unit_test(a_renamed_segment_is_verified_among_many_files),
+        cmocka_unit_test(a_bundle_hides_a_password_that_has_become_part_of_another_value),
     };
     return cmocka_run_group_tests(tests, open_room, NULL);
 }
