@@ -1,6 +1,7 @@
 #include "core/dirs/log_dirs_journals.h"
 
 #include "core/dirs/log_dirs_internal.h"
+#include "io/reactor/diag.h"
 
 #include <stdlib.h>
 
@@ -104,28 +105,40 @@ void log_dirs_search_close(struct log_dirs_search *search)
     buffer_fini(&search->_renamed);
 }
 
-/* In any log directory. NULL: it has no directory. */
-static struct log_dirs_found *search_by_id(const struct log_dirs_search *search, struct uuid topic_id,
-                                           int32_t partition)
+/* The directories of a partition, in any log directory. There are several if one was copied under another name. */
+struct search_matches {
+    struct log_dirs_found *const *items;
+    size_t count;
+};
+
+static struct search_matches search_by_id(const struct log_dirs_search *search, struct uuid topic_id, int32_t partition)
 {
     size_t low = 0, high = search->dirs->found.count;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        int order = search_compare(search->_by_id[middle], topic_id, partition, false);
-        if (order == 0)
-            return search->_by_id[middle];
-        if (order < 0)
+        if (search_compare(search->_by_id[middle], topic_id, partition, false) < 0)
             low = middle + 1;
         else
             high = middle;
     }
+    while (high < search->dirs->found.count && search_compare(search->_by_id[high], topic_id, partition, false) == 0)
+        high++;
+    return (struct search_matches){search->_by_id + low, high - low};
+}
+
+/* NULL: there is none, or there are several and none has the topic's name. */
+static struct log_dirs_found *search_choose(struct search_matches matches, struct slice topic)
+{
+    for (size_t i = 0; i < matches.count; i++)
+        if (matches.count == 1 || slice_equal(slice_of(matches.items[i]->topic, matches.items[i]->topic_length), topic))
+            return matches.items[i];
     return NULL;
 }
 
 bool log_dirs_search_here(const struct log_dirs_search *search, struct uuid topic_id, int32_t partition,
                           char path[FS_PATH_MAX])
 {
-    const struct log_dirs_found *found = search_by_id(search, topic_id, partition);
+    const struct log_dirs_found *found = search_choose(search_by_id(search, topic_id, partition), SLICE_NULL);
     return found != NULL && found->dir == search->dir && found_path(search->dirs, found->dir, found, path);
 }
 
@@ -133,12 +146,14 @@ bool log_dirs_search_here(const struct log_dirs_search *search, struct uuid topi
 void log_dirs_note_flushed(const struct log_dirs_search *search, struct uuid topic_id, int32_t partition,
                            int64_t offset, int64_t replayed_offset)
 {
-    struct log_dirs_found *found = search_by_id(search, topic_id, partition);
-    if (found == NULL || found->dir != search->dir)
-        return;
-    if (found->flushed_offset < offset)
-        found->flushed_offset = offset;
-    found->replayed_offset = replayed_offset;
+    const struct search_matches matches = search_by_id(search, topic_id, partition);
+    for (size_t i = 0; i < matches.count; i++) {
+        struct log_dirs_found *found = matches.items[i];
+        if (found->dir != search->dir)
+            continue;
+        found->flushed_offset = MAX(found->flushed_offset, offset);
+        found->replayed_offset = replayed_offset;
+    }
 }
 
 /* ---- partitions that are not where their entries were written ---------------------------------------------------- */
@@ -205,11 +220,26 @@ static enum journal_target search_take(struct log_dirs *dirs, struct log_dirs_fo
     return JOURNAL_TARGET_FOUND;
 }
 
+static void search_report_copies(const struct log_dirs *dirs, struct search_matches matches)
+{
+    char one[FS_PATH_MAX], other[FS_PATH_MAX];
+    if (found_path(dirs, matches.items[0]->dir, matches.items[0], one) &&
+        found_path(dirs, matches.items[1]->dir, matches.items[1], other))
+        DIAG(dirs->io, DIAG_ERROR, "a journal has records of a partition that has directories with different names",
+             "directory=\"%s\" other=\"%s\" remedy=\"move the copy out of the log directories\"", one, other);
+}
+
 enum err log_dirs_search_all(struct log_dirs_search *search, struct uuid topic_id, int32_t partition,
                              struct slice topic, enum journal_target *target, char path[FS_PATH_MAX])
 {
     struct log_dirs *dirs = search->dirs;
-    struct log_dirs_found *found = search_by_id(search, topic_id, partition);
+    const struct search_matches matches = search_by_id(search, topic_id, partition);
+    struct log_dirs_found *found = search_choose(matches, topic);
+    if (found == NULL && matches.count > 1) {
+        search_report_copies(dirs, matches);
+        *target = JOURNAL_TARGET_UNKNOWN;
+        return ERR_OK;
+    }
     *target = JOURNAL_TARGET_FOUND;
     if (found != NULL && (found->dir == search->dir || (found->stray_dirs & log_dirs_bit(search->dir)) != 0))
         return found_path(dirs, search->dir, found, path) ? ERR_OK : ERR_INVALID;

@@ -423,6 +423,35 @@ static void entries_follow_a_partition_that_was_moved_by_hand(void **state)
     }
 }
 
+static void copy_orders(const char *path)
+{
+    struct file id = load(in(own, "orders-0/partition.metadata"));
+    assert_int_equal(fs_make_directories(disk(), path), ERR_OK);
+    store(in(path, "partition.metadata"), id.data, id.length);
+    store(in(path, "00000000000000000000.log"), "", 0);
+}
+
+static void entries_do_not_go_to_a_copy_with_another_name(void **state)
+{
+    static const char *const names[] = {"backup-orders-0", "old.orders-0", "orders_copy-0"};
+    for (size_t round = 0; round < 2 * COUNT_OF(names); round++) {
+        open_crashed(state);
+        copy_orders(in(round % 2 == 0 ? own : other, names[round / 2]));
+        assert_start_serves_all();
+        close_broker(state);
+    }
+}
+
+static void recover_does_not_guess_which_directory_is_the_copy(void **state)
+{
+    copy_orders(in(own, "backup-orders-0"));
+    assert_int_equal(recover("/a /b"), 1);
+    assert_non_null(strstr(warnings, "move the copy out"));
+    move(in(own, "backup-orders-0"), "/backup-orders-0");
+    assert_int_equal(recover("/a /b"), 0);
+    assert_start_serves_all();
+}
+
 /* The operator gives up the partition's log directory, and moves the partition to a new one. */
 static void move_to_new_directory(void)
 {
@@ -699,6 +728,8 @@ int main(void)
         CRASHED_TEST(a_zeroed_header_is_noticed_in_a_journal_of_an_older_release),
         CRASHED_TEST(a_directory_that_is_added_records_its_journals_at_once),
         cmocka_unit_test(entries_follow_a_partition_that_was_moved_by_hand),
+        cmocka_unit_test(entries_do_not_go_to_a_copy_with_another_name),
+        CRASHED_TEST(recover_does_not_guess_which_directory_is_the_copy),
         cmocka_unit_test(a_partition_is_not_served_without_the_journal_of_its_old_directory),
         RUNNING_TEST(a_partition_from_a_directory_that_is_gone_has_no_known_recovery_point),
         cmocka_unit_test(entries_reach_a_directory_without_partition_metadata),
