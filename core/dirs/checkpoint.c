@@ -287,9 +287,11 @@ enum err checkpoint_read_topic_id(struct slice text, struct uuid *topic_id)
 
 bool checkpoint_split_name(const char *name, struct slice *topic, int32_t *partition)
 {
+    /* Those of a topic's name. With a space, an operator's directory would make the checkpoint files unreadable. */
+    static const char legal[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
     const char *dash = strrchr(name, '-');
     int64_t number;
-    if (dash == NULL || dash == name || dash - name > CHECKPOINT_TOPIC_MAX)
+    if (dash == NULL || dash == name || dash - name > CHECKPOINT_TOPIC_MAX || name[strspn(name, legal)] != '\0')
         return false;
     struct slice digits = slice_from_string(dash + 1);
     if (!parse_number(digits, INT32_MAX, &number) || (digits.length > 1 && digits.data[0] == '0'))

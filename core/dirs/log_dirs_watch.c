@@ -2,6 +2,7 @@
 #include "core/dirs/log_dirs_watch.h"
 
 #include "core/dirs/log_dirs_internal.h"
+#include "core/dirs/dir_name.h"
 #include "io/base/prefix.h"
 #include "io/reactor/diag.h"
 
@@ -45,6 +46,8 @@ enum err log_dirs_suffixed_path(const char *path, const uint64_t random[2], cons
     return length > 0 && length < FS_PATH_MAX ? ERR_OK : ERR_INVALID;
 }
 
+static enum err rename_file_by_file(struct fs *fs, const char *from, const char *to);
+
 static enum err rename_away(struct fs *fs, const char *path, const uint64_t random[2], const char *mark,
                             char retired[FS_PATH_MAX])
 {
@@ -55,6 +58,8 @@ static enum err rename_away(struct fs *fs, const char *path, const uint64_t rand
     if (err != ERR_OK)
         return err;
     err = fs_rename(fs, path, retired);
+    if (err == ERR_UNSUPPORTED)
+        err = rename_file_by_file(fs, path, retired);
     struct fs_info info;
     if (err == ERR_NOT_FOUND) /* an earlier call may have failed after the rename */
         err = fs_info(fs, retired, &info);
@@ -72,7 +77,8 @@ enum err log_dirs_retire(struct fs *fs, const char *path, const uint64_t random[
 
 enum err log_dirs_put_aside(struct fs *fs, const char *path, const uint64_t random[2], char stray[FS_PATH_MAX])
 {
-    return rename_away(fs, path, random, "stray", stray);
+    enum err err = dir_name_check(fs, path);
+    return err == ERR_OK ? rename_away(fs, path, random, "stray", stray) : err;
 }
 
 void log_dirs_note_stray(struct log_dirs *dirs)
@@ -212,6 +218,34 @@ enum err log_dirs_find_truncated(struct fs *fs, const char *path)
 static bool name_is_of_log(const char *name)
 {
     return !name_is_truncated(name) && strcmp(name, "partition.metadata") != 0;
+}
+
+static enum err rename_wanted(struct fs *fs, const char *from, const char *to, bool (*is_wanted)(const char *name))
+{
+    char old[FS_PATH_MAX], new[FS_PATH_MAX];
+    for (;;) { /* ends: every round moves what it has listed, or fails */
+        struct some_names names = {.is_wanted = is_wanted};
+        enum err err = fs_list(fs, from, note_name, &names);
+        for (const char *name = names.data; err == ERR_OK && name < names.data + names.length; name += strlen(name) + 1)
+            err = log_dirs_path_of(from, name, old) && log_dirs_path_of(to, name, new) ? fs_rename(fs, old, new)
+                                                                                       : ERR_INVALID;
+        if (err != ERR_OK || names.length == 0)
+            return err;
+    }
+}
+
+/* overlayfs cannot rename a directory of a lower layer, such as a partition in a container image. The topic id goes
+ * last, so that a new topic with this name does not get the records that a crash has left. */
+static enum err rename_file_by_file(struct fs *fs, const char *from, const char *to)
+{
+    enum err err = fs_make_directories(fs, to);
+    if (err == ERR_OK)
+        err = rename_wanted(fs, from, to, name_is_of_log);
+    if (err == ERR_OK)
+        err = rename_wanted(fs, from, to, name_is_any);
+    if (err == ERR_OK)
+        err = fs_sync_directory(fs, to);
+    return err == ERR_OK ? fs_remove_directory(fs, from) : err;
 }
 
 enum err log_dirs_remove_log(struct fs *fs, const char *path)

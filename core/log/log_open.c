@@ -1,5 +1,6 @@
 /* Opening: what is on disk, checked from the recovery point on, cut behind the last good batch. */
 #include "core/dirs/checkpoint.h"
+#include "core/dirs/dir_name.h"
 #include "core/log/log_internal.h"
 #include "core/log/log_phase.h"
 #include "core/log/recovery/log_incomplete.h"
@@ -66,6 +67,8 @@ enum err log_prepare(struct fs *fs, const char *directory, struct uuid topic_id,
     if (!segment_path(directory, 0, ".log", path))
         return ERR_INVALID;
     enum err err = fs_make_directories(fs, directory);
+    if (err == ERR_OK) /* afterwards, because two shards may create both topics at once */
+        err = dir_name_check(fs, directory);
     if (err == ERR_OK) /* its name becomes durable with that of the metadata */
         err = fs_open(fs, path, FS_WRITE | FS_CREATE, &first);
     if (err != ERR_OK)

@@ -53,6 +53,7 @@ enum err err_from_errno(int error)
         return ERR_INVALID;
     case EADDRNOTAVAIL:
         return ERR_NO_ADDRESS;
+    case EXDEV:
     case EOPNOTSUPP:
     case ENOSYS:
     case EAFNOSUPPORT:

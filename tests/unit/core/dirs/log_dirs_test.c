@@ -619,7 +619,7 @@ static void damaged_text_is_refused_as_a_whole(void **state)
     int32_t partition;
     assert_true(checkpoint_split_name("a-b-7", &topic, &partition) && partition == 7);
     assert_true(slice_equal_string(topic, "a-b"));
-    static const char *const names[] = {"-1", "a", "a-", "a-01", "a-x", "a-99999999999"};
+    static const char *const names[] = {"-1", "a", "a-", "a-01", "a-x", "a-99999999999", "Copy of a-0"};
     for (size_t i = 0; i < COUNT_OF(names); i++)
         assert_false(checkpoint_split_name(names[i], &topic, &partition));
 }
