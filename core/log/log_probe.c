@@ -5,19 +5,26 @@
 
 enum { RECENTLY_USED_S = 60 };
 
-static enum err log_probe_active(struct log *log)
+static enum err log_probe_look_up(struct log *log)
 {
     char path[SEGMENT_PATH_MAX];
+    struct fs_info info;
+    const struct segment *active = log_active(log);
+    bool may_be_renamed = log->retired || log->is_renamed || log->truncation.running != NULL || active->swapping;
+    if (may_be_renamed || log_is_stalled(log) || !segment_path(log->directory, active->base_offset, ".log", path))
+        return ERR_AGAIN;
+    enum err err = fs_info(log_fs(log), path, &info);
+    return err == ERR_OK && info.size < write_buffer_written_pos(active) ? ERR_NOT_FOUND : err;
+}
+
+static enum err log_probe_active(struct log *log)
+{
     const struct segment *active = log_active(log);
     bool is_used = active->file != IO_NONE || io_now_ns(log->io) - active->used_ns < RECENTLY_USED_S * NS_PER_SECOND;
-    bool may_be_renamed = log->retired || log->is_renamed || log->truncation.running != NULL || active->swapping;
-    if (!is_used || may_be_renamed || log_is_stalled(log) ||
-        !segment_path(log->directory, active->base_offset, ".log", path))
-        return ERR_OK;
-    enum err err = fs_info(log_fs(log), path, &(struct fs_info){0});
-    if (err == ERR_NOT_FOUND)
+    enum err err = is_used ? log_probe_look_up(log) : ERR_AGAIN;
+    if (err == ERR_NOT_FOUND || err == ERR_ACCESS)
         return err;
-    return err == ERR_ACCESS || log->is_append_denied ? ERR_ACCESS : ERR_OK;
+    return err != ERR_AGAIN && log->is_append_denied ? ERR_ACCESS : ERR_OK;
 }
 
 enum err log_probe(struct log *log)
@@ -30,4 +37,16 @@ enum err log_probe(struct log *log)
 bool log_probe_has_failed(const struct log *log)
 {
     return log->has_failed_probe;
+}
+
+bool log_probe_is_lost(struct log *log)
+{
+    return log_probe_look_up(log) == ERR_NOT_FOUND;
+}
+
+void log_probe_seal(struct log *log)
+{
+    log->sealed = true;
+    if (log->listener != NULL)
+        log->listener->moved(log->listener);
 }

@@ -1,6 +1,7 @@
 /* core/log/log_probe.h -- notices that a running log has lost its active segment or may no longer append to it.
  *
- * Writes and fsyncs still succeed on an open file that was deleted, so only a look-up of its name shows that.
+ * Writes and fsyncs still succeed on an open file that was deleted or replaced, so only a look-up of its name shows
+ * that. A replacement is noticed by its size, as soon as it lacks a record.
  *
  * Threads: the log's shard. Memory: none.
  */
@@ -9,9 +10,12 @@
 
 #include "core/log/log.h"
 
-/* ERR_NOT_FOUND: the active segment or its directory is gone. ERR_ACCESS: it, or the creation of the next one, is
- * denied. It costs one stat(2), and nothing for an idle log, whose inode may not be cached. */
+/* ERR_NOT_FOUND: the active segment or its directory is gone, or a shorter file has its name. ERR_ACCESS: it, or the
+ * creation of the next one, is denied. It costs one stat(2), and nothing for an idle log, whose inode may not be cached. */
 enum err log_probe(struct log *log) MUST_CHECK;
 bool log_probe_has_failed(const struct log *log); /* the last one */
+
+bool log_probe_is_lost(struct log *log); /* whether a probe would return ERR_NOT_FOUND if the log were in use */
+void log_probe_seal(struct log *log);    /* as after a failed write */
 
 #endif

@@ -48,8 +48,7 @@ bool shard_unmap_partition(struct shard_data *data, struct partition *partition)
     return map_remove(&data->partitions, key_hash(key.topic_id, key.index), key_equal, &key) != NULL;
 }
 
-/* ---- opening
- * --------------------------------------------------------------------------------------------------------------- */
+/* ---- opening ----------------------------------------------------------------------------------------------------- */
 
 struct replay {
     struct log_observer observer;
@@ -88,11 +87,9 @@ static enum err open_with_replay(struct shard_data *data, struct partition *part
     /* After a clean stop without a snapshot there is nothing to begin with. */
     enum err err = ERR_OK;
     if (!options->clean || all)
-        err = snapshot_load(partition, options->directory, all ? -1 : options->recovery_point,
-                            &options->replay_from);
-    if (err != ERR_OK)
-        return err;
-    err = log_open(data->io, io_fs(data->io), options, &partition->log);
+        err = snapshot_load(partition, options->directory, all ? -1 : options->recovery_point, &options->replay_from);
+    if (err == ERR_OK)
+        err = log_open(data->io, io_fs(data->io), options, &partition->log);
     if (err == ERR_OK && replay.err != ERR_OK) {
         log_close(partition->log);
         partition->log = NULL;
@@ -169,9 +166,14 @@ static enum err open_log(struct shard_data *data, struct partition *partition, c
                                   .flushed = place->flushed,
                                   .config = partition->config,
                                   .budget = &data->budget};
-    partition->_snapshots.are_known = !place->exists;
-    if (!place->exists)
-        return log_open(data->io, io_fs(data->io), &options, &partition->log);
+    enum err err = place->exists ? ERR_OK : log_open(data->io, io_fs(data->io), &options, &partition->log);
+    partition->_snapshots.are_known = !place->exists && (err != ERR_OK || log_size_bytes(partition->log) == 0);
+    if (partition->_snapshots.are_known)
+        return err;
+    if (!place->exists) { /* an operator has put segments there before creating the topic */
+        log_close(partition->log);
+        partition->log = NULL;
+    }
     struct slice producers;
     bool is_described = split_description(place->description, &options.former_description, &producers);
     if (is_described && options.former_description.length > 0 && place->clean) {
@@ -179,7 +181,9 @@ static enum err open_log(struct shard_data *data, struct partition *partition, c
         if (described != ERR_CORRUPT || (described = startup_check_topic_id(partition, path)) != ERR_OK)
             return described;
     }
-    enum err err = log_check_aborted(io_fs(data->io), path);
+    if (is_described && !place->clean) /* its directory has changed since the shutdown */
+        log_mark_short_txn_index(io_fs(data->io), path, options.former_description);
+    err = log_check_aborted(io_fs(data->io), path);
     if (err == ERR_CORRUPT && (err = log_versions_check_txn_indexes(data->io, path)) == ERR_OK)
         err = place->clean ? ERR_CORRUPT : log_recover_aborted(io_fs(data->io), path, place->recovery_point);
     if (err == ERR_OK)
@@ -236,6 +240,7 @@ static void come_online(struct partition *partition, struct shard_data_apply *ap
     if (err != ERR_OK) {
         DIAG(partition->_context->io, DIAG_ERROR, "a replica is offline because its log cannot be opened",
              "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index,
+             err == ERR_EXISTS ? "its name is taken, for example on a file system that ignores case" :
              err == ERR_SEALED ? "its log directory is offline" : err_text(err));
         partition->state = PARTITION_OFFLINE;
         apply->failed_count++;
@@ -591,8 +596,7 @@ void shard_update_partition(struct shard_data *data, struct partition *partition
         partition_moved(partition);
 }
 
-/* ---- deleting
- * ---------------------------------------------------------------------------------------------------------------- */
+/* ---- deleting ---------------------------------------------------------------------------------------------------- */
 
 /* *.truncated files may be the only copy of their records, so they stay for as long as their topic exists. */
 static enum err retire_rename(struct partition_task *task, struct fs *fs)
@@ -681,8 +685,7 @@ bool shard_discard_partition(struct shard_data *data, struct shard_data_apply *a
     /* Until now the image held its configuration. */
     partition->config = &data->context.config->topic_defaults;
     partition->image = NULL;
-    if (partition->log == NULL) {
-        /* It could not be opened. */
+    if (partition->log == NULL) { /* it could not be opened */
         if (!partition->_shard.is_copy && partition->_shard.task == NULL && partition->_dir >= 0)
             log_dirs_note_leftover(data->context.dirs);
         if (partition->_shard.task == NULL) /* else create_done ends it */

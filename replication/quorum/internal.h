@@ -222,6 +222,7 @@ struct quorum {
     struct quorum_checkpoint checkpoint;
     struct quorum_history history;
     struct quorum_report report;
+    struct io_timer probe_timer; /* rewrite.c */
     char directory[FS_PATH_MAX];
 };
 
@@ -315,6 +316,10 @@ int64_t quorum_snapshot_ms(struct slice bytes); /* what its header says, of its 
 void quorum_prepare_snapshot(struct quorum *quorum, struct quorum_snapshot *snapshot);
 void quorum_elect_alone(struct quorum *quorum);
 enum err quorum_open_empty_log(struct quorum *quorum, int64_t offset, struct log **log) MUST_CHECK;
+
+/* ---- rewrite.c ---- */
+
+void quorum_probe_later(struct quorum *quorum); /* a single node looks up its files from time to time */
 
 /* ---- voters.c ---- */
 

@@ -309,6 +309,7 @@ void quorum_start(struct quorum *quorum)
 {
     quorum->is_started = true;
     quorum_retain(quorum);
+    quorum_probe_later(quorum);
     quorum_event(quorum);
 }
 
@@ -339,6 +340,7 @@ void quorum_stop(struct quorum *quorum)
     quorum->is_stopping = true;
     io_timer_stop(quorum->io, &quorum->checkpoint.timer);
     io_timer_stop(quorum->io, &quorum->retention.timer);
+    io_timer_stop(quorum->io, &quorum->probe_timer);
     if (quorum->is_alone || !quorum->is_started)
         return;
     enum { PATIENCE_MS = 500 };
@@ -358,6 +360,7 @@ void quorum_close(struct quorum *quorum)
     ASSERT(list_empty(&quorum->queued) && !quorum->snapshots.is_writing);
     io_timer_stop(quorum->io, &quorum->checkpoint.timer);
     io_timer_stop(quorum->io, &quorum->retention.timer);
+    io_timer_stop(quorum->io, &quorum->probe_timer);
     io_timer_stop(quorum->io, &quorum->timer);
     io_hook_stop(&quorum->at_turn_end);
     io_check_stop(&quorum->check);

@@ -10,6 +10,7 @@
  * because a read does not notice a shortened segment there. */
 #include "core/log/log_internal.h"
 #include "core/log/recovery/log_stage.h"
+#include "core/log/recovery/log_unindexed.h"
 
 enum { EPOCH_BYTES = 12, SEGMENT_BYTES = 48, WORDS = SEGMENT_BYTES / 8, TXN_SIZES_TAG = 't' };
 
@@ -159,8 +160,7 @@ static enum err manifest_check_size(const struct log *log, struct fs *fs, const 
     return err == ERR_NOT_FOUND || (err == ERR_OK && info.size != segment->size) ? ERR_CORRUPT : err;
 }
 
-/* Such an index is marked as corrupt, so that log_check_aborted has it rebuilt, also after a crash. */
-static bool manifest_finds_short_index(struct fs *fs, const char *directory, struct slice description)
+bool log_mark_short_txn_index(struct fs *fs, const char *directory, struct slice description)
 {
     char path[SEGMENT_PATH_MAX];
     const uint8_t *segment, *txn_size;
@@ -184,7 +184,7 @@ static bool manifest_finds_short_index(struct fs *fs, const char *directory, str
 enum err log_take_description(struct log *log, struct fs *fs, struct slice description)
 {
     log_enter_stage(log, LOG_READING_MANIFEST);
-    enum err err = manifest_finds_short_index(fs, log->directory, description) ? ERR_CORRUPT : parse(log, description);
+    enum err err = log_mark_short_txn_index(fs, log->directory, description) ? ERR_CORRUPT : parse(log, description);
     LIST_EACH_ENTRY (const struct segment, segment, &log->segments, link)
         if (err == ERR_OK && (log_may_be_compacted(log, segment->base_offset) || segment == log_active(log)))
             err = manifest_check_size(log, fs, segment);

@@ -13,5 +13,8 @@
 
 /* ERR_CORRUPT: a segment with an empty .txnindex, or without it and .index, has an abort marker below that offset. */
 enum err log_check_unindexed(struct fs *fs, struct mem *mem, const char *directory, int64_t below_offset) MUST_CHECK;
+/* True: a .txnindex is missing or shorter than in the description of a clean shutdown, and its segment has the same
+ * size. It is then marked as corrupt, so that log_check_aborted has it rebuilt, also after a crash. */
+bool log_mark_short_txn_index(struct fs *fs, const char *directory, struct slice description);
 
 #endif

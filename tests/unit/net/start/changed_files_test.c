@@ -10,6 +10,8 @@
 #include "tests/support/handler_test.h"
 #include "tests/support/sim_tree.h"
 
+#include <stdio.h>
+
 #define SEGMENT(offset) "/data/t-0/0000000000000000000" #offset
 #define STARTS          "/data/log-start-offset-checkpoint"
 #define DELETED         "/data/t-0.00000000000000010000000000000002-delete"
@@ -428,6 +430,32 @@ static void a_shortened_transaction_index_is_rebuilt_after_a_clean_shutdown(void
     }
 }
 
+static void a_deleted_transaction_index_is_rebuilt_after_a_clean_shutdown(void **state)
+{
+    add_aborted_transactions();
+    stop();
+    start();
+    stop();
+    sim_run_for(handler.host.sim, 1000000000); /* so that the directory's time differs from the manifest's */
+    assert_int_equal(fs_unlink(fs, SEGMENT(0) ".txnindex"), ERR_OK);
+    start();
+    expect_both_aborted();
+}
+
+static void segments_that_precede_their_topic_get_a_transaction_index(void **state)
+{
+    struct mem *mem = test_mem();
+    void *data;
+    size_t length;
+    add_aborted_transactions();
+    assert_int_equal(fs_read_file(fs, mem, SEGMENT(0) ".log", 1 << 20, &data, &length), ERR_OK);
+    assert_int_equal(fs_make_directories(fs, "/data/u-0"), ERR_OK);
+    assert_int_equal(fs_write_file(fs, "/data/u-0/00000000000000000000.log", data, length), ERR_OK);
+    mem_free(mem, data, length + 1);
+    topic = handler_topic("u", 1, NULL);
+    expect_both_aborted();
+}
+
 static int16_t produce(void)
 {
     return handler_produce(&topic, 0, handler_text("value"), -1)->error_code;
@@ -450,6 +478,56 @@ static void a_replica_whose_active_segment_is_deleted_acknowledges_nothing_more(
     assert_false(sim_broker_try_stop(&handler.host)); /* the controller must not count on this replica */
     start();
     assert_int_equal(handler_produce(&topic, 0, handler_text("value"), -1)->base_offset, 1);
+}
+
+static void a_replica_whose_active_segment_is_replaced_acknowledges_nothing_more(void **state)
+{
+    topic = handler_topic("t", 1, NULL);
+    fs = sim_disk_fs(sim_node_disk(handler.host.node));
+    assert_int_equal(produce(), KAFKA_ERROR_NONE);
+    write_text(SEGMENT(0) ".log", "");
+    client_pause(&handler.client, 11000);
+    assert_int_equal(produce(), KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    client_close(&handler.client);
+    assert_false(sim_broker_try_stop(&handler.host));
+    start();
+    assert_int_equal(handler_produce(&topic, 0, handler_text("value"), -1)->base_offset, 1);
+}
+
+#define METADATA "/data/__cluster_metadata-0"
+
+static void expect_metadata_rewritten(void)
+{
+    client_pause(&handler.client, 11000);
+    assert_int_equal(produce(), KAFKA_ERROR_NONE);
+    client_close(&handler.client);
+    sim_node_crash(handler.host.node, SIM_POWER_CUT);
+    start();
+    fs = sim_disk_fs(sim_node_disk(handler.host.node));
+    assert_int_equal(produce(), KAFKA_ERROR_NONE);
+}
+
+static bool remove_snapshot(void *context, const char *name, bool is_directory)
+{
+    char path[FS_PATH_MAX];
+    snprintf(path, sizeof path, METADATA "/%s", name);
+    *(bool *)context = string_ends_with(name, ".checkpoint") && fs_unlink(fs, path) == ERR_OK;
+    return !*(bool *)context;
+}
+
+static void a_single_node_writes_its_deleted_metadata_log_again(void **state)
+{
+    bool has_removed = false;
+    topic = handler_topic("t", 1, NULL);
+    fs = sim_disk_fs(sim_node_disk(handler.host.node));
+    assert_int_equal(fs_unlink(fs, METADATA "/00000000000000000000.log"), ERR_OK);
+    expect_metadata_rewritten();
+    assert_int_equal(fs_list(fs, METADATA, remove_snapshot, &has_removed), ERR_OK);
+    assert_true(has_removed);
+    expect_metadata_rewritten();
+    assert_int_equal(log_dirs_remove(fs, METADATA), ERR_OK);
+    expect_metadata_rewritten();
+    assert_int_equal(log_end_offset(the_log()), 6);
 }
 
 static void a_segment_that_is_missing_for_a_moment_costs_nothing(void **state)
@@ -559,7 +637,11 @@ int main(void)
         HANDLER_TEST(a_log_that_a_shortage_kept_closed_keeps_its_start_offset_and_is_recovered_later),
         HANDLER_TEST(an_emptied_transaction_index_is_rebuilt_after_a_crash),
         HANDLER_TEST(a_shortened_transaction_index_is_rebuilt_after_a_clean_shutdown),
+        HANDLER_TEST(a_deleted_transaction_index_is_rebuilt_after_a_clean_shutdown),
+        HANDLER_TEST(segments_that_precede_their_topic_get_a_transaction_index),
         HANDLER_TEST(a_replica_whose_active_segment_is_deleted_acknowledges_nothing_more),
+        HANDLER_TEST(a_replica_whose_active_segment_is_replaced_acknowledges_nothing_more),
+        HANDLER_TEST(a_single_node_writes_its_deleted_metadata_log_again),
         HANDLER_TEST(a_segment_that_is_missing_for_a_moment_costs_nothing),
         HANDLER_TEST(a_denied_roll_is_noticed_and_the_only_replica_goes_on),
         cmocka_unit_test(the_checkpoint_entries_of_a_stray_are_not_those_of_a_new_topic_with_its_name),
