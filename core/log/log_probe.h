@@ -11,7 +11,8 @@
 #include "core/log/log.h"
 
 /* ERR_NOT_FOUND: the active segment or its directory is gone, or a shorter file has its name. ERR_ACCESS: it, or the
- * creation of the next one, is denied. It costs one stat(2), and nothing for an idle log, whose inode may not be cached. */
+ * creation of the next one, is denied. It costs one stat(2), and nothing for an idle log, whose inode may not be
+ * cached. */
 enum err log_probe(struct log *log) MUST_CHECK;
 bool log_probe_has_failed(const struct log *log); /* the last one */
 

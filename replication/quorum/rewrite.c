@@ -44,7 +44,8 @@ void quorum_probe_later(struct quorum *quorum)
 {
     quorum->probe_timer.fire = rewrite_probe;
     if (quorum->is_alone && !quorum->is_stopping &&
-        io_timer_start(quorum->io, &quorum->probe_timer, io_now_ns(quorum->io) + PROBE_INTERVAL_MS * NS_PER_MS) != ERR_OK)
+        io_timer_start(quorum->io, &quorum->probe_timer, io_now_ns(quorum->io) + PROBE_INTERVAL_MS * NS_PER_MS) !=
+            ERR_OK)
         MAYBE(false); /* only the first call can lack memory */
 }
 

@@ -93,7 +93,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_directory_with_another_case_is_neither_taken_nor_renamed, open_disk,
                                         close_disk),
         cmocka_unit_test_setup_teardown(both_topics_get_a_directory_where_case_matters, open_disk, close_disk),
-        cmocka_unit_test_setup_teardown(a_directory_that_cannot_be_renamed_is_moved_file_by_file, open_disk, close_disk),
+        cmocka_unit_test_setup_teardown(a_directory_that_cannot_be_renamed_is_moved_file_by_file, open_disk,
+                                        close_disk),
         cmocka_unit_test_setup_teardown(a_nested_log_directory_is_neither_taken_nor_renamed, open_disk, close_disk),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
