@@ -18,7 +18,7 @@ def archive_of(node: Node) -> Path:
 
 
 def back_up(node: Node) -> None:
-    subprocess.run(["tar", "-C", node.data.parent, "-cSf", archive_of(node), node.data.name], check=True)
+    subprocess.run(["tar", "-C", node.data.parent, "-chSf", archive_of(node), node.data.name], check=True)
 
 
 def restore(node: Node) -> None:
