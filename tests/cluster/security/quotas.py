@@ -201,6 +201,14 @@ def scrape(host: str, port: int) -> str:
         return connection.makefile().read()
 
 
+@scenario(Tier.ALL, nodes="Rbc")
+def a_quota_for_a_name_that_no_client_has_causes_a_warning(cluster: Cluster) -> list[str]:
+    cases = [("--user", "User:bob", "without User:"), ("--user", "<default>", "--user-defaults"), ("--client-id", "app-*", "one name")]
+    warnings = [(cluster.run("quota", "alter", option, name, "--set", f"{PRODUCE}=1000").stderr, text) for option, name, text in cases]
+    ordinary = cluster.run("quota", "alter", "--user", "CN=bob,O=Example", "--set", f"{PRODUCE}=1000").stderr
+    return [f"'{text}' is not in '{warning}'" for warning, text in warnings if text not in warning] + [ordinary] * bool(ordinary)
+
+
 @scenario(Tier.CI, needs=[Need.KCAT], nodes="Rbc", settings=SHORT_WINDOW, start=False)
 def librdkafka_is_held_to_its_byte_rates(cluster: Cluster) -> list[str]:
     """Five seconds' worth of data, of which a window of at most two seconds passes at once. A slow machine cannot fail it."""

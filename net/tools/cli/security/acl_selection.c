@@ -64,6 +64,12 @@ static unsigned acl_selection_subject_operations(const struct acl_selection *sel
     return 1U << ACL_READ | 1U << ACL_DESCRIBE | (selection->is_producer ? 1U << ACL_WRITE : 0);
 }
 
+/* As in kafka-acls, white space around a value is ignored, such as the carriage return of a line from a file. */
+static struct slice acl_selection_value(const struct acl_values *values, int index)
+{
+    return slice_trim(slice_from_string(values->items[index]));
+}
+
 static int acl_selection_resource_count(const struct acl_selection *selection)
 {
     int count = selection->subjects.count + selection->has_registry;
@@ -138,7 +144,7 @@ static bool acl_selection_check_subjects(const struct acl_selection *selection)
     const unsigned own = global | 1U << ACL_READ | 1U << ACL_WRITE | 1U << ACL_DELETE | 1U << ACL_DESCRIBE;
     unsigned unsupported = acl_selection_subject_operations(selection) & ~(selection->has_registry ? global : own);
     for (int i = 0; i < selection->subjects.count; i++)
-        if (selection->subjects.items[i][0] == '\0')
+        if (acl_selection_value(&selection->subjects, i).length == 0)
             return cli_error("--subject must not be empty.");
     if (selection->subcommand == ACL_SUBCOMMAND_ADD && unsupported != 0 &&
         (selection->has_registry || selection->subjects.count > 0))
@@ -166,7 +172,9 @@ static void acl_selection_warn_of_principal(const char *principal)
     const char *name = strchr(principal, ':') + 1, *comma = strstr(name, ", ");
     if (!string_starts_with(principal, "User:"))
         cli_error("Warning: %s matches no client, because the type of every principal is User.", principal);
-    else if (strchr(name, '*') != NULL && strcmp(name, "*") != 0)
+    else if (name[0] == ' ')
+        cli_error("Warning: The user name in '%s' begins with a space.", principal);
+    else if (strchr(name, '*') != NULL && !slice_equal_string(slice_trim(slice_from_string(name)), "*"))
         cli_error("Warning: The * in %s is not a wildcard. Only User:* is.", principal);
     else if (strstr(name, "User:") != NULL)
         cli_error("Warning: %s is one principal. Repeat the option for each user.", principal);
@@ -174,14 +182,21 @@ static void acl_selection_warn_of_principal(const char *principal)
         cli_error("Warning: %s matches no certificate, whose principal has no space after a comma.", principal);
 }
 
-static void acl_selection_warn_of_name(const char *name, enum acl_resource resource, bool is_prefix)
+static bool acl_selection_has(struct slice text, char character)
 {
-    if (strcmp(name, "*") == 0 && is_prefix)
+    return memchr(text.data, character, text.length) != NULL;
+}
+
+static void acl_selection_warn_of_name(struct slice name, enum acl_resource resource, bool is_prefix)
+{
+    bool is_list = acl_selection_has(name, ',') || acl_selection_has(name, ' ');
+    if (slice_equal_string(name, "*") && is_prefix)
         cli_error("Warning: The prefix * is not a wildcard. Use it without --resource-pattern-type prefixed.");
-    else if (strchr(name, '*') != NULL && strcmp(name, "*") != 0)
-        cli_error("Warning: The * in %s is not a wildcard. For a prefix, use --resource-pattern-type prefixed.", name);
-    else if (resource == ACL_TOPIC && strpbrk(name, ", ") != NULL && !string_starts_with(name, REGISTRY_ACL_PREFIX))
-        cli_error("Warning: No topic can have the name '%s'. Repeat --topic for each topic.", name);
+    else if (acl_selection_has(name, '*') && !slice_equal_string(name, "*"))
+        cli_error("Warning: The * in %.*s is not a wildcard. For a prefix, use --resource-pattern-type prefixed.",
+                  SLICE_ARG(name));
+    else if (resource == ACL_TOPIC && is_list && !slice_starts_with(name, SLICE_LITERAL(REGISTRY_ACL_PREFIX)))
+        cli_error("Warning: No topic can have the name '%.*s'. Repeat --topic for each topic.", SLICE_ARG(name));
 }
 
 static void acl_selection_warn(const struct acl_selection *selection)
@@ -189,12 +204,13 @@ static void acl_selection_warn(const struct acl_selection *selection)
     bool is_prefix = acl_selection_pattern(selection) == ACL_PREFIXED;
     for (int permission = ACL_DENY; permission <= ACL_ALLOW; permission++)
         for (int i = 0; i < selection->principals[permission].count; i++)
-            acl_selection_warn_of_principal(selection->principals[permission].items[i]);
+            acl_selection_warn_of_principal(
+                (const char *)acl_selection_value(&selection->principals[permission], i).data);
     for (int resource = ACL_TOPIC; resource <= ACL_USER; resource++)
         for (int i = 0; i < selection->names[resource].count; i++)
-            acl_selection_warn_of_name(selection->names[resource].items[i], resource, is_prefix);
+            acl_selection_warn_of_name(acl_selection_value(&selection->names[resource], i), resource, is_prefix);
     for (int i = 0; i < selection->subjects.count; i++) /* here * is every subject with either pattern type */
-        acl_selection_warn_of_name(selection->subjects.items[i], ACL_ANY_RESOURCE, false);
+        acl_selection_warn_of_name(acl_selection_value(&selection->subjects, i), ACL_ANY_RESOURCE, false);
 }
 
 bool acl_selection_check(struct acl_selection *selection)
@@ -249,8 +265,8 @@ static void acl_selection_add_hosts(const struct acl_selection *selection, struc
     for (int i = 0; i < hosts->count; i++) {
         acl.host = acl_selection_host(arena, hosts->items[i]);
         acl_selection_add_operations(operations, acl, bindings);
-        if (is_filter && !slice_equal_string(acl.host, hosts->items[i])) { /* other tools store it as it is written */
-            acl.host = slice_from_string(hosts->items[i]);
+        if (is_filter && !slice_equal(acl.host, acl_selection_value(hosts, i))) { /* other tools store it as written */
+            acl.host = acl_selection_value(hosts, i);
             acl_selection_add_operations(operations, acl, bindings);
         }
     }
@@ -265,7 +281,7 @@ static void acl_selection_add_principals(const struct acl_selection *selection, 
     for (; acl.permission <= ACL_ALLOW; acl.permission++) {
         const struct acl_values *principals = &selection->principals[acl.permission];
         for (int i = 0; i < principals->count; i++) {
-            acl.principal = slice_from_string(principals->items[i]);
+            acl.principal = acl_selection_value(principals, i);
             acl_selection_add_hosts(selection, acl, operations, arena, bindings);
         }
     }
@@ -276,13 +292,15 @@ static void acl_selection_add_subjects(const struct acl_selection *selection, st
                                        struct acl_bindings *bindings)
 {
     for (int i = 0; i < selection->subjects.count + selection->has_registry; i++) {
-        const char *subject = i < selection->subjects.count ? selection->subjects.items[i] : "";
-        bool is_all = strcmp(subject, "*") == 0;
+        struct slice subject =
+            i < selection->subjects.count ? acl_selection_value(&selection->subjects, i) : SLICE_LITERAL("");
+        bool is_all = slice_equal_string(subject, "*");
         struct acl_binding acl = {.resource = ACL_TOPIC, .pattern = (int8_t)acl_selection_pattern(selection)};
-        acl.name = slice_from_string(arena_printf(arena, REGISTRY_ACL_PREFIX "%s", is_all ? "" : subject));
+        acl.name = slice_from_string(
+            arena_printf(arena, REGISTRY_ACL_PREFIX "%.*s", is_all ? 0 : (int)subject.length, subject.data));
         if (is_all)
             acl.pattern = ACL_PREFIXED;
-        else if (subject[0] == '\0' && acl.pattern == ACL_PREFIXED)
+        else if (subject.length == 0 && acl.pattern == ACL_PREFIXED)
             acl.pattern = ACL_LITERAL;
         acl_selection_add_principals(selection, acl, acl_selection_subject_operations(selection), arena, bindings);
     }
@@ -301,7 +319,7 @@ bool acl_selection_expand(const struct acl_selection *selection, struct arena *a
                                      bindings);
     for (acl.resource = ACL_TOPIC; acl.resource <= ACL_USER; acl.resource++)
         for (int i = 0; i < selection->names[acl.resource].count; i++) {
-            acl.name = slice_from_string(selection->names[acl.resource].items[i]);
+            acl.name = acl_selection_value(&selection->names[acl.resource], i);
             acl.pattern = (int8_t)acl_selection_pattern(selection);
             if (acl.resource == ACL_CLUSTER && acl.pattern == ACL_PREFIXED)
                 acl.pattern = ACL_LITERAL;

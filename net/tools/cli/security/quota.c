@@ -2,6 +2,7 @@
 #include "core/meta/quotas.h"
 #include "core/wire/error.h"
 #include "core/wire/text.h"
+#include "io/base/prefix.h"
 #include "net/tools/cli/admin_commands.h"
 
 #include <math.h>
@@ -188,6 +189,16 @@ static bool quota_alter(struct quota_command *command)
 
 /* ---- the command ------------------------------------------------------------------------------------------------- */
 
+/* Kafka accepts any name. The command then succeeds, but the clients that were meant keep their quotas. */
+static void quota_warn_of_name(int part, const char *name)
+{
+    const char *type = quota_entity_types[part];
+    if (strcmp(name, "<default>") == 0 || strchr(name, '*') != NULL)
+        cli_error("Warning: %s is taken as one name. The default is --%s-defaults.", name, type);
+    else if (part == QUOTA_USER && string_starts_with(name, "User:"))
+        cli_error("Warning: --user takes the name without User:, so this is not the user %s.", name + strlen("User:"));
+}
+
 /* -1: go on; otherwise the exit code. */
 static int quota_read_arguments(struct quota_command *command, const char *what)
 {
@@ -198,6 +209,8 @@ static int quota_read_arguments(struct quota_command *command, const char *what)
         command->entity.has[part] = command->names[part] != NULL || command->is_default[part];
         command->entity.names[part] = slice_from_string(command->names[part]);
         part_count += command->entity.has[part];
+        if (command->names[part] != NULL)
+            quota_warn_of_name(part, command->names[part]);
     }
     if (strcmp(what, "describe") == 0 && change_count == 0)
         return -1;
