@@ -241,6 +241,18 @@ static bool environment_has_key(const struct config_settings *settings, const ch
     return false;
 }
 
+/* The images of Apache Kafka and Confluent do not start then without KAFKA_SSL_TRUSTSTORE_FILENAME. */
+static bool environment_needs_trust_file(const struct environment_reader *reader)
+{
+    const char *auth = environment_get(reader->variables, "KAFKA_SSL_CLIENT_AUTH");
+    const char *listeners = config_setting(reader->settings, "listeners");
+    return auth != NULL && strcasecmp(auth, "none") != 0 &&
+           environment_get(reader->variables, "KAFKA_SSL_KEYSTORE_FILENAME") != NULL &&
+           config_has_ssl_listener(listeners != NULL ? listeners
+                                                     : config_setting(reader->settings, "advertised.listeners"),
+                                   config_setting(reader->settings, "listener.security.protocol.map"));
+}
+
 /* Bitnami's image finds its trust store by the file name. Without one, any public authority would be trusted. */
 static enum err environment_check_client_trust(const struct environment_reader *reader)
 {
@@ -249,6 +261,9 @@ static enum err environment_check_client_trust(const struct environment_reader *
         environment_has_key(settings, "ssl.keystore.location") || environment_has_key(settings, "ssl.keystore.key");
     bool has_trust = environment_has_key(settings, "ssl.truststore.location") ||
                      environment_has_key(settings, "ssl.truststore.certificates");
+    if (!has_trust && environment_needs_trust_file(reader))
+        return config_problem_add(reader->problems, reader->arena, true, 0,
+                                  "KAFKA_SSL_CLIENT_AUTH needs a trust store: set KAFKA_SSL_TRUSTSTORE_FILENAME");
     if (!has_key || has_trust || !environment_has_key(settings, "ssl.client.auth") ||
         environment_get(reader->variables, ENVIRONMENT_BITNAMI_PREFIX "LISTENERS") == NULL)
         return ERR_OK;

@@ -53,6 +53,20 @@ static void client_certificates_without_a_trust_store_are_refused(void **state)
         VALUE_OF("ssl.client.auth", variables[0], variables[1], "KAFKA_CFG_SSL_TRUSTSTORE_LOCATION=/ca"), "required");
 }
 
+static void the_file_name_of_the_trust_store_is_required_as_in_kafkas_image(void **state)
+{
+    const char *key = "KAFKA_SSL_KEYSTORE_FILENAME=key", *auth = "KAFKA_SSL_CLIENT_AUTH=required";
+    const char *variables[] = {"KAFKA_ADVERTISED_LISTENERS=SSL://a:9092", key, auth,
+                               "KAFKA_SSL_TRUSTSTORE_FILENAME=", NULL};
+    struct config_settings settings = {0};
+    struct config_problems problems = {0};
+    assert_int_equal(environment_read((char *const *)variables, NULL, &arena, &settings, &problems), ERR_OK);
+    assert_int_equal(problems.error_count, 1);
+    assert_string_equal(VALUE_OF("ssl.client.auth", variables[0], key, auth, "KAFKA_SSL_TRUSTSTORE_FILENAME=ca"),
+                        "required");
+    assert_string_equal(VALUE_OF("ssl.client.auth", "KAFKA_LISTENERS=SASL_SSL://:9092", key, auth), "required");
+}
+
 static void no_key_weakens_a_variable_that_requires_certificates(void **state)
 {
     const char *required = "KAFKA_TLS_CLIENT_AUTH=required";
@@ -82,6 +96,7 @@ int main(void)
         cmocka_unit_test(the_variables_for_client_certificates_become_keys),
         cmocka_unit_test(an_ssl_listener_of_bitnami_requires_certificates_by_default),
         cmocka_unit_test(client_certificates_without_a_trust_store_are_refused),
+        cmocka_unit_test(the_file_name_of_the_trust_store_is_required_as_in_kafkas_image),
         cmocka_unit_test(no_key_weakens_a_variable_that_requires_certificates),
         cmocka_unit_test(the_names_of_sasl_listeners_keep_their_underscore),
     };
