@@ -21,13 +21,21 @@ static void add(struct settings *settings, const char *name, const char *value)
         (asked_setting){.name = slice_from_string(name), .value = slice_from_string(value)};
 }
 
+static bool has_combined_node(const struct image *image)
+{
+    for (int32_t i = 0; i < image->controller_count; i++)
+        if (image_broker_by_id(image, image->controllers[i].id) != NULL)
+            return true;
+    return false;
+}
+
 /* How many brokers the cluster has, those included that are down or have not come yet: a topic that the first of them
- * makes for itself would stay there alone. A broker without a controller is told of no others. */
+ * makes for itself would stay there alone. Dedicated controllers say nothing about the number of brokers. */
 static int32_t count_brokers(const struct image *image)
 {
     const struct broker_config *config = image->config;
     int32_t named = MAX(config->voter_count, config->bootstrap_server_count);
-    if (config->names_others && !config->is_controller)
+    if (config->names_others && !config->is_controller && !has_combined_node(image))
         return INT32_MAX;
     return config->names_others && named > image->broker_count ? named : image->broker_count;
 }

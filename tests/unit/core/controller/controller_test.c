@@ -163,6 +163,32 @@ static void the_coordinators_topics_wait_for_the_brokers_that_are_named(void **s
     assert_int_equal(controller.records.count, 0);
 }
 
+static void a_joined_broker_requests_as_many_replicas_as_the_first_node_would(void **state)
+{
+    static const char *const joined[] = {"process.roles=broker", "node.id=2", "listeners=PLAINTEXT://:9092",
+                                         "controller.listener.names=CONTROLLER", "controller.quorum.voters=1@a:9093"};
+    struct cluster *cluster = *state;
+    struct config_settings settings = {0};
+    struct create_topics_request request;
+    struct image_broker brokers[] = {{.id = 1}, {.id = 2}}, first = {.id = 1}, dedicated = {.id = 9};
+    struct image image = *cluster->image;
+    for (size_t i = 0; i < COUNT_OF(joined); i++)
+        assert_int_equal(config_add_override(joined[i], &cluster->arena, &settings, &cluster->problems), ERR_OK);
+    image.layers = (struct config_layers){.node = &settings};
+    assert_int_equal(config_load(&image.layers, &cluster->arena, &cluster->problems, &image.config), ERR_OK);
+    image.brokers = brokers;
+    image.broker_count = COUNT_OF(brokers);
+    image.controllers = &first;
+    image.controller_count = 1;
+    struct controller controller = controller_of(cluster);
+    controller.image = &image;
+    assert_int_equal(controller_auto_request(&controller, SLICE_LITERAL(CONTROLLER_GROUP_TOPIC), &request), ERR_OK);
+    assert_int_equal(request.topics.items[0].replication_factor, 2);
+    image.controllers = &dedicated; /* which would not add the third replica later */
+    assert_int_equal(controller_auto_request(&controller, SLICE_LITERAL(CONTROLLER_GROUP_TOPIC), &request), ERR_OK);
+    assert_int_equal(request.topics.items[0].replication_factor, 3);
+}
+
 static void a_broker_requests_a_topic_with_the_defaults_that_its_file_sets(void **state)
 {
     struct cluster *cluster = *state;
@@ -641,6 +667,7 @@ int main(void)
         CASE(a_leaderless_partition_gets_its_last_replica_in_sync_as_leader_at_registration),
         CASE(the_coordinators_topics_are_made_as_kafka_makes_them),
         CASE(the_coordinators_topics_wait_for_the_brokers_that_are_named),
+        CASE(a_joined_broker_requests_as_many_replicas_as_the_first_node_would),
         CASE(a_broker_requests_a_topic_with_the_defaults_that_its_file_sets),
         CASE(manual_assignments_and_settings_are_checked),
         CASE(a_name_given_twice_is_refused_once_and_others_go_on),
