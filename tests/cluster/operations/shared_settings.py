@@ -166,6 +166,9 @@ def a_broker_with_a_shorter_retention_does_not_lead_while_the_balancer_is_off(cl
     wait_until(lambda: len(cluster.partition("orders")["isr"]) == 3, "it is in sync again")
     must(cluster, "topic", "create", "assigned", "--replica-assignment", "3:4")
     wait_until(lambda: cluster.partition("assigned")["leader"] == 4, "another replica takes over")
+    epoch = cluster.partition("assigned")["leader_epoch"]
+    must(cluster, "topic", "alter", "assigned", "--replication-factor", "3")
+    require_equal("the leader epoch after a plan", cluster.partition("assigned")["leader_epoch"], epoch)
     must(cluster, "topic", "create", "placed", "--partitions", "6", "--replication-factor", "2")
     require(all(3 not in cluster.partition("placed", index)["replicas"] for index in range(6)), "new topics avoid it")
     cluster.node(2).stop()
