@@ -155,14 +155,6 @@ int log_retain(struct log *log, int64_t now_ms, int64_t below)
     return result.segment_count;
 }
 
-int64_t log_partly_deleted_end(const struct log *log)
-{
-    LIST_EACH_ENTRY (const struct segment, segment, &log->segments, link)
-        if (segment->end_offset > log->start_offset)
-            return segment->base_offset < log->start_offset ? segment->end_offset : log->start_offset;
-    return log->start_offset;
-}
-
 void log_apply_retention(struct log *log, int64_t now_ms, struct log_retention_bounds bounds,
                          struct log_retention *result)
 {

@@ -24,8 +24,6 @@ struct log_retention_bounds {
 /* log_retain with its result. */
 void log_apply_retention(struct log *log, int64_t now_ms, struct log_retention_bounds bounds,
                          struct log_retention *result);
-/* The end of the segment that has records on both sides of the log start offset, or else the log start offset. */
-int64_t log_partly_deleted_end(const struct log *log);
 /* True only the first time for a segment since the log was opened. */
 bool log_note_future_timestamp(struct log *log, int64_t segment_offset);
 

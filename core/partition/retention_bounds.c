@@ -4,7 +4,7 @@
 #include "core/meta/image.h"
 #include "core/partition/internal.h"
 
-static bool retention_bounds_is_dynamic(const struct partition *partition, const char *topic_key,
+static bool retention_bounds_is_shared(const struct partition *partition, const char *topic_key,
                                         const char *broker_key)
 {
     const struct image *image = partition->_context->image;
@@ -12,8 +12,8 @@ static bool retention_bounds_is_dynamic(const struct partition *partition, const
     for (int32_t i = 0; topic != NULL && i < topic->override_count; i++)
         if (strcmp(topic->overrides[i].name, topic_key) == 0)
             return true;
-    return (image->layers.cluster != NULL && config_setting(image->layers.cluster, broker_key) != NULL) ||
-           (image->layers.broker != NULL && config_setting(image->layers.broker, broker_key) != NULL);
+    return image->layers.cluster != NULL && config_setting(image->layers.cluster, broker_key) != NULL &&
+           (image->layers.broker == NULL || config_setting(image->layers.broker, broker_key) == NULL);
 }
 
 struct log_retention_bounds retention_bounds_of(const struct partition *partition)
@@ -22,8 +22,8 @@ struct log_retention_bounds retention_bounds_of(const struct partition *partitio
     if (partition->leads || partition->replica_count <= 1 ||
         log_dirs_is_full(partition->_context->dirs, partition->_dir))
         return (struct log_retention_bounds){all, all};
-    int64_t begun = MIN(all, log_partly_deleted_end(partition->log));
+    int64_t deleted = MIN(all, partition_log_start(partition));
     return (struct log_retention_bounds){
-        .time_offset = retention_bounds_is_dynamic(partition, "retention.ms", "log.retention.ms") ? all : begun,
-        .size_offset = retention_bounds_is_dynamic(partition, "retention.bytes", "log.retention.bytes") ? all : begun};
+        .time_offset = retention_bounds_is_shared(partition, "retention.ms", "log.retention.ms") ? all : deleted,
+        .size_offset = retention_bounds_is_shared(partition, "retention.bytes", "log.retention.bytes") ? all : deleted};
 }

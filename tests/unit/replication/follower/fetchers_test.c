@@ -558,7 +558,41 @@ static void the_retention_of_a_followers_file_waits_for_the_leader(void **state)
     due(0, KAFKA_ERROR_NONE, 1);
     sim_far_cut(&far);
     pass(4000);
-    assert_int_equal(partition_log_start(follower(0)), 2);
+    assert_int_equal(partition_log_end(follower(0)), 2);
+    assert_int_equal(partition_log_start(follower(0)), 1); /* the rest of that segment stays */
+}
+
+static void set_no_retention_bytes(const char *broker_name)
+{
+    struct meta_record record;
+    meta_record_init(&record, META_CONFIG);
+    record.config.resource_type = CONFIG_RESOURCE_BROKER;
+    record.config.resource_name = slice_from_string(broker_name);
+    record.config.name = SLICE_LITERAL("log.retention.bytes");
+    record.config.value = SLICE_LITERAL("0");
+    handler_commit(&record);
+}
+
+static void a_follower_deletes_by_the_retention_of(const char *broker_name, int64_t start)
+{
+    give_far_a_replica();
+    far_end = 1;
+    due(0, KAFKA_ERROR_NONE, 0);
+    lead(0, FAR);
+    set_no_retention_bytes(broker_name);
+    pass(3000);
+    assert_int_equal(partition_log_end(follower(0)), 1);
+    assert_int_equal(partition_log_start(follower(0)), start);
+}
+
+static void the_dynamic_retention_of_one_follower_waits_for_the_leader(void **state)
+{
+    a_follower_deletes_by_the_retention_of("1", 0);
+}
+
+static void a_follower_applies_the_retention_of_the_cluster(void **state)
+{
+    a_follower_deletes_by_the_retention_of("", 1);
 }
 
 static int32_t wait_after_empty_responses(void)
@@ -628,6 +662,8 @@ int main(void)
         TEST(a_leader_that_lost_a_partition_while_asked_for_its_end_is_asked_again),
         TEST(a_new_leader_is_asked_while_the_old_one_owes_its_end),
         TEST(what_retention_has_taken_is_told),
+        TEST(the_dynamic_retention_of_one_follower_waits_for_the_leader),
+        TEST(a_follower_applies_the_retention_of_the_cluster),
         cmocka_unit_test_setup_teardown(the_retention_of_a_followers_file_waits_for_the_leader,
                                         open_with_small_retention, close_all),
         TEST(records_stay_in_memory_while_they_are_written_and_the_leader_changes),
