@@ -99,6 +99,17 @@ def a_drain_does_not_undo_what_has_changed_since_its_plan(cluster: Cluster) -> l
 
 
 @scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS)
+def a_resumed_drain_does_not_wait_for_an_offline_partition(cluster: Cluster) -> list[str]:
+    with slow_drain(cluster, 2):
+        pass
+    require(cluster.node(2).stop(), "the broker stops")
+    cluster.excluded = [cluster.node(2)]
+    wait_until(lambda: cluster.partition("big")["leader"] < 0, "the partition is offline")
+    says(cluster, "cluster drain 2 --execute", 1, "1 of its partitions are offline")
+    return []
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS)
 def a_resumed_drain_removes_the_throttle_of_moves_that_have_ended(cluster: Cluster) -> list[str]:
     with slow_drain(cluster, 2):
         pass

@@ -121,13 +121,16 @@ static bool plan_differs(const struct cluster_partition *partition, struct clust
     return at != wanted.count;
 }
 
-/* The goal is not reached before the reassignments that an earlier run has started are complete. */
+/* The goal is not reached before the reassignments that an earlier run has started are complete. That of an offline
+ * partition may never be. */
 static bool plan_waits_for(const struct plan *plan, const struct cluster_partition *partition)
 {
     if (plan->goal == PLAN_REPLICATE && !slice_equal(partition->topic, plan->topic))
         return false;
+    if (partition->leader < 0 && plan->goal != PLAN_ADD)
+        return false;
     if (plan->target == NULL)
-        return cluster_is_reassigning(partition) && partition->leader >= 0;
+        return cluster_is_reassigning(partition);
     return cluster_has(plan->goal == PLAN_ADD ? partition->adding : partition->removing, plan->target->id);
 }
 
@@ -245,6 +248,9 @@ static bool plan_build(struct plan *plan)
         if (!spread_drain(&plan->spread, drained, arena))
             return cli_out_of_memory();
         plan->stuck = plan->spread.brokers[drained].replicas;
+        for (int32_t i = 0; i < plan->view.partition_count; i++)
+            plan->stuck +=
+                plan->view.partitions[i].leader < 0 && cluster_has(plan->view.partitions[i].removing, plan->target->id);
     } else if (plan->goal == PLAN_REPLICATE) {
         if (!spread_grow(&plan->spread, arena))
             return cli_out_of_memory();
