@@ -4,8 +4,7 @@
 #include "core/meta/image.h"
 #include "core/partition/internal.h"
 
-static bool retention_bounds_is_shared(const struct partition *partition, const char *topic_key,
-                                        const char *broker_key)
+static bool retention_bounds_is_shared(const struct partition *partition, const char *topic_key, const char *broker_key)
 {
     const struct image *image = partition->_context->image;
     const struct image_topic *topic = image_topic_by_id(image, partition->topic_id);

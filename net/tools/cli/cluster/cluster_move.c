@@ -592,7 +592,7 @@ static bool move_verify(struct move_run *run)
     return unfinished == 0;
 }
 
-/* A broker with other settings stays the preferred leader of its partitions, but its retention must not apply to them. */
+/* A broker with other settings can be a preferred leader, but its retention must not apply to the partition. */
 static bool move_elect_all(struct move_run *run)
 {
     const struct cluster_moves *moves = run->moves;
