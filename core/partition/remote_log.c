@@ -99,6 +99,8 @@ void remote_log_hold_back(struct partition *partition)
         return;
     partition->leads = false;
     partition->tiered.is_held_back = partition->_role.is_leaderless = true;
+    if (partition->_context->remote->hook != NULL)
+        io_at_turn_end(partition->_context->io, partition->_context->remote->hook);
 }
 
 void remote_log_release(struct partition *partition)

@@ -37,6 +37,7 @@ struct remote_shard {
     int32_t position_count; /* 0: __remote_log_metadata has not been read yet */
     int64_t enabled_ns;     /* when tiering was last turned on for one of the shard's open replicas */
     int64_t handover_ns;    /* when the shard last became a leader, or gave up the work for a partition */
+    struct io_hook *hook;   /* runs after a replica has been held back; may be NULL */
     struct {                /* the last download that failed for a lasting reason, until that object is read again */
         struct topic_partition partition;
         int64_t start_offset, failed_ns;

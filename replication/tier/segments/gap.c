@@ -6,8 +6,6 @@
 #include "core/wire/text.h"
 #include "replication/tier/segments/internal.h"
 
-#include <stdio.h>
-
 #define GAP_DELAY_NS      (10 * NS_PER_SECOND) /* before the listing */
 #define GAP_LIST_AGAIN_NS (300 * NS_PER_SECOND)
 
@@ -36,13 +34,8 @@ static void gap_list_done(struct s3_request *request);
 
 static void gap_list(struct tier_partition *owner, const struct partition *partition, const char *token)
 {
-    char prefix[OBJECT_KEY_SIZE], id[UUID_TEXT_SIZE];
-    uuid_format(partition->topic_id, id);
-    snprintf(prefix, sizeof prefix, "%s%s-%s/%d/", owner->worker->tiering->settings.prefix, partition->topic, id,
-             partition->index);
     owner->gap.listing.request = (struct s3_request){.done = gap_list_done, .priority = S3_PRIORITY_BACKGROUND};
-    enum err err = s3_list(owner->worker->remote.store, &owner->gap.listing, prefix, token);
-    MAYBE(err != ERR_OK); /* a later visit tries again */
+    worker_list(owner, partition->topic, &owner->gap.listing, token);
 }
 
 static void gap_note_unlisted(struct tier_partition *owner, const struct partition *partition, const char *key)

@@ -212,6 +212,11 @@ struct tier_partition {
     } producers;
 
     struct tier_gap gap;
+    struct { /* resume.c: the objects of a partition that is held back while the catalog cannot be read */
+        struct s3_listing listing;
+        int64_t list_ns; /* not before this time */
+        bool is_empty;
+    } probe;
 
     /* retention.c and removal.c */
     int64_t next_expiry_ns;
@@ -236,6 +241,8 @@ struct partition *worker_led_partition(const struct tier_partition *owner);
 bool worker_may_start(struct tier_partition *owner, enum tier_task_kind kind);
 void worker_visit_soon(struct tier_partition *owner, enum tier_task_kind kind);
 void worker_count(const struct tier_partition *owner, enum metric metric, uint64_t count);
+/* Lists the partition's objects. Without memory, the request does not start. */
+void worker_list(const struct tier_partition *owner, const char *topic, struct s3_listing *listing, const char *token);
 void worker_note_store(struct tier_worker *worker, const struct s3_request *request); /* logs failure and recovery */
 bool worker_catalog_is_fresh(const struct tier_worker *worker, struct uuid topic_id, int32_t index);
 
@@ -286,7 +293,7 @@ void retention_roll(struct partition *partition);
 void retention_visit(struct tier_partition *owner, struct partition *partition);
 
 /* resume.c */
-void resume_visit(struct tier_worker *worker, struct partition *partition); /* it is held back */
+void resume_visit(struct tier_partition *owner, struct partition *partition); /* it is held back */
 
 /* gap.c */
 void gap_visit(struct tier_partition *owner, struct partition *partition);

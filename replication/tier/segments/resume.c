@@ -2,11 +2,16 @@
  * continues the partition's remote segments, so that those stay readable and their offsets are not used again.
  *
  *   remote_log_hold_back --> read the catalog --> load the last segment's epochs and producers
- *                        --> partition_follow_restart --> remote_log_release --> abort the open transactions */
+ *                        --> partition_follow_restart --> remote_log_release --> abort the open transactions
+ *
+ * While the catalog cannot be read, it is released if the bucket has no object of the partition. */
 #include "core/log/log_tiered.h"
 #include "core/partition/follower/follow.h"
 #include "core/wire/marker.h"
 #include "replication/tier/segments/internal.h"
+
+#define RESUME_CATALOG_NS    (3 * NS_PER_SECOND) /* the catalog is normally loaded by then, and no listing is needed */
+#define RESUME_LIST_AGAIN_NS (300 * NS_PER_SECOND)
 
 struct resume {
     struct partition_follow follow;
@@ -81,11 +86,37 @@ static void resume_abort_transactions(struct tier_worker *worker, struct partiti
     }
 }
 
-void resume_visit(struct tier_worker *worker, struct partition *partition)
+static void resume_probe_done(struct s3_request *request)
 {
+    struct tier_partition *owner = CONTAINER_OF(request, struct tier_partition, probe.listing.request);
+    const struct s3_page *page = &owner->probe.listing.page;
+    owner->probe.is_empty = request->err == ERR_OK && page->count == 0 && page->next_token == NULL;
+    owner->probe.list_ns =
+        io_now_ns(owner->worker->io) + (request->err == ERR_OK ? RESUME_LIST_AGAIN_NS : RESUME_CATALOG_NS);
+}
+
+/* True: the bucket has shown that there are no remote segments. */
+static bool resume_probe(struct tier_partition *owner, const struct partition *partition)
+{
+    struct s3_listing *listing = &owner->probe.listing;
+    int64_t list_ns = MAX(owner->probe.list_ns, owner->since_ns + RESUME_CATALOG_NS);
+    if (remote_log_is_current(partition, 0) || worker_block(owner->worker) == TIERING_OTHER_LOCATION)
+        return false;
+    if (io_now_ns(owner->worker->io) >= list_ns && !s3_is_running(&listing->request)) {
+        listing->request = (struct s3_request){.done = resume_probe_done, .priority = S3_PRIORITY_BACKGROUND};
+        worker_list(owner, partition->topic, listing, NULL);
+    }
+    return owner->probe.is_empty;
+}
+
+void resume_visit(struct tier_partition *owner, struct partition *partition)
+{
+    struct tier_worker *worker = owner->worker;
     if (partition_follow_is_busy(partition))
         return;
-    if (!remote_log_may_precede(partition)) {
+    if (!remote_log_may_precede(partition) || resume_probe(owner, partition)) {
+        s3_cancel(&owner->probe.listing.request);
+        owner->probe.is_empty = false;
         remote_log_release(partition);
         resume_abort_transactions(worker, partition);
         return;

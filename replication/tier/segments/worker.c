@@ -1,8 +1,11 @@
 /* A data shard's part: it folds the catalog, finds the partitions that it is responsible for, and shares the limited
- * number of uploads and deletions among them. Its timer starts with the first delivery. */
+ * number of uploads and deletions among them. Its timer starts with the first delivery, or with the first replica that
+ * is held back. */
 #include "core/meta/deleted_topics.h"
 #include "core/wire/text.h"
 #include "replication/tier/segments/internal.h"
+
+#include <stdio.h>
 
 #define OWNER_OF(it) CONTAINER_OF(it, struct tier_partition, link)
 
@@ -21,6 +24,7 @@ static bool worker_release(struct tier_partition *owner)
     upload_cancel_all(owner);
     removal_cancel_all(owner);
     gap_forget(owner);
+    s3_cancel(&owner->probe.listing.request);
     for (int kind = 0; kind < TIER_TASK_KINDS; kind++)
         list_remove(&owner->tasks[kind].waiting_link);
     if (!list_empty(&owner->tasks[TIER_UPLOAD].running))
@@ -142,11 +146,21 @@ void worker_visit_soon(struct tier_partition *owner, enum tier_task_kind kind)
     io_at_turn_end(owner->worker->io, &owner->worker->hook);
 }
 
+static void worker_schedule(struct tier_worker *worker)
+{
+    int64_t interval_ms = worker->context->config->remote_log_manager_task_interval_ms;
+    interval_ms = MIN(MAX(interval_ms, 10), 1000);
+    enum err err = io_timer_start(worker->io, &worker->timer, io_now_ns(worker->io) + interval_ms * NS_PER_MS);
+    MAYBE(err != ERR_OK); /* the next delivery tries again */
+}
+
 static void worker_resume(struct io_hook *hook)
 {
     struct tier_worker *worker = CONTAINER_OF(hook, struct tier_worker, hook);
     if (worker->is_stopping)
         return;
+    if (!io_timer_running(&worker->timer))
+        worker_schedule(worker);
     catalog_writer_confirm(worker);
     while (!worker_is_full(worker, TIER_UPLOAD) && !list_empty(&worker->tasks[TIER_UPLOAD].waiting)) {
         struct list *link = list_pop_front(&worker->tasks[TIER_UPLOAD].waiting);
@@ -163,6 +177,16 @@ void worker_count(const struct tier_partition *owner, enum metric metric, uint64
     struct tier_worker *worker = owner->worker;
     remote_log_count(worker->context, shard_data_find(worker->data, owner->key.topic_id, owner->key.partition), metric,
                      count);
+}
+
+void worker_list(const struct tier_partition *owner, const char *topic, struct s3_listing *listing, const char *token)
+{
+    char prefix[OBJECT_KEY_SIZE], id[UUID_TEXT_SIZE];
+    uuid_format(owner->key.topic_id, id);
+    snprintf(prefix, sizeof prefix, "%s%s-%s/%d/", owner->worker->tiering->settings.prefix, topic, id,
+             owner->key.partition);
+    enum err err = s3_list(owner->worker->remote.store, listing, prefix, token);
+    MAYBE(err != ERR_OK); /* a later visit tries again */
 }
 
 void worker_note_store(struct tier_worker *worker, const struct s3_request *request)
@@ -193,6 +217,13 @@ static void worker_visit_replica(struct tier_worker *worker, struct partition *p
     struct tier_partition *owner = worker_claim(worker, partition->topic_id, partition->index, partition->leader_epoch);
     if (owner != NULL)
         worker_visit(owner);
+}
+
+static void worker_visit_held_back(struct tier_worker *worker, struct partition *partition)
+{
+    struct tier_partition *owner = worker_claim(worker, partition->topic_id, partition->index, partition->leader_epoch);
+    if (owner != NULL)
+        resume_visit(owner, partition);
 }
 
 static bool worker_leads_catalog(const struct tier_worker *worker, const struct image_topic *topic, int32_t index)
@@ -227,14 +258,6 @@ static void worker_visit_deleted_topics(struct tier_worker *worker)
     }
 }
 
-static void worker_schedule(struct tier_worker *worker)
-{
-    int64_t interval_ms = worker->context->config->remote_log_manager_task_interval_ms;
-    interval_ms = MIN(MAX(interval_ms, 10), 1000);
-    enum err err = io_timer_start(worker->io, &worker->timer, io_now_ns(worker->io) + interval_ms * NS_PER_MS);
-    MAYBE(err != ERR_OK); /* the next delivery tries again */
-}
-
 /* Rolling is rarer than the other checks, or a short local retention would make many small segments. */
 static bool worker_roll_is_due(struct tier_worker *worker)
 {
@@ -262,7 +285,7 @@ static bool worker_walk(struct tier_worker *worker)
             return false;
         worker->round.next = worker->round.next->next;
         if (partition->state == PARTITION_ONLINE && partition->tiered.is_held_back)
-            resume_visit(worker, partition);
+            worker_visit_held_back(worker, partition);
         else if (partition->state == PARTITION_ONLINE && worker_block(worker) != TIERING_FOREIGN_OWNER)
             worker_visit_replica(worker, partition, worker->round.rolls);
     }
@@ -424,6 +447,7 @@ struct tier_worker *worker_open(struct tiering *tiering, struct shard_data *data
                                    .data = data,
                                    .context = shard_data_context(data),
                                    .remote.store = s3_open(io, &tiering->settings),
+                                   .remote.hook = &worker->hook,
                                    .uploads.limit = &shard_data_context(data)->limits->uploads,
                                    .metadata_ns = -1,
                                    .round.complete_image_offset = -1,

@@ -161,16 +161,32 @@ static void a_transaction_whose_marker_was_not_uploaded_is_aborted(void **state)
     assert_false(remote_log_span_from(replica_of(topic.id), 2).segment->is_txn_index_empty);
 }
 
-static void an_empty_partition_waits_for_the_catalog_until_tiering_is_turned_off(void **state)
+static void a_partition_that_never_had_records_does_not_need_the_catalog(void **state)
 {
     struct topic empty = handler_topic("empty", 1, TIERED);
     create_with_four_remote_records();
+    set_store_down(true);
     restart_without_catalog();
-    pass(SETTLE_MS);
+    pass(2 * GAP_MS);
     topic = empty;
     assert_string_equal(status().copy_state, "the empty log waits for __remote_log_metadata");
-    alter(SETTINGS("remote.storage.enable=false", "remote.log.delete.on.disable=true"));
+    set_store_down(false);
     assert_int_equal(produce_with_retries(), 0);
+}
+
+static void a_partition_with_objects_waits_for_the_catalog_until_tiering_is_turned_off(void **state)
+{
+    create_with_four_remote_records();
+    client_close(&handler.client);
+    sim_broker_stop(&handler.host);
+    remove_files();
+    struct fs *fs = sim_disk_fs(sim_node_disk(handler.host.node));
+    assert_int_equal(fs_rename(fs, "/data/" CATALOG_TOPIC "-0", "/data/elsewhere"), ERR_OK);
+    start_again();
+    pass(GAP_MS);
+    assert_string_equal(status().copy_state, "the empty log waits for __remote_log_metadata");
+    alter(SETTINGS("remote.storage.enable=false", "remote.log.delete.on.disable=true"));
+    assert_int_equal(produce_with_retries(), 4);
 }
 
 int main(void)
@@ -184,7 +200,8 @@ int main(void)
         TIERING_TEST(a_log_that_begins_at_its_recovery_point_gets_its_leader_epochs_back),
         TIERING_TEST(a_directory_that_was_emptied_after_a_clean_shutdown_gets_its_topic_id_back),
         TIERING_TEST(a_transaction_whose_marker_was_not_uploaded_is_aborted),
-        TIERING_TEST(an_empty_partition_waits_for_the_catalog_until_tiering_is_turned_off),
+        TIERING_TEST(a_partition_that_never_had_records_does_not_need_the_catalog),
+        TIERING_TEST(a_partition_with_objects_waits_for_the_catalog_until_tiering_is_turned_off),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
