@@ -7,11 +7,15 @@ struct remote_lineage {
     const struct log *log;
 };
 
+/* The epochs before the log's first end where that begins. If it has none yet, that will be at its end. */
 static int64_t remote_lineage_epoch_end(const struct catalog_lineage *base, int32_t requested)
 {
+    const struct log *log = CONTAINER_OF(base, const struct remote_lineage, base)->log;
     int32_t epoch;
     int64_t end_offset;
-    log_epoch_end(CONTAINER_OF(base, const struct remote_lineage, base)->log, requested, &epoch, &end_offset);
+    if (log_last_epoch(log) < 0)
+        return log_end_offset(log);
+    log_epoch_end(log, requested, &epoch, &end_offset);
     return epoch == requested ? end_offset : -1;
 }
 

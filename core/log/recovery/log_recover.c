@@ -299,6 +299,18 @@ static enum err settle_end(struct log *log, struct fs *fs, const struct log_opti
     return err == ERR_OK && (last || *cut) && segment->size > 0 ? read_first_timestamp(log, fs, segment) : err;
 }
 
+/* Without a producer snapshot at the local start, the replay does not see where the transactions of remote segments
+ * began. So the entries below the recovery point stay if they are intact. */
+static enum err recover_cut_aborted(struct log *log, struct fs *fs, const struct log_options *options,
+                                    struct segment *segment)
+{
+    int64_t first_offset = SEGMENT_OF(log->segments.next)->base_offset;
+    bool lacks_snapshot =
+        log->config->remote_storage_enable && first_offset > MAX(options->replay_from, options->start_offset);
+    enum err err = lacks_snapshot ? log_cut_aborted(log, fs, segment, options->recovery_point) : ERR_CORRUPT;
+    return err == ERR_CORRUPT ? log_cut_aborted(log, fs, segment, options->replay_from) : err;
+}
+
 /* Reads a segment as far as it must be; the last one always from its last known place, to find where it ends. */
 static enum err recover_segment(struct log *log, struct fs *fs, const struct log_options *options,
                                 struct segment *segment, bool last, bool *cut)
@@ -329,7 +341,7 @@ static enum err recover_segment(struct log *log, struct fs *fs, const struct log
                             .observe_from = options->replay_from};
     enum err err = next_base > look_from && !options->flushed ? flush_segment(log, fs, segment) : ERR_OK;
     if (err == ERR_OK && replay)
-        err = log_cut_aborted(log, fs, segment, options->replay_from);
+        err = recover_cut_aborted(log, fs, options, segment);
     if (err != ERR_OK)
         return err;
     err = trusted > segment->base_offset && segment->size > 0 ? scan_from_index(log, fs, segment, &scan, trusted)

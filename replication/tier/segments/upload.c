@@ -11,6 +11,7 @@
 #include "core/log/log_sealed.h"
 #include "core/log/log_tiered.h"
 #include "core/producers/producer_trim.h"
+#include "io/base/array.h"
 #include "io/base/backoff.h"
 #include "replication/tier/segments/internal.h"
 
@@ -294,28 +295,60 @@ static bool upload_list_epochs(struct upload *upload, const struct log_epoch *hi
     return true;
 }
 
-/* The contents of leader-epoch-checkpoint up to the segment's end. It begins no earlier than the log, which tells a
- * restore that older segments were about to be deleted. */
-static struct slice upload_format_epochs(struct upload *upload, const struct log_epoch *history, int32_t count,
-                                         int64_t start_offset)
+struct upload_history {
+    struct log_epoch *epochs;
+    int count;
+};
+
+static void upload_add_epoch(struct upload *upload, struct upload_history *history, int32_t epoch, int64_t start_offset)
+{
+    const struct log_epoch entry = {epoch, start_offset};
+    if (history->count > 0 && epoch <= history->epochs[history->count - 1].epoch)
+        return;
+    ARRAY_APPEND(&upload->arena, history->epochs, history->count, &entry);
+}
+
+/* The epochs from the log start up to the offset, as the remote segments have them. */
+static void upload_add_remote_epochs(struct upload *upload, struct upload_history *history,
+                                     const struct partition *partition, int64_t below)
+{
+    for (int64_t offset = partition_log_start(partition); offset < below;) {
+        struct catalog_span span = remote_log_span_from(partition, offset);
+        if (span.segment == NULL)
+            return;
+        const struct manifest_epoch *epochs = span.segment->epochs;
+        offset = MIN(span.end_offset, below);
+        for (int32_t i = 0; i < span.segment->epoch_count && epochs[i].start_offset < offset; i++)
+            if (history->count == 0 || epochs[i].start_offset >= history->epochs[history->count - 1].start_offset)
+                upload_add_epoch(upload, history, epochs[i].epoch, epochs[i].start_offset);
+    }
+}
+
+/* The contents of leader-epoch-checkpoint up to the segment's end. It begins at the log start, which tells a restore
+ * that older segments were about to be deleted. The log's own epochs begin later if they were rebuilt from the local
+ * segments. */
+static struct slice upload_format_epochs(struct upload *upload, const struct partition *partition,
+                                         const struct log_epoch *own, int32_t own_count)
 {
     const struct manifest_epoch *first = &upload->record.segment.epochs[0];
-    const struct log_epoch only = {first->epoch, first->start_offset};
-    if (count == 0) {
-        history = &only;
-        count = 1;
-    }
-    start_offset = MIN(start_offset, upload->segment.base_offset);
-    for (; count > 1 && history[1].start_offset <= start_offset; count--)
-        history++;
-    size_t capacity = ((size_t)count + 1) * UPLOAD_EPOCH_LINE_BYTES;
+    int64_t start_offset = MIN(partition_log_start(partition), first->start_offset);
+    int64_t known_offset = own_count > 0 ? own[0].start_offset : INT64_MAX;
+    struct upload_history history = {0};
+    upload_add_remote_epochs(upload, &history, partition, MIN(known_offset, first->start_offset));
+    if (first->start_offset < known_offset)
+        upload_add_epoch(upload, &history, first->epoch, first->start_offset);
+    for (int32_t i = 0; i < own_count; i++)
+        upload_add_epoch(upload, &history, own[i].epoch, own[i].start_offset);
+    for (; history.count > 1 && history.epochs[1].start_offset <= start_offset; history.count--)
+        history.epochs++;
+    size_t capacity = ((size_t)history.count + 1) * UPLOAD_EPOCH_LINE_BYTES;
     char *text = arena_reserve(&upload->arena, capacity);
     if (text == NULL)
         return SLICE_NULL;
-    size_t length = (size_t)snprintf(text, capacity, "0\n%d\n", count);
-    for (int32_t i = 0; i < count; i++)
-        length += (size_t)snprintf(text + length, capacity - length, "%d %lld\n", history[i].epoch,
-                                   (long long)MAX(history[i].start_offset, start_offset));
+    size_t length = (size_t)snprintf(text, capacity, "0\n%d\n", history.count);
+    for (int i = 0; i < history.count; i++)
+        length += (size_t)snprintf(text + length, capacity - length, "%d %lld\n", history.epochs[i].epoch,
+                                   (long long)(i == 0 ? start_offset : history.epochs[i].start_offset));
     return slice_of(text, length);
 }
 
@@ -351,7 +384,7 @@ static bool upload_describe(struct upload *upload, const struct partition *parti
         [MANIFEST_OFFSET_INDEX] = export->offset_index,
         [MANIFEST_TIME_INDEX] = export->time_index,
         [MANIFEST_PRODUCER_SNAPSHOT] = slice_of(owner->producers.bytes, owner->producers.length),
-        [MANIFEST_LEADER_EPOCHS] = upload_format_epochs(upload, history, count, partition_log_start(partition)),
+        [MANIFEST_LEADER_EPOCHS] = upload_format_epochs(upload, partition, history, count),
         [MANIFEST_TXN_INDEX] = export->txn_index};
     upload->objects[OBJECT_INDEXES] = manifest_join_indexes(indexes, &upload->arena);
     upload->objects[OBJECT_MANIFEST] =

@@ -11,7 +11,7 @@ import tempfile
 from pathlib import Path
 
 from tests.harness import frames
-from tests.harness.bucket import ALONE, TIERED, edit_backup, fill, numbers_of, offline, restore, verify, wait_for_backup, wait_for_upload
+from tests.harness.bucket import ALONE, TIERED, edit_backup, fill, numbers_of, offline, restore, status_of, verify, wait_for_backup, wait_for_upload
 from tests.harness.checks import PATIENCE, differences, must, wait_until
 from tests.harness.migration import apache_settings
 from tests.harness.minio import Fault, FaultProxy, Minio
@@ -294,6 +294,26 @@ def the_log_start_of_a_lost_leader_does_not_hide_its_successors_segments(cluster
         with_both = restored_numbers()
         store.delete(next(key for key in store.keys("ringmain/") if key.endswith(f"bounds-{successor.id}")))
         return differences({"the records": ([0, 11, 12], with_both), "with a backup from before the election": ([0, 11, 12], restored_numbers())})
+
+
+@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+def a_restore_keeps_the_segments_below_leader_epochs_that_were_rebuilt(cluster: Cluster) -> list[str]:
+    node = cluster.node(1)
+    with Minio(cluster.folder) as store:
+        store.configure(cluster)
+        cluster.start()
+        must(cluster, "topic", "create", TOPIC, *TIERED, "--config", "local.retention.bytes=1")
+        fill(cluster, TOPIC, range(4))
+        wait_until(lambda: status_of(cluster, TOPIC).get("local_start_offset", 0) >= 3, "the first records are only in the bucket")
+        node.stop()
+        for path in node.folder.rglob(f"{TOPIC}-0/leader-epoch-checkpoint"):
+            path.unlink()
+        node.start()
+        fill(cluster, TOPIC, range(4, 7))
+        wait_until(lambda: status_of(cluster, TOPIC).get("pending_upload_offset", 0) >= 6, "the uploads are finished")
+        lose_all_and_restore(cluster)
+        cluster.wait_for_leader(TOPIC)
+        return differences({"the records": (list(range(6)), numbers_of(cluster, TOPIC)[:6])})
 
 
 @scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)

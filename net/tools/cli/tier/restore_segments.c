@@ -234,13 +234,14 @@ struct restore_lineage {
     const struct restore_partition *partition;
 };
 
+/* As in log_epoch_end(), an epoch before the first ends where that begins. */
 static int64_t restore_epoch_end(const struct catalog_lineage *lineage, int32_t epoch)
 {
     const struct restore_partition *partition = CONTAINER_OF(lineage, struct restore_lineage, lineage)->partition;
     for (int i = 0; i < partition->epoch_count; i++)
         if (partition->epochs[i].epoch == epoch)
             return i + 1 < partition->epoch_count ? partition->epochs[i + 1].start_offset : partition->end_offset;
-    return -1;
+    return epoch < partition->epochs[0].epoch ? partition->epochs[0].start_offset : -1;
 }
 
 /* The log starts at its first segment. A later gap means lost objects, because a partition's manifests are both
@@ -339,6 +340,21 @@ static bool restore_start_is_outdated(const struct restore_partition *partition)
     return false;
 }
 
+/* A segment's epochs begin at the log start, unless release 0.4 has uploaded it after they were rebuilt from the local
+ * segments. That shows if the backup is the later one. With a backup of that release, a whole segment below them counts
+ * too, although it may have been about to be deleted. */
+static bool restore_epochs_show_later_start(const struct catalog_log *log, const struct restore_partition *partition)
+{
+    int64_t first_offset = partition->epochs[0].start_offset;
+    if (first_offset <= partition->start_offset ||
+        (partition->has_bounds && partition->uploaded_offset >= partition->end_offset))
+        return false;
+    for (int32_t i = 0; partition->has_bounds && partition->bounds_epoch < 0 && i < log->count; i++)
+        if (log->segments[i]->end_offset >= partition->start_offset && log->segments[i]->end_offset < first_offset)
+            return false;
+    return true;
+}
+
 /* The work on one partition's newest segment. */
 struct restore_tip {
     const struct catalog_log *log;
@@ -363,8 +379,7 @@ static enum err restore_take_tip(struct restore *restore, const struct restore_t
     err = err != ERR_OK ? err : restore_take_epochs(restore, parts[1], &resolved);
     if (err != ERR_OK)
         return err;
-    /* The epochs begin at the log start. */
-    if (resolved.epochs[0].start_offset > resolved.start_offset || restore_start_is_outdated(&resolved))
+    if (restore_epochs_show_later_start(tip->log, &resolved) || restore_start_is_outdated(&resolved))
         resolved.former_start_offset = resolved.start_offset = resolved.epochs[0].start_offset;
     restore_check_gaps(restore, tip->log, &resolved);
     if (resolved.start_offset >= resolved.end_offset) { /* all that was uploaded had been deleted */

@@ -1,5 +1,6 @@
 /* Goal:   sealed segments reach the store whole, in order and with their producer state, and leave the disk only then.
  * Method: a simulated broker and store; see fixture.h. */
+#include "core/log/follower/log_follow.h"
 #include "core/log/log_internal.h"
 #include "replication/tier/segments/internal.h"
 #include "tests/unit/replication/tier/segments/fixture.h"
@@ -127,6 +128,39 @@ static struct slice index_of(int64_t offset, enum manifest_index index)
     assert_int_equal(manifest_parse(object_of(offset, OBJECT_MANIFEST), &handler.arena, &manifest), ERR_OK);
     return slice_of(object_of(offset, OBJECT_INDEXES).data + manifest.indexes[index].pos,
                     (size_t)manifest.indexes[index].length);
+}
+
+/* A restore takes the beginning of a segment's epochs for the log start. */
+static void the_uploaded_epochs_begin_at_the_log_start_after_the_local_ones_were_rebuilt(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.ms=1", "retention.ms=-1"));
+    struct log *log = replica_of(topic.id)->log;
+    produce(2);
+    assert_int_equal(log_begin_epoch(log, 3), ERR_OK);
+    produce(2);
+    pass(SETTLE_MS);
+    delete_records(&topic, 1);
+    log_cut_epochs(log, 0);
+    assert_int_equal(log_begin_epoch(log, 5), ERR_OK);
+    produce(1);
+    pass(SETTLE_MS);
+    assert_true(slice_equal_string(index_of(4, MANIFEST_LEADER_EPOCHS), "0\n3\n0 1\n3 2\n5 4\n"));
+}
+
+static void a_log_without_leader_epochs_serves_its_remote_segments_and_uploads_each_once(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.ms=1", "retention.ms=-1"));
+    produce(2);
+    pass(SETTLE_MS);
+    alter(SETTINGS("local.retention.ms=-2"));
+    produce(2);
+    pass(SETTLE_MS);
+    restart();
+    log_cut_epochs(replica_of(topic.id)->log, 0); /* as with the message formats 0 and 1, or an empty checkpoint */
+    pass(SETTLE_MS);
+    assert_true(status().local_start_offset == 2 && status().pending_upload_offset == 3);
+    assert_int_equal(object_count(), 3 * OBJECT_KIND_COUNT);
+    expect_readable(0, 4);
 }
 
 static void produce_as(int64_t producer_id, int32_t sequence)
@@ -363,6 +397,21 @@ static void a_corrupt_transaction_index_does_not_keep_earlier_segments_on_the_di
     assert_int_equal(status().local_start_offset, 3);
 }
 
+static void a_transaction_index_keeps_its_first_offsets_if_the_producer_snapshots_are_deleted(void **state)
+{
+    struct slice original = corrupt_a_transaction_index();
+    struct sim_disk *disk = sim_node_disk(handler.host.node);
+    assert_true(sim_disk_rot(disk, TXN_INDEX_PATH, 0, 1)); /* valid again */
+    client_close(&handler.client);
+    sim_broker_stop(&handler.host);
+    assert_int_equal(fs_unlink(sim_disk_fs(disk), "/data/t-0/00000000000000000002.snapshot"), ERR_OK);
+    assert_int_equal(fs_unlink(sim_disk_fs(disk), "/data/t-0/00000000000000000006.snapshot"), ERR_OK);
+    start_again();
+    alter(SETTINGS("remote.log.copy.disable=false"));
+    pass(SETTLE_MS);
+    assert_true(slice_equal(index_of(3, MANIFEST_TXN_INDEX), original));
+}
+
 static void a_rebuilt_transaction_index_is_written_to_its_file(void **state)
 {
     corrupt_a_transaction_index();
@@ -527,6 +576,8 @@ int main(void)
         TIERING_TEST(enabling_tiering_starts_the_upload_within_one_task_interval),
         TIERING_TEST(a_restart_does_not_reset_segment_ms),
         TIERING_TEST(segment_ms_rolls_an_idle_partition),
+        TIERING_TEST(the_uploaded_epochs_begin_at_the_log_start_after_the_local_ones_were_rebuilt),
+        TIERING_TEST(a_log_without_leader_epochs_serves_its_remote_segments_and_uploads_each_once),
         TIERING_TEST(each_segment_has_the_producer_state_at_its_end_also_after_a_restart),
         TIERING_TEST(a_lost_remote_snapshot_is_replaced_by_the_one_at_the_local_start),
         TIERING_TEST(an_open_transaction_holds_the_upload_back),
@@ -537,6 +588,7 @@ int main(void)
         TIERING_TEST(a_damaged_segment_is_not_uploaded_until_it_is_repaired),
         TIERING_TEST(a_corrupt_transaction_index_is_rebuilt_while_the_broker_runs),
         TIERING_TEST(a_corrupt_transaction_index_does_not_keep_earlier_segments_on_the_disk),
+        TIERING_TEST(a_transaction_index_keeps_its_first_offsets_if_the_producer_snapshots_are_deleted),
         TIERING_TEST(a_rebuilt_transaction_index_is_written_to_its_file),
         TIERING_TEST(a_rebuilt_transaction_index_stays_in_memory_while_it_is_written_again),
         TIERING_TEST(a_transaction_index_is_not_rebuilt_without_the_snapshot_at_the_local_start),
