@@ -405,7 +405,8 @@ static enum node_tls_outcome node_tls_decide(struct node_tls_checks *checks, int
     if (trial != NULL && !config_concerns_listener(trial->changed, listener->name))
         return NODE_TLS_UNCHANGED;
     bool passes = node_tls_passes(checks, index, checks->resolved.layers.broker);
-    if ((!passes || trial != NULL) && node_tls_blame_variable(&checks->resolved, candidate))
+    bool is_unresolved = passes && strstr(candidate->settings.client_auth.value, "${") != NULL; /* taken as required */
+    if ((!passes || is_unresolved || trial != NULL) && node_tls_blame_variable(&checks->resolved, candidate))
         passes = false;
     if (passes && trial != NULL && node_tls_blame_empty_trust(trial, candidate))
         passes = false;

@@ -16,7 +16,7 @@
     "ssl.keystore.location=/tls/keys\nssl.truststore.location=/tls/trust\n"
 
 static struct sim_broker host;
-static struct config_settings settings;
+static struct config_settings settings, unresolved;
 static struct image image;
 static struct shard control;
 static struct node_tls *tls;
@@ -51,7 +51,7 @@ static void load(const char *properties)
     image.layers.node = &settings;
     assert_int_equal(config_load(&image.layers, &host.arena, &problems, &config), ERR_OK);
     image.config = config;
-    assert_int_equal(node_tls_open(&control, config, NULL, &tls), ERR_OK);
+    assert_int_equal(node_tls_open(&control, config, &unresolved, &tls), ERR_OK);
     assert_int_equal(node_tls_load(tls, &image.layers, why), ERR_OK);
 }
 
@@ -67,6 +67,7 @@ static bool reload_takes_keys(void)
 static int set_up(void **state)
 {
     sim_broker_open(&host, 1, NULL, 0);
+    unresolved = (struct config_settings){0};
     control = (struct shard){.io = broker_control(host.broker)->io, .image = &image};
     authority = test_identity_new(&host.arena, (struct test_identity_options){.name = "authority"});
     other_authority = test_identity_new(&host.arena, (struct test_identity_options){.name = "other"});
@@ -126,6 +127,22 @@ static void a_listener_without_client_certificates_needs_no_client_usage(void **
     assert_true(reload_takes_keys());
 }
 
+static void a_variable_that_has_lost_its_value_requires_no_certificates(void **state)
+{
+    static const char providers[] =
+        "ssl.client.auth=${dir:/tls:auth}\nconfig.providers=dir\n"
+        "config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n";
+    struct config_problems problems = {0};
+    assert_int_equal(config_parse_properties(slice_from_string(providers), &host.arena, &unresolved, &problems), ERR_OK);
+    write_store("/tls/auth", "none", "");
+    load(CONTROLLER COMMON);
+    write_keys(&authority, NULL);
+    assert_true(reload_takes_keys());
+    assert_int_equal(fs_rename(sim_disk_fs(sim_node_disk(host.node)), "/tls/auth", "/tls/gone"), ERR_OK);
+    write_keys(&authority, NULL);
+    assert_false(reload_takes_keys());
+}
+
 #define TLS_TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -135,6 +152,7 @@ int main(void)
         TLS_TEST(a_broker_keeps_the_stores_that_the_controllers_accept),
         TLS_TEST(stores_that_never_accepted_each_other_are_reloaded),
         TLS_TEST(a_listener_without_client_certificates_needs_no_client_usage),
+        TLS_TEST(a_variable_that_has_lost_its_value_requires_no_certificates),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
