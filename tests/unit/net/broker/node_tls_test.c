@@ -133,7 +133,8 @@ static void a_variable_that_has_lost_its_value_requires_no_certificates(void **s
         "ssl.client.auth=${dir:/tls:auth}\nconfig.providers=dir\n"
         "config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n";
     struct config_problems problems = {0};
-    assert_int_equal(config_parse_properties(slice_from_string(providers), &host.arena, &unresolved, &problems), ERR_OK);
+    assert_int_equal(config_parse_properties(slice_from_string(providers), &host.arena, &unresolved, &problems),
+                     ERR_OK);
     write_store("/tls/auth", "none", "");
     load(CONTROLLER COMMON);
     write_keys(&authority, NULL);
