@@ -646,6 +646,11 @@ void member_hold(struct member *member, int64_t until_ns)
         member_wake_at(member, 0);
 }
 
+bool member_awaits_response(const struct member *member)
+{
+    return group_client_is_in_flight(&member->_call);
+}
+
 struct group_committer member_committer(const struct member *member)
 {
     return (struct group_committer){member->generation, slice_from_string(member->_id), member->options.instance_id};

@@ -88,6 +88,7 @@ void member_leave(struct member *member);
 /* Delays rebalances while the owner has records that it could not commit yet. 0 ends that. */
 void member_hold(struct member *member, int64_t until_ns);
 
+bool member_awaits_response(const struct member *member); /* in STABLE: to a heartbeat or a commit */
 struct group_committer member_committer(const struct member *member);
 int32_t member_find(const struct member *member, struct slice topic, int32_t partition); /* the index, or -1 */
 

@@ -5,7 +5,7 @@
 #include "net/tools/cli/records/consumer.h"
 #include "net/tools/cli/print.h"
 
-enum { FETCH_BYTES = 8 << 20, BUFFER_BYTES = 64 << 20, PAUSE_MS = 200 };
+enum { FETCH_BYTES = 8 << 20, BUFFER_BYTES = 64 << 20, PAUSE_MS = 200, LONG_ROUND_MS = 1000 };
 
 bool consumer_find_leaders(struct consumer *consumer)
 {
@@ -250,6 +250,13 @@ static bool report_failure(struct consumer *consumer)
     return failure->is_retriable && !consumer->exit_at_end;
 }
 
+/* By the wall clock, because the other one stands still until the event loop runs again. */
+bool consumer_round_is_long(const struct consumer *consumer)
+{
+    int64_t passed_ms = io_wall_ms(consumer->cli->client.io) - consumer->round_began_ms;
+    return passed_ms >= LONG_ROUND_MS || passed_ms < 0;
+}
+
 /* Prints what is buffered, or else what the next response brings. */
 static bool print_fetched(struct consumer *consumer)
 {
@@ -263,6 +270,8 @@ static bool print_fetched(struct consumer *consumer)
             reader_unread(reader);
             return false;
         }
+        if (result == READER_RECORD && consumer->group != NULL && consumer_round_is_long(consumer))
+            break;
         if (result == READER_FAILED)
             return report_failure(consumer);
         if (result == READER_END && consumer->position_count == 0) /* a group's member may have no partition */
@@ -297,6 +306,7 @@ bool consumer_round(struct consumer *consumer)
 {
     if (!reader_has_positions(consumer) && !give_positions_to_reader(consumer))
         return false;
+    consumer->round_began_ms = io_wall_ms(consumer->cli->client.io);
     bool ok = print_fetched(consumer);
     for (int32_t i = 0; i < consumer->position_count; i++) {
         consumer->positions[i].next = consumer->positions[i].range->next_offset;

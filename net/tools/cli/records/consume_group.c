@@ -1,10 +1,11 @@
 /* ringmain consume --group: prints the partitions that a group member (net/client/consume/member.h) is assigned.
- * Rebalances are held back until a round of records has been written out, so that exactly those are committed. */
+ * Rebalances are held back until a round of records has been written out, so that exactly those are committed.
+ * The member sends nothing while a write to standard output blocks, so a slow reader can cost it its session. */
 #include "core/wire/error.h"
 #include "net/tools/cli/records/consumer.h"
 #include "net/client/consume/member.h"
 
-enum { CONSUME_GROUP_COMMIT_MS = 1000 };
+enum { CONSUME_GROUP_COMMIT_MS = 1000, CONSUME_GROUP_PAUSE_MS = 10, CONSUME_GROUP_PAUSES_MAX = 100 };
 
 static void consume_group_changed(struct member *member)
 {
@@ -45,8 +46,10 @@ static bool consume_group_take_partitions(struct consumer *consumer, struct memb
             continue;
         next[count] = (struct position){.partition = assigned->partition, .stop = -1, .committed = assigned->offset};
         next[count].next_epoch = next[count].written_epoch = assigned->offset < 0 ? -1 : group_position_epoch(assigned);
-        for (int32_t k = 0; !member->progress[i].is_new && k < consumer->position_count; k++)
-            if (consumer->positions[k].partition == assigned->partition)
+        /* After a lost session, what has been printed is not printed again unless somebody has moved the offset. */
+        for (int32_t k = 0; k < consumer->position_count; k++)
+            if (consumer->positions[k].partition == assigned->partition &&
+                (!member->progress[i].is_new || consumer->positions[k].committed == assigned->offset))
                 next[count] = consumer->positions[k];
         member->progress[i].is_new = false;
         count++;
@@ -64,7 +67,7 @@ static bool consume_group_take_partitions(struct consumer *consumer, struct memb
     return true;
 }
 
-static void consume_group_note_progress(const struct consumer *consumer, struct member *member)
+static void consume_group_note_progress(struct consumer *consumer, struct member *member)
 {
     for (int32_t i = 0; i < consumer->position_count; i++) {
         int32_t index = member_find(member, consumer->topic, consumer->positions[i].partition);
@@ -73,12 +76,14 @@ static void consume_group_note_progress(const struct consumer *consumer, struct 
         group_position_move(&member->partitions[index], consumer->positions[i].written,
                             consumer->positions[i].written_epoch);
         member->partitions[index].topic_id = consumer->positions[i].topic_id;
+        consumer->positions[i].committed = member->progress[index].committed;
     }
 }
 
 static bool consume_group_rebalance(struct consumer *consumer, struct member *member)
 {
     struct client *client = &consumer->cli->client;
+    consume_group_note_progress(consumer, member);
     member_hold(member, 0);
     while (client->interrupts == 0 && member->state != MEMBER_FAILED &&
            (member->state != MEMBER_STABLE || member->hold_until_ns == 0))
@@ -91,11 +96,22 @@ static bool consume_group_rebalance(struct consumer *consumer, struct member *me
     return is_taken;
 }
 
+/* A member that has lost its session joins again before it ends, because it cannot commit otherwise. */
 static bool consume_group_is_done(const struct consumer *consumer, const struct member *member)
 {
     bool is_at_end =
         consumer->exit_at_end && !member->needs_join && consumer->position_count > 0 && consumer_at_end(consumer);
-    return consumer->cli->client.interrupts > 0 || consumer_finished(consumer) || is_at_end;
+    bool has_lost_session = member->needs_join && member->generation < 0;
+    return consumer->cli->client.interrupts > 0 || (consumer_finished(consumer) && !has_lost_session) || is_at_end;
+}
+
+/* The next round may print records that have already been fetched, without running the event loop. */
+static void consume_group_keep_alive(struct client *client, const struct member *member)
+{
+    int pause_count = 0;
+    do
+        client_pause(client, CONSUME_GROUP_PAUSE_MS);
+    while (member_awaits_response(member) && ++pause_count < CONSUME_GROUP_PAUSES_MAX);
 }
 
 static bool consume_group_read(struct consumer *consumer, struct member *member)
@@ -112,6 +128,8 @@ static bool consume_group_read(struct consumer *consumer, struct member *member)
         consume_group_note_progress(consumer, member);
         if (!is_read)
             return false;
+        if (consumer_round_is_long(consumer))
+            consume_group_keep_alive(&consumer->cli->client, member);
     }
     return true;
 }

@@ -34,6 +34,7 @@ struct consumer {
     bool exit_at_end;
     bool reads_committed; /* --isolation committed */
     int64_t printed;
+    int64_t round_began_ms;
     bool decodes;
     int64_t bad_record_count; /* those that no retry would decode */
     struct cli_registry registry;
@@ -50,6 +51,7 @@ bool consumer_ask_offset(struct consumer *consumer, const struct position *posit
 bool consumer_is_beyond_log(struct consumer *consumer, const struct position *position, int64_t offset);
 /* Prints the records of the next responses; waits a little when there is nothing. */
 bool consumer_round(struct consumer *consumer);
+bool consumer_round_is_long(const struct consumer *consumer); /* in a group, it ends then */
 /* One record; counts it in `printed`. After false, cli_flush says why. */
 bool consumer_print(struct consumer *consumer, int32_t partition, const struct fetched_record *data);
 bool consumer_finished(const struct consumer *consumer); /* --count */

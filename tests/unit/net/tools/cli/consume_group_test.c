@@ -1,0 +1,110 @@
+/* Goal: `consume --group` prints each record once and commits it, however slowly its output is read. */
+#include "io/base/duration.h"
+#include "net/tools/cli/cli.h"
+#include "tests/support/handler_test.h"
+
+enum { RECORDS = 200, RECORD_BYTES = 100, BUFFER_BYTES = 3 * RECORD_BYTES, PAUSE_MS = 50000 };
+
+static struct {
+    int64_t write_ms;  /* how long each write blocks */
+    size_t paused_pos; /* the write of this byte blocks for longer than a session; 0: none */
+    size_t length;
+} output;
+
+static ssize_t write_out(int fd, const void *bytes, size_t size)
+{
+    bool is_paused = output.length < output.paused_pos && output.paused_pos <= output.length + size;
+    int64_t blocked_ns = (is_paused ? PAUSE_MS : output.write_ms) * NS_PER_MS;
+    sim_node_stall(handler.host.other, blocked_ns + 1); /* or it would get a turn within the write */
+    sim_run_for(handler.host.sim, blocked_ns);
+    output.length += size;
+    assert_in_range(output.length, 0, RECORDS * RECORD_BYTES);
+    return (ssize_t)size;
+}
+
+static void turn(struct client *client)
+{
+    sim_broker_turn(&handler.host);
+}
+
+static void consume_slowly(const char *group, const char *end, int64_t write_ms, size_t paused_pos)
+{
+    static const struct console_calls calls = {.write = write_out, .alloc = malloc, .buffer_bytes = BUFFER_BYTES};
+    const struct cli_ground ground = {.io = sim_broker_other_io(&handler.host), .turn = turn};
+    char words[128], *argv[10], *rest = words;
+    int argc = 0;
+    snprintf(words, sizeof words, "consume t --group %s %s --bootstrap " SIM_BROKER_ADDRESS, group, end);
+    for (char *word; (word = strsep(&rest, " ")) != NULL;)
+        argv[argc++] = word;
+    output = (__typeof__(output)){write_ms, paused_pos, 0};
+    cli_begin(&calls, &ground);
+    int code = consume_command(argc, argv);
+    console_end();
+    assert_int_equal(code, CLI_OK);
+    assert_int_equal(output.length, RECORDS * RECORD_BYTES);
+}
+
+static int64_t committed_offset(const char *group)
+{
+    struct offset_fetch_request_offset_fetch_request_group wanted = {
+        .group_id = slice_from_string(group), .member_epoch = -1, .topics.count = -1};
+    struct offset_fetch_response response;
+    handler_ask(API_OFFSET_FETCH, &(struct offset_fetch_request){.groups = {&wanted, 1}}, &response);
+    assert_int_equal(response.groups.items[0].topics.count, 1);
+    return response.groups.items[0].topics.items[0].partitions.items[0].committed_offset;
+}
+
+static int expired_session_count;
+
+static void count_expired_sessions(const struct sim *sim, int node, const char *line, size_t length)
+{
+    static const char message[] = "group member removed";
+    expired_session_count += memmem(line, length, message, strlen(message)) != NULL;
+}
+
+static int open_broker(void **state)
+{
+    static const char *const settings[] = {"offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0"};
+    char value[RECORD_BYTES - 1];
+    sim_broker_print = count_expired_sessions;
+    sim_broker_open(&handler.host, 1, settings, (int)COUNT_OF(settings));
+    handler_connect();
+    arena_init(&handler.arena, test_mem(), 64 << 20);
+    struct topic topic = handler_topic("t", 1, NULL);
+    memset(value, 'x', sizeof value);
+    for (int i = 0; i < RECORDS; i++)
+        handler_produce(&topic, 0, handler_batch(SLICE_NULL, slice_of(value, sizeof value), NULL), -1);
+    return 0;
+}
+
+static void a_slow_reader_keeps_its_session(void **state)
+{
+    expired_session_count = 0;
+    consume_slowly("slow", "--exit", 1000, 0);
+    assert_int_equal(committed_offset("slow"), RECORDS);
+    assert_int_equal(expired_session_count, 0);
+}
+
+static void a_reader_that_outlasts_the_session_gets_no_record_again(void **state)
+{
+    expired_session_count = 0;
+    consume_slowly("paused", "--exit", 0, RECORDS * RECORD_BYTES / 2);
+    assert_int_equal(committed_offset("paused"), RECORDS);
+    assert_int_equal(expired_session_count, 1);
+}
+
+static void the_last_records_are_committed_after_a_lost_session(void **state)
+{
+    consume_slowly("counted", "--count 200", 0, RECORDS * RECORD_BYTES);
+    assert_int_equal(committed_offset("counted"), RECORDS);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_slow_reader_keeps_its_session),
+        cmocka_unit_test(a_reader_that_outlasts_the_session_gets_no_record_again),
+        cmocka_unit_test(the_last_records_are_committed_after_a_lost_session),
+    };
+    return cmocka_run_group_tests(tests, open_broker, handler_close);
+}
