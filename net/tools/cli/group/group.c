@@ -537,8 +537,10 @@ static bool is_sensible(const struct cli *cli, const struct group_options *optio
     if (strcmp(what, "delete") == 0) /* an ignored --topic would delete too much */
         return (cli->word_count > 1 || has_conditions(options)) && targets + options->topic_count == 0 &&
                options->partition == NULL;
+    if (options->state_count > 0)
+        return false;
     if (strcmp(what, "describe") == 0)
-        return cli->word_count > 1 && targets == 0;
+        return cli->word_count > 1 && targets + options->topic_count == 0 && options->partition == NULL;
     if (strcmp(what, "reset-offsets") == 0)
         return cli->word_count == 2 && targets == 1 && (options->partition == NULL || options->topic_count > 0);
     return strcmp(what, "delete-offsets") == 0 && cli->word_count == 2 && targets == 0 && options->topic_count > 0;

@@ -577,6 +577,8 @@ static void no_argument_is_dropped_silently(void **state)
                                         "consume t --count 1 --group --json",
                                         "config describe topic t --set retention.ms=1",
                                         "group list --topic e",
+                                        "group describe g --topic e",
+                                        "group reset-offsets g --to-latest --state Stable",
                                         "topic list --config cleanup.policy=compact",
                                         "topic alter t --replication-factor 1 --replica-assignment 2",
                                         "topic alter t --partitions 3 --replica-assignment 1,1"};
