@@ -6,7 +6,7 @@
 #include "io/base/duration.h"
 #include "net/client/consume/share_consumer.h"
 
-enum { WAIT_MS = 500, PAUSE_MS = 200, EXIT_AFTER_MS = 2000 };
+enum { WAIT_MS = 500, PAUSE_MS = 200, EXIT_AFTER_MS = 2000, SLOW_POLL_MS = 2000, FAST_POLL_RECORDS = 500 };
 
 static bool share_print_records(struct consumer *consumer, struct share_consumer *member,
                                 enum share_acknowledge_type type)
@@ -63,17 +63,30 @@ static bool share_fail_incomplete(const struct share_consumer *member)
                                                  : "a partition's leader cannot be read");
 }
 
+/* Records stay locked while a slow reader of the output takes them, so the next poll acquires about as many as it has
+ * taken in SLOW_POLL_MS. -1: no limit. */
+static int64_t share_next_limit(int64_t limit, int64_t printed_count, int64_t took_ms)
+{
+    if (printed_count > 0 && took_ms > SLOW_POLL_MS)
+        return MAX(printed_count * SLOW_POLL_MS / took_ms, 1);
+    if (limit < 0 || printed_count < limit)
+        return limit;
+    return limit < FAST_POLL_RECORDS ? 2 * limit : -1;
+}
+
 static bool share_run(struct consumer *consumer, struct share_consumer *member, enum share_acknowledge_type type)
 {
     struct client *client = member->client;
-    int64_t well_ns = io_now_ns(client->io), busy_ns = well_ns, printed_ns = well_ns;
+    int64_t well_ns = io_now_ns(client->io), busy_ns = well_ns, printed_ns = well_ns, limit = -1;
     while (!consumer_finished(consumer) && !client_is_interrupted(client)) {
-        int64_t printed = consumer->printed;
-        int16_t error = share_consumer_poll(member, consumer->count < 0 ? -1 : consumer->count - printed);
+        int64_t printed = consumer->printed, missing = consumer->count < 0 ? -1 : consumer->count - printed;
+        int16_t error = share_consumer_poll(member, limit < 0 || (missing >= 0 && missing < limit) ? missing : limit);
         if (client->interrupts > 0)
             return true;
+        int64_t polled_ns = io_now_ns(client->io);
         if (!share_print_records(consumer, member, type))
             return false;
+        limit = share_next_limit(limit, consumer->printed - printed, (io_now_ns(client->io) - polled_ns) / NS_PER_MS);
         if (error != KAFKA_ERROR_NONE && client->interrupts == 0 && !share_retry(member, error, well_ns))
             return false;
         int64_t now_ns = io_now_ns(client->io);

@@ -1,4 +1,4 @@
-/* Goal: `consume --group` prints each record once and commits it, however slowly its output is read. */
+/* Goal: `consume --group` and `--share` make progress, however slowly their output is read. */
 #include "io/base/duration.h"
 #include "net/tools/cli/cli.h"
 #include "tests/support/handler_test.h"
@@ -18,7 +18,7 @@ static ssize_t write_out(int fd, const void *bytes, size_t size)
     sim_node_stall(handler.host.other, blocked_ns + 1); /* or it would get a turn within the write */
     sim_run_for(handler.host.sim, blocked_ns);
     output.length += size;
-    assert_in_range(output.length, 0, RECORDS * RECORD_BYTES);
+    assert_in_range(output.length, 0, 2 * RECORDS * RECORD_BYTES);
     return (ssize_t)size;
 }
 
@@ -27,13 +27,14 @@ static void turn(struct client *client)
     sim_broker_turn(&handler.host);
 }
 
-static void consume_slowly(const char *group, const char *end, int64_t write_ms, size_t paused_pos)
+/* Returns the number of records that were printed. */
+static size_t consume_slowly(const char *options, int64_t write_ms, size_t paused_pos)
 {
     static const struct console_calls calls = {.write = write_out, .alloc = malloc, .buffer_bytes = BUFFER_BYTES};
     const struct cli_ground ground = {.io = sim_broker_other_io(&handler.host), .turn = turn};
     char words[128], *argv[10], *rest = words;
     int argc = 0;
-    snprintf(words, sizeof words, "consume t --group %s %s --bootstrap " SIM_BROKER_ADDRESS, group, end);
+    snprintf(words, sizeof words, "consume t %s --bootstrap " SIM_BROKER_ADDRESS, options);
     for (char *word; (word = strsep(&rest, " ")) != NULL;)
         argv[argc++] = word;
     output = (__typeof__(output)){write_ms, paused_pos, 0};
@@ -41,7 +42,7 @@ static void consume_slowly(const char *group, const char *end, int64_t write_ms,
     int code = consume_command(argc, argv);
     console_end();
     assert_int_equal(code, CLI_OK);
-    assert_int_equal(output.length, RECORDS * RECORD_BYTES);
+    return output.length / RECORD_BYTES;
 }
 
 static int64_t committed_offset(const char *group)
@@ -64,7 +65,8 @@ static void count_expired_sessions(const struct sim *sim, int node, const char *
 
 static int open_broker(void **state)
 {
-    static const char *const settings[] = {"offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0"};
+    static const char *const settings[] = {"offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0",
+                                           "share.coordinator.state.topic.num.partitions=1"};
     char value[RECORD_BYTES - 1];
     sim_broker_print = count_expired_sessions;
     sim_broker_open(&handler.host, 1, settings, (int)COUNT_OF(settings));
@@ -80,7 +82,7 @@ static int open_broker(void **state)
 static void a_slow_reader_keeps_its_session(void **state)
 {
     expired_session_count = 0;
-    consume_slowly("slow", "--exit", 1000, 0);
+    assert_int_equal(consume_slowly("--group slow --exit", 1000, 0), RECORDS);
     assert_int_equal(committed_offset("slow"), RECORDS);
     assert_int_equal(expired_session_count, 0);
 }
@@ -88,15 +90,30 @@ static void a_slow_reader_keeps_its_session(void **state)
 static void a_reader_that_outlasts_the_session_gets_no_record_again(void **state)
 {
     expired_session_count = 0;
-    consume_slowly("paused", "--exit", 0, RECORDS * RECORD_BYTES / 2);
+    assert_int_equal(consume_slowly("--group paused --exit", 0, RECORDS * RECORD_BYTES / 2), RECORDS);
     assert_int_equal(committed_offset("paused"), RECORDS);
     assert_int_equal(expired_session_count, 1);
 }
 
 static void the_last_records_are_committed_after_a_lost_session(void **state)
 {
-    consume_slowly("counted", "--count 200", 0, RECORDS * RECORD_BYTES);
+    assert_int_equal(consume_slowly("--group counted --count 200", 0, RECORDS * RECORD_BYTES), RECORDS);
     assert_int_equal(committed_offset("counted"), RECORDS);
+}
+
+/* The locks of the first poll expire. */
+static void a_share_consumer_acquires_no_more_than_its_reader_takes(void **state)
+{
+    struct incremental_alter_configs_request_alterable_config setting = {
+        .name = SLICE_LITERAL("share.auto.offset.reset"), .value = SLICE_LITERAL("earliest")};
+    struct incremental_alter_configs_request_alter_configs_resource group = {
+        .resource_type = CONFIG_RESOURCE_GROUP, .resource_name = SLICE_LITERAL("workers"), .configs = {&setting, 1}};
+    struct incremental_alter_configs_response response;
+    handler_ask(API_INCREMENTAL_ALTER_CONFIGS, &(struct incremental_alter_configs_request){.resources = {&group, 1}},
+                &response);
+    assert_int_equal(response.responses.items[0].error_code, KAFKA_ERROR_NONE);
+    assert_int_equal(consume_slowly("--share workers --exit", 1000, 0), 2 * RECORDS);
+    assert_int_equal(consume_slowly("--share workers --exit", 0, 0), 0);
 }
 
 int main(void)
@@ -105,6 +122,7 @@ int main(void)
         cmocka_unit_test(a_slow_reader_keeps_its_session),
         cmocka_unit_test(a_reader_that_outlasts_the_session_gets_no_record_again),
         cmocka_unit_test(the_last_records_are_committed_after_a_lost_session),
+        cmocka_unit_test(a_share_consumer_acquires_no_more_than_its_reader_takes),
     };
     return cmocka_run_group_tests(tests, open_broker, handler_close);
 }
