@@ -168,7 +168,11 @@ enum err tls_context_check_successor(struct tls_context *current, struct tls_con
                                      const struct tls_settings *settings, char why[WHY_SIZE])
 {
     struct tls_profile *before = tls_context_acquire(current), *after = tls_context_acquire(next);
+    bool checks_clients = after->role == TLS_SERVER && SSL_CTX_get_verify_mode(after->ssl_ctx) != SSL_VERIFY_NONE;
     enum err err = ERR_OK;
+    if (checks_clients && before->has_trust_store && !after->has_trust_store) /* the system's would take its place */
+        err = tls_explain(why, WHY_SIZE, "the trust store cannot be removed while %s asks for client certificates",
+                          settings->client_auth.key);
     for (int i = 0; err == ERR_OK && i < before->certificate_count; i++)
         err = tls_context_check_certificate(before->certificates[i], after, settings, why);
     tls_profile_release(before);

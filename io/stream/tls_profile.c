@@ -152,6 +152,7 @@ static enum err tls_profile_build(struct tls_builder *builder)
         err = tls_trust_set(ssl_ctx, profile->role, settings, &builder->trusted, builder->why);
     if (SSL_CTX_get_verify_mode(ssl_ctx) != SSL_VERIFY_NONE)
         tls_dates_note_trusted(profile, &builder->trusted);
+    profile->has_trust_store = builder->trusted.trusted != NULL;
     tls_stores_blame_keys(settings, "", profile->key_store);
     return err == ERR_OK ? tls_profile_digest(builder) : err;
 }

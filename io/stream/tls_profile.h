@@ -28,6 +28,7 @@ struct tls_profile {
     atomic_bool is_closed; /* a server that admits nobody */
     atomic_bool has_kernel_warning;
     bool tries_kernel; /* for sending */
+    bool has_trust_store;
     enum tls_role role;
     SSL_CTX *ssl_ctx;
     struct principal_rules *rules;          /* of a server */

@@ -199,6 +199,26 @@ static void the_systems_authorities_admit_no_clients_in_place_of_a_missing_store
     assert_true(opens_without_trust_store(TLS_CLIENT, "ssl.truststore.location="));
 }
 
+static bool may_drop_trust_store(const char *client_auth)
+{
+    char why[WHY_SIZE];
+    const char *text =
+        arena_printf(&arena, "ssl.client.auth=%s\n%s", client_auth, test_tls_properties(&arena, &broker, NULL));
+    const struct tls_settings settings = test_tls_settings(&arena, text);
+    struct tls_context *current = open_context(TLS_SERVER, broker, root);
+    struct tls_context *next = test_tls_context(&arena, TLS_SERVER, text, NULL, why);
+    bool is_accepted = tls_context_check_successor(current, next, &settings, why) == ERR_OK;
+    tls_context_close(current);
+    tls_context_close(next);
+    return is_accepted;
+}
+
+static void a_trust_store_stays_while_clients_are_checked_against_it(void **state)
+{
+    assert_false(may_drop_trust_store("required"));
+    assert_true(may_drop_trust_store("none"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -210,6 +230,7 @@ int main(void)
         cmocka_unit_test(the_expiry_is_that_of_the_first_certificate_that_matters),
         cmocka_unit_test(an_expired_certificate_beyond_the_trusted_root_is_no_problem),
         cmocka_unit_test(host_names_match_as_in_java),
+        cmocka_unit_test(a_trust_store_stays_while_clients_are_checked_against_it),
         cmocka_unit_test(the_systems_authorities_admit_no_clients_in_place_of_a_missing_store),
     };
     arena_init(&arena, test_mem(), 64 << 20);
