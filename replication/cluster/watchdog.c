@@ -20,8 +20,8 @@ static const char *watchdog_find_stall(struct watchdog *watchdog, const struct c
     const struct quorum *quorum = metadata_quorum(node->metadata);
     const char *reason = NULL;
     int64_t committed = quorum_committed_offset(quorum);
-    if (watchdog_note(&watchdog->_metadata, committed, quorum_end_offset(quorum) > committed + 1, interval_ms) >=
-        config->broker_session_timeout_ms)
+    bool is_due = quorum_end_offset(quorum) > committed + 1 || quorum_lacks_space(quorum);
+    if (watchdog_note(&watchdog->_metadata, committed, is_due, interval_ms) >= config->broker_session_timeout_ms)
         reason = "the metadata log is not being written to disk";
     ASSERT(node->shard_count <= WATCHDOG_SHARDS_MAX);
     for (int i = 0; i < node->shard_count; i++) {

@@ -156,6 +156,7 @@ static void election_written(struct io_job *job)
 {
     struct quorum *quorum = CONTAINER_OF(job, struct quorum, store.job);
     quorum->store.is_writing = false;
+    quorum_note_write(quorum, quorum->store.err);
     if (quorum->store.err == ERR_OK) {
         raft_election_stored(&quorum->raft, quorum->store.change);
     } else {

@@ -40,6 +40,7 @@ static enum err take_batches(struct quorum *quorum, struct log_batches *batches)
     enum err err = keep_batches(quorum, batches, &kept);
     if (err == ERR_OK)
         err = log_append(quorum->log, batches->pieces, batches->count, 0, &appended);
+    quorum_note_write(quorum, err);
     for (int i = 0; i < appended; i++) {
         struct list *link = list_pop_front(&kept);
         const struct quorum_entry *entry = CONTAINER_OF(link, struct quorum_entry, link);

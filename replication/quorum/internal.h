@@ -177,6 +177,11 @@ struct quorum_checkpoint { /* durable.c: the recovery point; records below `offs
     bool is_writing;
 };
 
+struct quorum_space { /* space.c: the writes that have found the disk full since the last one that succeeded */
+    int64_t first_refused_ms, refused_ms;
+    bool is_full;
+};
+
 struct quorum {
     struct io *io;
     struct mem *mem;
@@ -220,6 +225,7 @@ struct quorum {
     struct quorum_snapshots snapshots;
     struct quorum_retention retention;
     struct quorum_checkpoint checkpoint;
+    struct quorum_space space;
     struct quorum_history history;
     struct quorum_report report;
     struct io_timer probe_timer; /* rewrite.c */
@@ -253,6 +259,8 @@ void quorum_free_entry(struct quorum *quorum, struct quorum_entry *entry);
 /* Appends entries, in order; those that could not be stay in the list. */
 enum err quorum_append(struct quorum *quorum, struct list *entries, int32_t epoch) MUST_CHECK;
 void quorum_append_queued(struct quorum *quorum);
+void quorum_note_write(struct quorum *quorum, enum err err); /* of the log or of quorum-state */
+void quorum_step_down_if_full(struct quorum *quorum);
 /* Nobody here waits for what is not committed any more: another node decides about it. */
 void quorum_give_up_proposals(struct quorum *quorum, enum err err);
 

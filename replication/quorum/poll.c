@@ -214,6 +214,7 @@ static void poll_run_effects(struct quorum *quorum)
     note_role(quorum);
     if (!quorum->follower.is_truncating)
         lead(quorum);
+    quorum_step_down_if_full(quorum);
     if (log_end_offset(quorum->log) > log_durable_offset(quorum->log) && !quorum->follower.is_truncating)
         log_flush(quorum->log);
     if (raft->todo.store_election && !quorum->store.is_writing)

@@ -164,6 +164,7 @@ enum err quorum_append(struct quorum *quorum, struct list *entries, int32_t epoc
             pieces[count++] = (struct log_piece){.data = entry->data, .header = &entry->header};
         }
         enum err err = log_append(quorum->log, pieces, count, epoch, &appended);
+        quorum_note_write(quorum, err);
         for (int i = 0; i < appended; i++) {
             struct list *link = list_pop_front(entries);
             struct quorum_entry *entry = CONTAINER_OF(link, struct quorum_entry, link);

@@ -131,6 +131,7 @@ int64_t quorum_current_ns(const struct quorum *quorum, int64_t offset);
 int32_t quorum_committed_epoch(const struct quorum *quorum);
 int64_t quorum_end_offset(const struct quorum *quorum); /* of the next record proposed */
 bool quorum_failed(const struct quorum *quorum);
+bool quorum_lacks_space(const struct quorum *quorum); /* its latest write has just found the disk full */
 /* Why this node must not take part in the cluster that it has reached. Announced by replay->changed. */
 enum quorum_refusal {
     QUORUM_NOT_REFUSED,

@@ -269,6 +269,7 @@ void raft_tick(struct raft *raft);
 int64_t raft_next_deadline(const struct raft *raft); /* raft_tick and raft_next_message have something to do then */
 /* A leader resigns and notifies its successors. Any other node only stops requesting votes. */
 void raft_resign(struct raft *raft);
+void raft_step_down(struct raft *raft); /* a leader resigns, but takes part in later elections */
 /* The latest voter set in the log applies at once, committed or not. A truncation restores the previous one. */
 struct raft_voters_record {
     struct raft_voters voters;

@@ -235,11 +235,16 @@ void raft_now(struct raft *raft, int64_t now_ms)
     raft->now_ms = MAX(now_ms, raft->now_ms);
 }
 
+void raft_step_down(struct raft *raft)
+{
+    if (raft->state == RAFT_LEADER)
+        raft_become_resigned(raft);
+}
+
 void raft_resign(struct raft *raft)
 {
     raft->is_stopping = true;
-    if (raft->state == RAFT_LEADER)
-        raft_become_resigned(raft);
+    raft_step_down(raft);
 }
 
 static bool is_due(const struct raft *raft, int64_t at_ms)
