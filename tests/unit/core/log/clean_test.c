@@ -96,6 +96,34 @@ static void a_map_that_is_too_small_cleans_as_far_as_it_reaches(void **state)
     close_log(log);
 }
 
+/* The first batch has about 30 keys, and a map of 240 kB takes 10. */
+static enum err clean_with_sparse_map(struct log *log, int64_t bytes, size_t free_bytes)
+{
+    size_t limit = log->mem->limit;
+    clean = (struct log_clean){.done = cleaned,
+                               .below_offset = log_active(log)->base_offset,
+                               .map_bytes = bytes,
+                               .map_load = 0.001,
+                               .step_bytes = 2000};
+    is_cleaned = false;
+    log->mem->limit = log->mem->used + free_bytes;
+    assert_int_equal(log_clean(log, &clean), ERR_OK);
+    log->mem->limit = limit;
+    return clean_end();
+}
+
+static void a_map_that_a_lack_of_memory_has_made_too_small_is_no_permanent_failure(void **state)
+{
+    begin();
+    struct log *log = open_log(true, 0, NULL);
+    add(log, (struct batch_plan){.records = 60, .producer = -1, .key = -1});
+    fill(log, 50);
+    assert_int_equal(clean_with_sparse_map(log, 240000, 8 << 20), ERR_LIMIT);
+    assert_int_equal(clean_with_sparse_map(log, 2400000, 480000), ERR_NO_MEMORY);
+    assert_int_equal(clean_with_sparse_map(log, 2400000, 8 << 20), ERR_OK);
+    close_log(log);
+}
+
 static int64_t pretend_output_is_large(struct log_clean *running, int64_t bytes)
 {
     if (running->_output.is_open)
@@ -333,6 +361,7 @@ int main(void)
         ON_DISK(the_segments_after_an_empty_one_keep_their_records),
         ON_DISK(tombstones_go_when_their_horizon_is_over_and_not_before),
         ON_DISK(a_map_that_is_too_small_cleans_as_far_as_it_reaches),
+        ON_DISK(a_map_that_a_lack_of_memory_has_made_too_small_is_no_permanent_failure),
         ON_DISK(a_segment_that_would_reach_2_gib_ends_the_compaction_and_leaves_the_log_whole),
         ON_DISK(the_window_of_a_producer_stays_as_headers_for_its_sequences),
         ON_DISK(aborted_records_go_at_once_and_markers_when_nothing_needs_them),
