@@ -1,5 +1,6 @@
 #include "core/dirs/log_dirs_internal.h"
 #include "core/dirs/log_dirs_journals.h"
+#include "core/dirs/log_dirs_marker.h"
 #include "io/reactor/diag.h"
 
 #include <stdio.h>
@@ -132,13 +133,13 @@ enum err log_dirs_open(struct io *io, struct fs *fs, const struct log_dirs_optio
     return err;
 }
 
-static void write_marker(const struct log_dir *dir, struct fs *fs, int64_t epoch)
+static void write_marker(struct log_dirs *dirs, struct fs *fs, int dir, int64_t epoch)
 {
-    char path[FS_PATH_MAX], marker[64];
-    int length = snprintf(marker, sizeof marker, "{\"version\":0,\"brokerEpoch\":%lld}", (long long)epoch);
+    char path[FS_PATH_MAX], text[LOG_DIRS_MARKER_SIZE];
+    struct slice marker = log_dirs_marker_text(fs, dirs->mem, dirs->dirs[dir].path, epoch, text);
     enum err ignored = ERR_OK;
-    if (log_dirs_path_of(dir->path, LOG_DIRS_CLEAN_MARKER, path))
-        ignored = fs_write_file(fs, path, marker, (size_t)length);
+    if (log_dirs_path_of(dirs->dirs[dir].path, LOG_DIRS_CLEAN_MARKER, path))
+        ignored = fs_write_file(fs, path, marker.data, marker.length);
     MAYBE(ignored == ERR_OK); /* without the marker the next start looks at more than it must */
 }
 
@@ -155,7 +156,7 @@ void log_dirs_close_untouched(struct log_dirs *dirs, struct fs *fs)
         if (dirs->dirs[i].clean && dirs->dirs[i].lock != IO_NONE && !log_dirs_is_offline(dirs, i)) {
             enum err ignored = log_dirs_unmark_journal(dirs, fs, i);
             MAYBE(ignored == ERR_OK); /* Ringmain reads it all the same */
-            write_marker(&dirs->dirs[i], fs,
+            write_marker(dirs, fs, i,
                          dirs->epoch >= 0 ? log_dirs_marker_epoch(dirs, dirs->epoch) : dirs->dirs[i].epoch);
         }
     log_dirs_close(dirs, fs, false);
@@ -170,7 +171,7 @@ static void log_dirs_mark_clean(struct log_dirs *dirs, struct fs *fs, int dir, i
     ignored = log_dirs_write_manifest(dirs, fs, dir);
     MAYBE(ignored == ERR_OK);
     if (!log_dirs_holds_unrecovered(dirs, dir))
-        write_marker(&dirs->dirs[dir], fs, epoch);
+        write_marker(dirs, fs, dir, epoch);
 }
 
 /* These markers have no broker epoch. With one, the next registration would claim that no replica has lost records, if

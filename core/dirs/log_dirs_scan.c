@@ -4,6 +4,7 @@
 #include "core/dirs/log_dirs_internal.h"
 #include "core/dirs/denied.h"
 #include "core/dirs/file_version.h"
+#include "core/dirs/log_dirs_marker.h"
 #include "io/base/prefix.h"
 #include "io/reactor/diag.h"
 
@@ -505,7 +506,8 @@ static enum err take_marker(struct log_dirs *dirs, struct fs *fs, int dir, char 
     void *text;
     size_t length;
     if (fs_read_file(fs, dirs->mem, path, CHECKPOINT_FILE_MAX, &text, &length) == ERR_OK) {
-        of->epoch = checkpoint_read_clean(slice_of(text, length));
+        if (log_dirs_marker_fits(fs, dirs->mem, of->path, slice_of(text, length)))
+            of->epoch = checkpoint_read_clean(slice_of(text, length));
         bool is_newer = file_version_is_newer(path, slice_of(text, length), 0, why);
         mem_free(dirs->mem, text, length + 1);
         if (is_newer)

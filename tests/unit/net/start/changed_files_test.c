@@ -291,6 +291,20 @@ static void an_old_copy_of_a_partition_keeps_its_only_segment(void **state)
     assert_int_equal(count_files(".discarded"), 1);
 }
 
+static void a_marker_that_is_newer_than_the_other_files_vouches_for_no_records(void **state)
+{
+    fill();
+    log_dirs_set_epoch(handler.host.broker->dirs, 7);
+    stop();
+    start();
+    assert_true(log_dirs_previous_epoch(handler.host.broker->dirs) >= 0);
+    log_dirs_set_epoch(handler.host.broker->dirs, 8);
+    stop();
+    write_text("/data/recovery-point-offset-checkpoint", "0\n1\nt 0 2\n");
+    start();
+    assert_int_equal(log_dirs_previous_epoch(handler.host.broker->dirs), -1);
+}
+
 static void delete_below(int64_t offset)
 {
     struct delete_records_request_delete_records_partition partition = {.offset = offset};
@@ -635,6 +649,7 @@ int main(void)
         HANDLER_TEST(a_log_start_offset_beyond_the_end_hides_no_new_record_after_a_crash),
         HANDLER_TEST(a_log_with_more_segments_than_descriptors_is_recovered_and_compacted),
         HANDLER_TEST(a_log_that_a_shortage_kept_closed_keeps_its_start_offset_and_is_recovered_later),
+        HANDLER_TEST(a_marker_that_is_newer_than_the_other_files_vouches_for_no_records),
         HANDLER_TEST(an_emptied_transaction_index_is_rebuilt_after_a_crash),
         HANDLER_TEST(a_shortened_transaction_index_is_rebuilt_after_a_clean_shutdown),
         HANDLER_TEST(a_deleted_transaction_index_is_rebuilt_after_a_clean_shutdown),
