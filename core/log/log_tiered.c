@@ -69,6 +69,22 @@ void log_read_for_remote(struct log *log, int64_t offset, int64_t below, struct 
         .offset = offset, .below = below, .ref = &first->ref, .pos = first->size, ._log = log, ._segment = first};
 }
 
+enum err log_prepend_epoch(struct log *log, int32_t epoch, int64_t start_offset)
+{
+    ASSERT(log->epochs.count > 0 && start_offset < log->epochs.items[0].start_offset);
+    if (log->sealed || log->retired || log->truncation.running != NULL || epoch > log->epochs.items[0].epoch)
+        return ERR_AGAIN;
+    if (epoch < log->epochs.items[0].epoch) {
+        enum err err = log_reserve_epochs(log, 1);
+        if (err != ERR_OK)
+            return err;
+        memmove(log->epochs.items + 1, log->epochs.items, (size_t)log->epochs.count++ * sizeof *log->epochs.items);
+    }
+    log->epochs.items[0] = (struct log_epoch){epoch, start_offset};
+    log->epochs.is_dirty = true;
+    return ERR_OK;
+}
+
 /* ---- restart with a history -------------------------------------------------------------------------------------- */
 
 static size_t log_history_bytes(int32_t epoch_count, size_t producer_bytes)

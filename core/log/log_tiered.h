@@ -65,4 +65,8 @@ void log_read_for_remote(struct log *log, int64_t offset, int64_t below, struct 
  * start_offset and batches older than `timestamp` are ignored. True: the result is in `find`; otherwise see its err. */
 bool log_find_in_batches(struct log_find *find, struct slice batches, int64_t start_offset, int64_t timestamp);
 
+/* Extends the leader epochs, of which there must be one, back to that offset. ERR_AGAIN: not now, or the epoch is later
+ * than the first. */
+enum err log_prepend_epoch(struct log *log, int32_t epoch, int64_t start_offset) MUST_CHECK;
+
 #endif

@@ -145,6 +145,7 @@ static void the_uploaded_epochs_begin_at_the_log_start_after_the_local_ones_were
     produce(1);
     pass(SETTLE_MS);
     assert_true(slice_equal_string(index_of(4, MANIFEST_LEADER_EPOCHS), "0\n3\n0 1\n3 2\n5 4\n"));
+    assert_true(log_epoch_of(log, 1) == 0 && log_epoch_of(log, 3) == 3); /* for a new follower */
 }
 
 static void a_log_without_leader_epochs_serves_its_remote_segments_and_uploads_each_once(void **state)
