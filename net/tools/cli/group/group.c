@@ -321,19 +321,23 @@ static bool choose(struct group_view *view, const struct group_options *options)
 typedef struct offset_commit_request_offset_commit_request_topic commit_topic;
 typedef struct offset_commit_request_offset_commit_request_partition commit_partition;
 
-static bool say_refused_commits(const struct group_view *view, const struct offset_commit_response *response)
+static bool say_refused_commits(struct group_view *view, const struct offset_commit_response *response)
 {
-    bool ok = response->topics.count > 0 || cli_unfit("OffsetCommit");
-    for (int32_t t = 0; t < response->topics.count; t++)
-        for (int32_t p = 0; p < response->topics.items[t].partitions.count && ok; p++) {
-            int16_t error = response->topics.items[t].partitions.items[p].error_code;
-            if (error == KAFKA_ERROR_UNKNOWN_MEMBER_ID)
-                ok = cli_refused("Stop the consumers first. Cannot reset the offsets of the active group", view->id,
-                                 error, SLICE_NULL);
-            else if (error != KAFKA_ERROR_NONE)
-                ok = cli_refused("Cannot reset the offsets of group", view->id, error, SLICE_NULL);
-        }
-    return ok;
+    int16_t error = KAFKA_ERROR_NONE;
+    for (int32_t t = 0; t < response->topics.count; t++) {
+        const struct offset_commit_response_offset_commit_response_topic *topic = &response->topics.items[t];
+        for (int32_t p = 0; p < topic->partitions.count; p++)
+            if (topic->partitions.items[p].error_code != KAFKA_ERROR_NONE) {
+                error = topic->partitions.items[p].error_code;
+                group_note_refused(view, topic->name, topic->topic_id, topic->partitions.items[p].partition_index);
+            }
+    }
+    if (response->topics.count <= 0)
+        return cli_unfit("OffsetCommit");
+    return cli_accepted(error == KAFKA_ERROR_UNKNOWN_MEMBER_ID
+                            ? "Stop the consumers first. Cannot reset the offsets of the active group"
+                            : "Cannot reset the offsets of group",
+                        view->id, error, SLICE_NULL);
 }
 
 /* Sorted items: topic by topic. */
@@ -420,11 +424,17 @@ static bool reset_offsets(struct cli *cli, const struct group_options *options)
         if (view.items[i].chosen < 0)
             return cli_refused("Cannot list the offsets of topic", view.items[i].topic,
                                KAFKA_ERROR_LEADER_NOT_AVAILABLE, SLICE_NULL);
-    if (!options->dry_run && !(view.type == GROUP_TYPE_SHARE ? group_alter_share_offsets(&view) : commit(&view)))
+    bool ok = options->dry_run || (view.type == GROUP_TYPE_SHARE ? group_alter_share_offsets(&view) : commit(&view));
+    int32_t refused_count = 0;
+    for (int32_t i = 0; i < view.count; i++)
+        refused_count += view.items[i].chosen < 0;
+    if (!ok && (refused_count == 0 || refused_count == view.count))
         return false;
+    if (!ok) /* the old offsets are needed to undo that */
+        cli_error("%d of %d partitions have been reset nevertheless.", view.count - refused_count, view.count);
     struct json *told = tell_reset(&view);
     cli_print_json_if(cli->json, told);
-    return true;
+    return ok;
 }
 
 /* ---- delete -------------------------------------------------------------------------------------------------------
@@ -493,10 +503,17 @@ static bool delete_committed(struct group_view *view)
     if (!cli_call(cli, view->coordinator, API_OFFSET_DELETE, &request, &response))
         return false;
     int16_t error = response.error_code;
-    for (int32_t t = 0; t < response.topics.count; t++)
-        for (int32_t p = 0; p < response.topics.items[t].partitions.count && error == KAFKA_ERROR_NONE; p++)
-            error = response.topics.items[t].partitions.items[p].error_code;
-    return cli_accepted("Cannot delete the offsets of group", view->id, error, SLICE_NULL);
+    int32_t deleted_count = 0;
+    for (int32_t t = 0; response.error_code == KAFKA_ERROR_NONE && t < response.topics.count; t++)
+        for (int32_t p = 0; p < response.topics.items[t].partitions.count; p++) {
+            int16_t own_error = response.topics.items[t].partitions.items[p].error_code;
+            deleted_count += own_error == KAFKA_ERROR_NONE;
+            error = own_error == KAFKA_ERROR_NONE ? error : own_error;
+        }
+    bool ok = cli_accepted("Cannot delete the offsets of group", view->id, error, SLICE_NULL);
+    if (!ok && deleted_count > 0)
+        cli_error("The offsets of %d of %d partitions have been deleted nevertheless.", deleted_count, view->count);
+    return ok;
 }
 
 static bool delete_offsets(struct cli *cli, const struct group_options *options)

@@ -122,9 +122,15 @@ bool group_alter_share_offsets(struct group_view *view)
     if (!cli_call(view->cli, view->coordinator, API_ALTER_SHARE_GROUP_OFFSETS, &request, &response))
         return false;
     int16_t error = response.error_code;
-    for (int32_t t = 0; t < response.responses.count; t++)
-        for (int32_t p = 0; p < response.responses.items[t].partitions.count && error == KAFKA_ERROR_NONE; p++)
-            error = response.responses.items[t].partitions.items[p].error_code;
+    for (int32_t t = 0; response.error_code == KAFKA_ERROR_NONE && t < response.responses.count; t++) {
+        const struct alter_share_group_offsets_response_topic *topic = &response.responses.items[t];
+        for (int32_t p = 0; p < topic->partitions.count; p++)
+            if (topic->partitions.items[p].error_code != KAFKA_ERROR_NONE) {
+                error = topic->partitions.items[p].error_code;
+                group_note_refused(view, topic->topic_name, topic->topic_id,
+                                   topic->partitions.items[p].partition_index);
+            }
+    }
     return cli_accepted(error == KAFKA_ERROR_NON_EMPTY_GROUP
                             ? "Stop the consumers first. Cannot reset the offsets of the active group"
                             : "Cannot reset the offsets of group",

@@ -119,6 +119,14 @@ struct group_position *group_add_position(struct group_view *view, struct slice 
     return position;
 }
 
+void group_note_refused(struct group_view *view, struct slice name, struct uuid id, int32_t partition)
+{
+    const struct metadata_response_metadata_response_topic *topic = find_topic(view, name, id);
+    struct group_position *position = find_position(view, topic == NULL ? name : topic->name, partition);
+    if (position != NULL)
+        position->chosen = GROUP_NOT_TOLD;
+}
+
 int64_t group_position_lag(const struct group_position *position)
 {
     if (position->share_lag >= 0)

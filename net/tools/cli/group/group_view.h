@@ -53,6 +53,8 @@ void group_sort(struct group_view *view);
 /* Finds or adds the item. The topic is given by name or, if that is empty, by id. NULL: no memory. */
 struct group_position *group_add_position(struct group_view *view, struct slice name, struct uuid id,
                                           int32_t partition);
+/* A reset of that partition has failed: it no longer has a `chosen` offset. */
+void group_note_refused(struct group_view *view, struct slice name, struct uuid id, int32_t partition);
 int64_t group_position_lag(const struct group_position *position); /* -1: unknown */
 /* Describes the group, and reads its partitions with their offsets and ends. If one has no offset, `chosen` is their
  * beginning. */
