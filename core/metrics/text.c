@@ -204,6 +204,7 @@ static void own_directories(struct out *out, const struct metrics_view *view)
          offsetof(struct metrics_directory, reserve_bytes)},
         {"ringmain_directory_full_seconds", "Time until only the reserve is left, at the rate of the last hour.",
          offsetof(struct metrics_directory, full_seconds)},
+        {"ringmain_directory_stalled", "1 while the drive hangs.", offsetof(struct metrics_directory, is_stalled)},
     };
     for (size_t row = 0; row < COUNT_OF(rows); row++)
         for (int i = 0; i < view->directory_count; i++) {

@@ -43,6 +43,7 @@ struct metrics_directory {
     const char *path;
     int64_t total_bytes, free_bytes, reserve_bytes;
     int64_t full_seconds; /* -1: it is not filling up */
+    int64_t is_stalled;
 };
 
 /* Histograms of an earlier moment. */

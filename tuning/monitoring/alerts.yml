@@ -111,6 +111,14 @@ groups:
         annotations:
           summary: 'A log directory of {{ $labels.instance }} has failed.'
           runbook: docs/monitoring.md#data
+      # An fsync that never ends does not count for RingmainSlowFsync.
+      - alert: RingmainDirectoryStalled
+        expr: ringmain_directory_stalled == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.directory }} on {{ $labels.instance }} does not respond.'
+          runbook: docs/monitoring.md#data
       - alert: RingmainMetadataLogFailed
         expr: ringmain_metadata_failed == 1
         labels: {severity: critical}

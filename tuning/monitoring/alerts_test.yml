@@ -33,6 +33,8 @@ tests:
       - {series: 'ringmain_damaged_partitions{job="bad",instance="n1",shard="0"}', values: '1+0x60'}
       - {series: 'ringmain_uncleanable_partitions{job="good",instance="n1",shard="0"}', values: '0+0x60'}
       - {series: 'ringmain_uncleanable_partitions{job="bad",instance="n1",shard="0"}', values: '0+0x60'}
+      - {series: 'ringmain_directory_stalled{job="good",instance="n1",directory="/data"}', values: '0+0x43 1 0+0x15'}
+      - {series: 'ringmain_directory_stalled{job="bad",instance="n1",directory="/data"}', values: '1+0x60'}
       - {series: 'ringmain_directory_full_seconds{job="good",instance="n1",directory="/data"}', values: '90000+0x60'}
       - {series: 'ringmain_directory_full_seconds{job="bad",instance="n1",directory="/data"}', values: '14000+0x60'}
       - {series: 'ringmain_directory_free_bytes{job="good",instance="n1",directory="/data"}', values: '16+0x60'}
@@ -147,6 +149,7 @@ tests:
           - {labels: '{job="bad",alertname="RingmainDirectoryOffline"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainMetadataLogFailed"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainDamagedPartitions"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainDirectoryStalled"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainDirectoryFullIn24Hours"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainDirectoryFullIn4Hours"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainDirectoryLowOnSpace"}', value: 1}

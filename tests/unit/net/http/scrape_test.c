@@ -2,6 +2,7 @@
  * want of memory meanwhile hurt nobody. */
 #include "net/http/scrape.h"
 
+#include "core/dirs/log_dirs.h"
 #include "core/wire/batch.h"
 #include "net/client/client.h"
 #include "net/http/status/monitor.h"
@@ -214,15 +215,47 @@ static void delete_all_records(const char *name, int32_t index)
     assert_int_equal(response.topics.items[0].partitions.items[0].error_code, 0);
 }
 
+/* Its scrape also has the ages of lags and the log directories. */
+static struct monitor *open_monitor(void)
+{
+    struct monitor *monitor;
+    assert_int_equal(monitor_open(broker_control(host.broker)->control, &monitor), ERR_OK);
+    advice_stop(&monitor->advice); /* it would read the real machine */
+    scrape = monitor->scrape;
+    return monitor;
+}
+
+static void close_monitor(struct monitor *monitor, struct scrape *plain)
+{
+    monitor->hooks.stop(&monitor->hooks);
+    while (!monitor->hooks.is_idle(&monitor->hooks) || history_is_sampling(monitor->history))
+        turn(NULL);
+    monitor_close(monitor);
+    scrape = plain;
+}
+
+static void a_stalled_directory_shows_until_its_deferred_work_is_done(void **state)
+{
+    struct start start;
+    struct asked asked;
+    struct scrape *plain = scrape;
+    struct monitor *monitor = open_monitor();
+    for (int change = 1; change >= -1; change -= 2) {
+        log_dirs_defer(host.broker->dirs, 0, change);
+        ask(&start, &asked, 1);
+        wait_for(&asked);
+        assert_int_equal(says(&asked, "\nringmain_directory_stalled{directory=\"/data\"} 1\n"), change == 1);
+        scrape_text_release(asked.request.text);
+    }
+    close_monitor(monitor, plain);
+}
+
 static void an_unread_record_ages_but_a_last_marker_or_a_deleted_record_does_not(void **state)
 {
     struct start start;
     struct asked asked = {0};
-    struct monitor *monitor;
     struct scrape *plain = scrape;
-    assert_int_equal(monitor_open(broker_control(host.broker)->control, &monitor), ERR_OK);
-    advice_stop(&monitor->advice); /* it would read the real machine */
-    scrape = monitor->scrape;
+    struct monitor *monitor = open_monitor();
     struct uuid few = create_topic("few", 3);
     find_coordinator("readers");
     for (int32_t i = 0; i < 3; i++)
@@ -244,11 +277,7 @@ static void an_unread_record_ages_but_a_last_marker_or_a_deleted_record_does_not
     assert_true(says(&asked, "\nringmain_group_lag_seconds{group=\"readers\",topic=\"few\",partition=\"2\"} 0"));
     assert_true(says(&asked, "\nringmain_group_lag_records{group=\"readers\",topic=\"few\",partition=\"2\"} 1"));
     scrape_text_release(asked.request.text);
-    monitor->hooks.stop(&monitor->hooks);
-    while (!monitor->hooks.is_idle(&monitor->hooks) || history_is_sampling(monitor->history))
-        turn(NULL);
-    monitor_close(monitor);
-    scrape = plain;
+    close_monitor(monitor, plain);
 }
 
 static void who_asks_at_once_gets_one_text_and_who_asks_later_the_next(void **state)
@@ -323,6 +352,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_groups_have_committed_is_compared_with_where_partitions_end, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(an_unread_record_ages_but_a_last_marker_or_a_deleted_record_does_not, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_stalled_directory_shows_until_its_deferred_work_is_done, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_asks_at_once_gets_one_text_and_who_asks_later_the_next, set_up, tear_down),
         cmocka_unit_test_setup_teardown(topics_may_go_while_they_are_looked_at, set_up, tear_down),
         cmocka_unit_test_setup_teardown(without_memory_the_answer_says_so_and_the_next_one_comes, set_up, tear_down),
