@@ -126,7 +126,7 @@ void bucket_accept(struct bucket *bucket)
         bucket_end_round(bucket, ERR_CANCELED, "");
         return;
     }
-    bucket->claim.waiting_since_ns = 0;
+    bucket->claim.waiting_since_ns = bucket->claim.unread_since_ns = 0;
     bucket_set_owner(bucket, TIERING_UNBLOCKED);
     bucket_heartbeat_start(bucket);
     bucket_check_schedule(bucket);

@@ -15,6 +15,7 @@ enum {
     CLAIM_POLLS_MAX = 40,     /* then the owner object is read again */
     CLAIM_CATALOG_MS = 5000,  /* the age at which a shard's catalog may lack the first segments */
     CLAIM_ENTITLED_MS = 5000, /* the time in which an entitled broker normally writes the owner object */
+    CLAIM_UNREAD_MS = 30000,  /* then a catalog that cannot be read is reported */
 };
 
 static void claim_sample(struct io_timer *timer);
@@ -110,15 +111,29 @@ static void claim_without_segments(struct bucket *bucket)
                                "has no owner object, and other brokers have another bucket, prefix or endpoint");
 }
 
+static void claim_end_without_catalog(struct bucket *bucket)
+{
+    if (!bucket->is_due && io_now_ns(bucket->node->io) - bucket->claim.unread_since_ns >= CLAIM_UNREAD_MS * NS_PER_MS)
+        bucket_end_round(bucket, ERR_TIMEOUT, "a partition of " CATALOG_TOPIC " cannot be read");
+    else
+        bucket_end_round(bucket, ERR_CANCELED, "");
+}
+
 static void claim_sample_done(struct io_call *call)
 {
     struct bucket *bucket = CONTAINER_OF(call, struct bucket, claim.call);
     struct bucket_claim *claim = &bucket->claim;
     if (!bucket_call_end(bucket))
         return;
-    if (++claim->shard < bucket->node->shard_count)
+    if (++claim->shard < bucket->node->shard_count) {
         bucket_call_start(bucket, claim->shard, call);
-    else if (claim->key_count > 0)
+        return;
+    }
+    if (claim->is_complete || claim->key_count > 0 || (claim->has_owner && bucket->is_owner))
+        claim->unread_since_ns = 0;
+    else if (claim->unread_since_ns == 0)
+        claim->unread_since_ns = io_now_ns(bucket->node->io);
+    if (claim->key_count > 0)
         claim_probe(bucket);
     else if (claim->has_owner && (claim->is_complete || bucket->is_owner))
         bucket_accept(bucket);
@@ -126,7 +141,7 @@ static void claim_sample_done(struct io_call *call)
         claim_without_segments(bucket);
     else if (bucket->is_due || ++claim->poll_count > CLAIM_POLLS_MAX ||
              bucket_timer_start(bucket, &claim->timer, CLAIM_POLL_MS) != ERR_OK)
-        bucket_end_round(bucket, ERR_CANCELED, "");
+        claim_end_without_catalog(bucket);
 }
 
 static void claim_sample(struct io_timer *timer)

@@ -52,6 +52,7 @@ struct bucket_claim {
     int key_count;
     char keys[BUCKET_SAMPLES_MAX][OBJECT_KEY_SIZE]; /* manifests of listed segments */
     int64_t waiting_since_ns;                       /* for another broker's claim; 0: it is not waiting */
+    int64_t unread_since_ns;                        /* likewise, for __remote_log_metadata */
 };
 
 /* The last backup, before a clean shutdown. */

@@ -435,6 +435,18 @@ static void an_undeleted_topic_is_in_the_backup_at_once(void **state)
     assert_true(metadata_contains("987654321"));
 }
 
+static void a_broker_that_cannot_read_the_catalog_before_it_owns_the_prefix_says_so(void **state)
+{
+    create_with_remote_records(3);
+    sim_store_delete(handler.host.sim, BACKUP_OWNER);
+    set_store_down(true);
+    restart_without_catalog();
+    set_store_down(false);
+    pass(MINUTE_MS);
+    assert_non_null(problem());
+    assert_string_equal(problem(), "a partition of " CATALOG_TOPIC " cannot be read");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -457,6 +469,7 @@ int main(void)
         cmocka_unit_test(records_span_batches_and_damage_is_noticed),
         TIERING_TEST(a_copy_whose_metadata_is_current_is_recognized_by_the_later_uploads),
         TIERING_TEST(a_broker_that_cannot_read_the_catalog_after_a_start_says_so),
+        TIERING_TEST(a_broker_that_cannot_read_the_catalog_before_it_owns_the_prefix_says_so),
         TIERING_TEST(an_undeleted_topic_is_in_the_backup_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
