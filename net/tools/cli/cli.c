@@ -99,7 +99,7 @@ static int take_value(struct cli *cli, const struct cli_option *option, const ch
 static bool cli_selects_again(const struct cli_option *option, char **argv, int value_at)
 {
     static const char *const selectors[] = {"--partition", "--broker", "--user",        "--client-id", "--ip",
-                                            "--pattern",   "--id",     "--producer-id", "--start-offset"};
+                                            "--pattern",   "--id", "--start-offset"};
     bool selects = false, has_other = false;
     for (size_t i = 0; i < COUNT_OF(selectors); i++)
         selects |= option->count == NULL && is_called(option, selectors[i]);
@@ -151,7 +151,7 @@ int cli_parse(struct cli *cli, int argc, char **argv)
         }
         if (i + 1 == argc || cli_is_option(cli, argv[i + 1]))
             return wrong(cli, "needs a value.", argument);
-        if (cli_selects_again(option, argv, i + 1))
+        if (!cli->local && cli_selects_again(option, argv, i + 1))
             return wrong(cli, "takes only one value. Run the command once for each.", argument);
         int code = take_value(cli, option, argv[++i]);
         if (code >= 0)

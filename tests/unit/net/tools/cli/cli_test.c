@@ -51,6 +51,17 @@ static void wrong_arguments_are_refused(void **state)
     assert_int_equal(parse(&parsed, COUNT_OF(many), many), CLI_USAGE);
 }
 
+static void a_second_user_overrides_the_first_only_in_a_local_command(void **state)
+{
+    const char *argv[] = {"x", "--user", "a", "--user", "b"}, *user = NULL;
+    const struct cli_option options[] = {{"--user", "NAME", "", .texts = &user}};
+    struct cli selects = {.usage = "test", CLI_OPTIONS(options)};
+    struct cli sets = {.usage = "test", CLI_OPTIONS(options), .local = true};
+    assert_int_equal(cli_parse(&selects, COUNT_OF(argv), (char **)argv), CLI_USAGE);
+    assert_int_equal(cli_parse(&sets, COUNT_OF(argv), (char **)argv), -1);
+    assert_string_equal(user, "b");
+}
+
 static void numbers_are_whole_or_refused(void **state)
 {
     int64_t value = 7;
@@ -115,6 +126,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(options_and_words_may_stand_in_any_order),
         cmocka_unit_test(wrong_arguments_are_refused),
+        cmocka_unit_test(a_second_user_overrides_the_first_only_in_a_local_command),
         cmocka_unit_test(numbers_are_whole_or_refused),
         cmocka_unit_test(every_letter_of_a_format_prints_its_field),
         cmocka_unit_test(a_format_with_an_unknown_letter_is_refused),
