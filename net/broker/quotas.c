@@ -202,8 +202,9 @@ bool quotas_admit_fetch(struct request *request, uint64_t bytes, int32_t *thrott
     const struct quota_rate *rate = &use.handle->account->rate;
     int32_t bytes_ms = quotas_note(&use, quotas_throttle_ms(&use, bytes));
     *throttle_ms = MAX(bytes_ms, time_ms);
-    /* A batch that is larger than the whole window is sent when the window is empty. Kafka never sends it. */
-    if (time_ms > 0 || (bytes_ms > 0 && quota_rate_sum(rate, use.now_ns) > 0))
+    /* A batch that is larger than the whole window is sent when the window is empty, apart from a tenth of a second's
+     * worth for the responses to idle consumers. Kafka never sends it. */
+    if (time_ms > 0 || (bytes_ms > 0 && (double)quota_rate_sum(rate, use.now_ns) > use.limit / 10))
         return false;
     quota_rate_add(rate, use.now_ns, bytes);
     return true;

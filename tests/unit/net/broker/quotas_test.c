@@ -260,6 +260,20 @@ static void a_batch_larger_than_the_window_is_still_delivered(void **state)
     assert_in_range(now_ms() - begun_ms, 20000, 90000);
 }
 
+static void an_idle_consumer_does_not_hold_back_a_large_batch_of_its_user(void **state)
+{
+    struct fetch_request at_end, at_start;
+    handler_produce(&topics[0], 0, batch_of(20000), -1);
+    set(DEFAULT, NULL, QUOTA_FETCH, 1000);
+    handler_fetch_request(&topics[0], 0, 1, 0, &at_end);
+    handler_fetch_request(&topics[0], 0, 0, 0, &at_start);
+    call_as(0, "alice", "idle", API_FETCH, &at_end);
+    struct fetch_response *response = call_as(0, "alice", "busy", API_FETCH, &at_start);
+    assert_true(response->responses.count == 1 && response->throttle_time_ms > 0);
+    response = call_as(0, "alice", "busy", API_FETCH, &at_start);
+    assert_int_equal(response->responses.count, 0);
+}
+
 static void a_follower_is_not_throttled(void **state)
 {
     struct fetch_request request;
@@ -446,6 +460,7 @@ int main(void)
         PIPELINE_TEST(a_muted_connection_does_not_outlive_its_client_for_long),
         PIPELINE_TEST(a_throttled_consumer_gets_empty_responses_and_its_rate),
         PIPELINE_TEST(a_batch_larger_than_the_window_is_still_delivered),
+        PIPELINE_TEST(an_idle_consumer_does_not_hold_back_a_large_batch_of_its_user),
         PIPELINE_TEST(a_follower_is_not_throttled),
         PIPELINE_TEST(the_query_of_a_leader_recovery_passes_an_exhausted_quota),
         PIPELINE_TEST(the_console_and_the_registry_of_a_node_are_not_throttled),
