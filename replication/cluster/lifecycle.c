@@ -325,6 +325,15 @@ static int64_t lifecycle_take_response(struct lifecycle *lifecycle, const struct
     }
 }
 
+/* A node that cannot store a new epoch may reach no controller. Only the other brokers then show that it was fenced. */
+static void lifecycle_note_no_response(struct lifecycle *lifecycle)
+{
+    const struct cluster_node *node = lifecycle->channel->node;
+    if (lifecycle->state == LIFECYCLE_SERVING && quorum_lacks_space(metadata_quorum(node->metadata)) &&
+        liveness_is_isolated(lifecycle->liveness))
+        watchdog_sample(&lifecycle->_watchdog, node, lifecycle->_call.timeout_ms, true);
+}
+
 /* Controlled shutdown has a time limit, and does not wait for controllers that have stopped. */
 static bool lifecycle_is_over(struct lifecycle *lifecycle)
 {
@@ -366,6 +375,8 @@ static void lifecycle_responded(struct channel_call *call)
         lifecycle_registered(lifecycle, call->err == ERR_OK ? &response.registration : NULL);
         return;
     }
+    if (call->err == ERR_TIMEOUT)
+        lifecycle_note_no_response(lifecycle);
     int64_t next_ms = call->err == ERR_OK ? lifecycle_take_response(lifecycle, &response.beat) : 0;
     if (lifecycle->state == LIFECYCLE_LEFT || lifecycle_is_over(lifecycle) || lifecycle->_is_in_flight ||
         io_timer_running(&lifecycle->_timer))

@@ -33,7 +33,7 @@ struct watchdog { /* starts zeroed */
     struct watchdog_signal _writes[WATCHDOG_SHARDS_MAX], _timers[WATCHDOG_SHARDS_MAX], _metadata;
 };
 
-/* After each successful heartbeat of a broker that serves clients. True: send the next heartbeat at once. */
+/* After a heartbeat of a broker that serves clients. True: send the next heartbeat at once. */
 bool watchdog_sample(struct watchdog *watchdog, const struct cluster_node *node, int64_t heartbeat_interval_ms,
                      bool is_fenced);
 

@@ -36,10 +36,10 @@ def keep_filling(cluster: Cluster, is_active: bool) -> list[str]:
         line = f'msg="a broker was fenced" broker={full.id}'
         return any(line in node.log()[start:] for node, start in zip(cluster.nodes, starts, strict=True))
 
-    has_moved_on = wait_for(lambda: creates_topic() and is_fenced(), 40, 1)
+    has_moved_on = wait_for(lambda: creates_topic() and is_fenced() and not full.responds(), 60, 1)
     filler.unlink()
     cluster.wait_for_isr(role, 2)
-    return [] if has_moved_on else [f"the {role} controller's full disk stopped changes, or its broker was not fenced"]
+    return [] if has_moved_on else [f"the {role} controller's full disk stopped changes, or its broker went on serving"]
 
 
 @scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="Rbc,Rbc,Rbc", start=False)
