@@ -18,6 +18,7 @@ enum {
 struct recovery_tally {
     const struct recovery_replica *best; /* NULL: no report */
     bool best_is_member;
+    bool lacks_source; /* the only replica is being copied, and is empty or behind the copy */
     bool is_undecided; /* two members diverge, and nothing shows which one has the committed records */
     int32_t reported, reported_members, durable_members, missing_members;
     int32_t missing;   /* replicas without a report that may have a log */
@@ -177,6 +178,19 @@ static void recovery_count_members(const struct recovery_partition *partition, c
     }
 }
 
+static bool recovery_lacks_source(const struct recovery_partition *partition, const struct image_partition *state,
+                                  const struct recovery_replica *best)
+{
+    if (state->adding_count == 0 || state->replica_count - state->adding_count != 1)
+        return false;
+    for (int32_t i = 0; i < partition->replica_count; i++) {
+        const struct recovery_replica *replica = &partition->replicas[i];
+        if (!ids_contain(state->adding, state->adding_count, replica->broker_id))
+            return replica->end_offset == 0 || recovery_compare(replica, best) < 0;
+    }
+    return false;
+}
+
 static struct recovery_tally recovery_count(const struct recovery_partition *partition, const struct image *image,
                                             const struct image_topic *topic)
 {
@@ -201,6 +215,7 @@ static struct recovery_tally recovery_count(const struct recovery_partition *par
             tally.best = replica;
     }
     tally.best_is_member = tally.best != NULL && controller_was_in_sync(state, tally.best->broker_id);
+    tally.lacks_source = tally.best != NULL && recovery_lacks_source(partition, state, tally.best);
     recovery_count_members(partition, image, topic, &tally);
     return tally;
 }
@@ -233,8 +248,9 @@ static enum recovery_outcome recovery_judge(struct recovery_partition *partition
     if ((tally->durable_members >= 2 && !awaits_others) || (tally->missing == 0 && tally->reported_members > 0))
         return RECOVERY_COMPLETE;
     /* Every member came back with another disk: what the others lack is lost, and waiting cannot bring it back. That
-     * is not so for a deleted partition directory or an unregistered broker, which an operator can restore. */
-    if (tally->best != NULL && tally->missing == 0 && tally->discarded == 0)
+     * is not so for a deleted partition directory or an unregistered broker, which an operator can restore. A
+     * partition's only replica waits for its disk, which may just not be mounted, also while it is being moved. */
+    if (tally->best != NULL && tally->missing == 0 && tally->discarded == 0 && !tally->lacks_source)
         return RECOVERY_UNCLEAN;
     return has_waited ? RECOVERY_AFTER_WAIT : RECOVERY_WAIT;
 }

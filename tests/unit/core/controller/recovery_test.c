@@ -324,6 +324,20 @@ static void a_replica_that_is_being_added_is_not_elected_automatically(void **st
     assert_string_equal(partition_text(cluster), "1 1 - -");
 }
 
+static void a_partial_copy_is_not_elected_when_its_only_source_starts_without_the_log(void **state)
+{
+    struct cluster *cluster = *state;
+    stop_the_source_of_a_move(cluster);
+    set_config(cluster, "unclean.leader.election.enable", "false");
+    restart(cluster, 1, 0, LOG(-1, 0));
+    recover(cluster, 0);
+    assert_string_equal(recover(cluster, 100 * WAIT_MS), "-1 - - -");
+    cut_power(cluster);
+    restart(cluster, 4, NO_MARKER, LOG(1000, 30));
+    restart(cluster, 1, 0, LOG(1000, 100));
+    assert_string_equal(recover(cluster, 0), "1 1 - - unclean");
+}
+
 static void an_unclean_election_on_request_keeps_the_replica_that_was_to_be_removed(void **state)
 {
     struct cluster *cluster = *state;
@@ -741,6 +755,7 @@ int main(void)
         RECOVERY_TEST(electing_a_log_that_ends_before_the_lost_end_of_the_only_member_is_unclean),
         RECOVERY_TEST(a_replica_that_is_being_added_is_not_elected_automatically),
         RECOVERY_TEST(an_unclean_election_on_request_keeps_the_replica_that_was_to_be_removed),
+        RECOVERY_TEST(a_partial_copy_is_not_elected_when_its_only_source_starts_without_the_log),
         RECOVERY_TEST(a_new_target_does_not_get_a_partial_copy_elected),
         RECOVERY_TEST(canceling_the_move_of_an_offline_partition_puts_no_replica_into_the_isr),
         RECOVERY_TEST(canceling_does_not_remove_the_last_replica_that_was_in_sync),
