@@ -106,6 +106,7 @@ def a_resumed_drain_does_not_wait_for_an_offline_partition(cluster: Cluster) -> 
     cluster.excluded = [cluster.node(2)]
     wait_until(lambda: cluster.partition("big")["leader"] < 0, "the partition is offline")
     says(cluster, "cluster drain 2 --execute", 1, "1 of its partitions are offline")
+    says(cluster, "topic alter big --replication-factor 1", 1, "has no leader")
     return []
 
 

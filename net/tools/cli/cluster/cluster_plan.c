@@ -222,7 +222,8 @@ static bool plan_check_factor(const struct plan *plan)
     for (int32_t i = 0; i < plan->view.partition_count; i++) {
         const struct spread_partition *planned = &plan->spread.partitions[i];
         exists |= planned->factor > 0;
-        if (planned->factor == 0 || planned->count == planned->factor)
+        bool is_held_up = planned->is_pinned && cluster_is_reassigning(&plan->view.partitions[i]);
+        if (planned->factor == 0 || (planned->count == planned->factor && !is_held_up))
             continue;
         if (planned->is_pinned)
             return cli_error("%.*s-%d has no leader, so its replicas cannot change.", SLICE_ARG(plan->topic),
