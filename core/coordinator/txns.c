@@ -167,7 +167,9 @@ void txns_stop(struct txns *txns)
 static struct txn_settings txns_settings(const struct image *image)
 {
     const struct broker_config *config = image->config;
+    const struct image_topic *topic = image_topic_by_name(image, SLICE_LITERAL(CONTROLLER_TRANSACTION_TOPIC));
     struct txn_settings settings = {
+        .max_batch_bytes = topic == NULL ? 0 : topic->config.max_message_bytes,
         .has_rivals = image->broker_count > 1,
         .max_timeout_ms = config->transaction_max_timeout_ms,
         .id_expiration_ms = config->transactional_id_expiration_ms,

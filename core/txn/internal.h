@@ -39,6 +39,8 @@ bool txn_topics_has(const struct txn_topics *topics, struct slice name, int32_t 
 /* Sends txn->next to the log and makes the id busy. False: no memory, nothing has changed; txn->next is the caller's.
  */
 bool txn_send(struct txn_machine *machine, struct txn *txn, enum txn_step step, struct txn_call *call) MUST_CHECK;
+/* Whether the log takes every record with the partitions of txn->next. One that ends a transaction has more fields. */
+bool txn_can_be_ended(const struct txn_machine *machine, const struct txn *txn);
 void txn_append_free(struct txn_machine *machine, struct txn_append *append);
 enum err txn_decode_key(struct slice bytes, struct arena *arena, struct slice *id, bool *known) MUST_CHECK;
 enum err txn_decode_value(struct slice bytes, struct mem *mem, struct arena *arena, struct txn_value *value,

@@ -210,6 +210,12 @@ void txn_add_waiting(struct txn_machine *machine, struct txn *txn)
             txn_drop_step(machine, txn);
         return;
     }
+    if (!txn_can_be_ended(machine, txn)) {
+        txn_drop_step(machine, txn);
+        list_push_back(&txn->joined, &first->link);
+        txn_answer_all(machine, &txn->joined, machine_append_error(KAFKA_ERROR_MESSAGE_TOO_LARGE));
+        return;
+    }
     if (txn->now.state != TXN_ONGOING)
         txn->next.start_ms = machine->wall_ms;
     txn->next.update_ms = machine->wall_ms;

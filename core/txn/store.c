@@ -1,5 +1,6 @@
 /* Records of __transaction_state in Kafka's format, and their way to the log and back. */
 #include "core/txn/internal.h"
+#include "core/wire/batch.h"
 
 enum { KEY_TYPE = 0, VALUE_VERSION_OLD = 0, VALUE_VERSION = 1 };
 
@@ -118,6 +119,17 @@ static bool put_record(struct txn_machine *machine, struct txn_append *append, c
     if (made && value != NULL)
         append->record.value = slice_of(append->bytes.data + key_length, append->bytes.length - key_length);
     return made;
+}
+
+bool txn_can_be_ended(const struct txn_machine *machine, const struct txn *txn)
+{
+    enum { OTHER_FIELDS_MAX_BYTES = 68, TOPIC_FIELDS_MAX_BYTES = 8 };
+    size_t bytes = BATCH_HEADER_BYTES + BATCH_RECORD_OVERHEAD + OTHER_FIELDS_MAX_BYTES + txn->id_length;
+    for (int32_t i = 0; i < txn->next.topics.count; i++) {
+        const struct txn_topic *topic = &txn->next.topics.items[i];
+        bytes += TOPIC_FIELDS_MAX_BYTES + topic->name_length + (size_t)topic->count * sizeof(int32_t);
+    }
+    return machine->settings.max_batch_bytes == 0 || bytes <= (size_t)machine->settings.max_batch_bytes;
 }
 
 void txn_append_free(struct txn_machine *machine, struct txn_append *append)

@@ -55,6 +55,7 @@ enum txn_state { /* the numbers of the log */
 
 struct txn_settings {
     int32_t max_timeout_ms;
+    int32_t max_batch_bytes; /* max.message.bytes of the log; 0: no limit */
     int64_t id_expiration_ms;
     int64_t abort_interval_ms, expire_interval_ms;
     int16_t version; /* finalized transaction.version */

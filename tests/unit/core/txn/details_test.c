@@ -1,5 +1,6 @@
 /* What a line more or less in the machine would change without anybody noticing at once: what records say, what a
  * repeated request may look like, when markers are complete. Found by tests/mutation. */
+#include "core/wire/batch.h"
 #include "core/wire/messages.h"
 #include "tests/unit/core/txn/world.h"
 
@@ -327,6 +328,24 @@ static void only_a_confirmed_coordinator_acknowledges_a_repetition(void **state)
     assert_confirmed(N);
 }
 
+static void a_transaction_grows_only_as_long_as_its_end_fits_into_a_batch(void **state)
+{
+    enum { MAX_BATCH_BYTES = 300 };
+    int64_t id = init();
+    int32_t count = 0;
+    world.machine.settings.max_batch_bytes = MAX_BATCH_BYTES;
+    do {
+        ask_add(&asked, id, the()->now.epoch, "a", count, 0);
+        run();
+    } while (asked.call.error == N && ++count < MAX_BATCH_BYTES / 4);
+    assert_int_equal(asked.call.error, KAFKA_ERROR_UNKNOWN_SERVER_ERROR);
+    assert_int_equal(the()->now.topics.items[0].count, count);
+    end(false, 2);
+    for (int i = 0; i < world.log_count; i++)
+        assert_in_range(world.log[i].key_length + world.log[i].value_length, 0,
+                        MAX_BATCH_BYTES - BATCH_HEADER_BYTES - BATCH_RECORD_OVERHEAD);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -346,6 +365,7 @@ int main(void)
         CLEAN(without_room_no_id_is_new),
         CLEAN(only_a_confirmed_coordinator_returns_what_a_producer_cannot_recover_from),
         CLEAN(only_a_confirmed_coordinator_acknowledges_a_repetition),
+        CLEAN(a_transaction_grows_only_as_long_as_its_end_fits_into_a_batch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
