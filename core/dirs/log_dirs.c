@@ -143,11 +143,23 @@ static void write_marker(struct log_dirs *dirs, struct fs *fs, int dir, int64_t 
     MAYBE(ignored == ERR_OK); /* without the marker the next start looks at more than it must */
 }
 
+/* A replica is offline because its directory was removed or emptied. */
+static bool log_dirs_miss_replica(const struct log_dirs *dirs)
+{
+    MAP_EACH (i, &dirs->found) {
+        const struct log_dirs_found *found = dirs->found.entries[i].value;
+        bool is_lost = found->is_gone || (uuid_is_zero(found->topic_id) && !found->is_nameless);
+        if (is_lost && found->claimed && !found->reported && found->offsets[CHECKPOINT_RECOVERY_POINT] > 0)
+            return true;
+    }
+    return false;
+}
+
 /* While a directory is missing or offline, the markers get no epoch. The next start may replace its replicas with empty
  * ones, and must not register as a broker that has lost nothing. */
 static int64_t log_dirs_marker_epoch(const struct log_dirs *dirs, int64_t epoch)
 {
-    return log_dirs_lack_some(dirs) ? -1 : epoch;
+    return log_dirs_lack_some(dirs) || log_dirs_miss_replica(dirs) ? -1 : epoch;
 }
 
 void log_dirs_close_untouched(struct log_dirs *dirs, struct fs *fs)
@@ -470,8 +482,12 @@ enum err log_dirs_find(struct log_dirs *dirs, struct slice topic, int32_t partit
         place->cleaned_offset = found->offsets[CHECKPOINT_CLEANED];
         return log_dirs_is_offline(dirs, place->dir) ? ERR_SEALED : ERR_OK;
     }
-    if (!is_new && log_dirs_is_lost(dirs, topic, partition, topic_id))
+    if (!is_new && log_dirs_is_lost(dirs, topic, partition, topic_id)) {
+        /* Without its checkpoint entries, the next start would take an emptied directory for an unfinished new one. */
+        if (had_records(found, topic_id) && !found->is_gone)
+            found->is_held = true;
         return ERR_NOT_FOUND;
+    }
     bool is_there = found != NULL && !found->is_gone && !log_dirs_is_offline(dirs, found->dir);
     is_there = is_there && !(found->has_left && log_dirs_is_stalled(dirs, found->dir));
     place->dir = is_there ? found->dir : choose(dirs);
@@ -502,6 +518,12 @@ int64_t log_dirs_previous_epoch(const struct log_dirs *dirs)
     for (int i = 0; i < dirs->count; i++)
         if (!dirs->dirs[i].clean || log_dirs_is_offline(dirs, i) || dirs->dirs[i].epoch != dirs->dirs[0].epoch)
             return -1;
+    /* A partition that was put into another log directory by hand may be an older copy. Nothing there shows that. */
+    MAP_EACH (i, &dirs->found) {
+        const struct log_dirs_found *found = dirs->found.entries[i].value;
+        if (!found->is_gone && found->was_checkpointed && found->known_offsets == 0)
+            return -1;
+    }
     return dirs->dirs[0].epoch;
 }
 

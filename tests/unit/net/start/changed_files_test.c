@@ -305,6 +305,23 @@ static void a_marker_that_is_newer_than_the_other_files_vouches_for_no_records(v
     assert_int_equal(log_dirs_previous_epoch(handler.host.broker->dirs), -1);
 }
 
+static void an_emptied_directory_stays_offline_at_later_starts(void **state)
+{
+    fill();
+    stop();
+    assert_int_equal(fs_unlink(fs, "/data/ringmain-manifest"), ERR_OK);
+    sim_tree_empty(fs, "/data/t-0");
+    for (int i = 0; i < 3; i++) {
+        start();
+        if (the_log() != NULL)
+            fail_msg("start %d has created a log", i);
+        assert_true(i == 0 || log_dirs_previous_epoch(handler.host.broker->dirs) == -1);
+        log_dirs_set_epoch(handler.host.broker->dirs, 7);
+        stop();
+    }
+    start();
+}
+
 static void delete_below(int64_t offset)
 {
     struct delete_records_request_delete_records_partition partition = {.offset = offset};
@@ -444,14 +461,28 @@ static void a_shortened_transaction_index_is_rebuilt_after_a_clean_shutdown(void
     }
 }
 
+/* A simulated directory keeps the time of its creation. */
+static void touch_directory(void)
+{
+    static struct sim_tree tree;
+    char path[FS_PATH_MAX];
+    assert_int_equal(fs_rename(fs, "/data/t-0", "/old"), ERR_OK);
+    assert_int_equal(fs_make_directory(fs, "/data/t-0"), ERR_OK);
+    sim_tree_list(fs, "/old", &tree);
+    for (int i = 0; i < tree.count; i++) {
+        snprintf(path, sizeof path, "/data/t-0%s", strrchr(tree.items[i], '/'));
+        assert_int_equal(fs_rename(fs, tree.items[i], path), ERR_OK);
+    }
+}
+
 static void a_deleted_transaction_index_is_rebuilt_after_a_clean_shutdown(void **state)
 {
     add_aborted_transactions();
     stop();
     start();
     stop();
-    sim_run_for(handler.host.sim, 1000000000); /* so that the directory's time differs from the manifest's */
     assert_int_equal(fs_unlink(fs, SEGMENT(0) ".txnindex"), ERR_OK);
+    touch_directory();
     start();
     expect_both_aborted();
 }
@@ -650,6 +681,7 @@ int main(void)
         HANDLER_TEST(a_log_with_more_segments_than_descriptors_is_recovered_and_compacted),
         HANDLER_TEST(a_log_that_a_shortage_kept_closed_keeps_its_start_offset_and_is_recovered_later),
         HANDLER_TEST(a_marker_that_is_newer_than_the_other_files_vouches_for_no_records),
+        HANDLER_TEST(an_emptied_directory_stays_offline_at_later_starts),
         HANDLER_TEST(an_emptied_transaction_index_is_rebuilt_after_a_crash),
         HANDLER_TEST(a_shortened_transaction_index_is_rebuilt_after_a_clean_shutdown),
         HANDLER_TEST(a_deleted_transaction_index_is_rebuilt_after_a_clean_shutdown),

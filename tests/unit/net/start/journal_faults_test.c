@@ -423,6 +423,20 @@ static void entries_follow_a_partition_that_was_moved_by_hand(void **state)
     }
 }
 
+static void a_broker_does_not_vouch_for_a_partition_that_was_moved_by_hand(void **state)
+{
+    create_orders(NULL);
+    produce(&orders, RECORDS);
+    for (int round = 0; round < 3; round++) {
+        log_dirs_set_epoch(handler.host.broker->dirs, 7);
+        sim_broker_stop(&handler.host);
+        if (round != 1)
+            move(in(round == 0 ? own : other, "orders-0"), in(round == 0 ? other : own, "orders-0"));
+        start();
+        assert_int_equal(log_dirs_previous_epoch(handler.host.broker->dirs) >= 0, round == 1);
+    }
+}
+
 static void copy_orders(const char *path)
 {
     struct file id = load(in(own, "orders-0/partition.metadata"));
@@ -729,6 +743,7 @@ int main(void)
         CRASHED_TEST(a_directory_that_is_added_records_its_journals_at_once),
         cmocka_unit_test(entries_follow_a_partition_that_was_moved_by_hand),
         cmocka_unit_test(entries_do_not_go_to_a_copy_with_another_name),
+        RUNNING_TEST(a_broker_does_not_vouch_for_a_partition_that_was_moved_by_hand),
         CRASHED_TEST(recover_does_not_guess_which_directory_is_the_copy),
         cmocka_unit_test(a_partition_is_not_served_without_the_journal_of_its_old_directory),
         RUNNING_TEST(a_partition_from_a_directory_that_is_gone_has_no_known_recovery_point),
