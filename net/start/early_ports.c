@@ -5,7 +5,8 @@
 
 enum { EARLY_PORTS_MEMORY_BYTES = 64 << 20, EARLY_PORTS_SETTINGS_BYTES = 16 << 20 };
 
-/* The node has not loaded its own stores yet. */
+/* The node has not loaded its own stores yet, nor the dynamic settings. A health check that needs no certificate later
+ * must not need one now, and nothing else is served. */
 static enum err early_ports_open_tls(struct http_port *port, const struct config_settings *settings)
 {
     char why[WHY_SIZE];
@@ -14,6 +15,7 @@ static enum err early_ports_open_tls(struct http_port *port, const struct config
     arena_init(&arena, io_mem(port->io), EARLY_PORTS_SETTINGS_BYTES);
     enum err err = config_tls_settings(&(struct config_layers){.node = settings},
                                        port->config->listeners_parsed[port->listener].name, &arena, &tls);
+    tls.client_auth.value = "none";
     if (err == ERR_OK)
         err = tls_context_open(TLS_SERVER, &tls, io_fs(port->io), io_mem(port->io), &port->server.tls, why);
     arena_fini(&arena);

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import fcntl
 import http.client
 import json
 import re
@@ -238,6 +239,21 @@ def new_cluster_is_secured_in_one_step(cluster: Cluster) -> list[str]:
     texts = [node.log() for node in cluster.nodes] + [path.read_text() for path in manual.folder.glob("node-*")]
     problems += [f"a node warns: {line}" for node in cluster.nodes for line in node.log().splitlines() if "have no effect" in line]
     return problems + ["a node has the admin's password" for text in texts if password in text]
+
+
+@scenario(Tier.ALL, nodes="Rbc", settings={"ringmain.metrics.port": "9404", "ringmain.http.listener.name": "BROKER"}, start=False)
+def liveness_check_needs_no_more_of_a_node_that_loads_its_logs(cluster: Cluster) -> list[str]:
+    """The key without a prefix does not apply to SASL_SSL. A lease makes the start wait, as a slow recovery would."""
+    security, node = secure(cluster, "SASL_SSL/PLAIN", "SSL"), cluster.node(1)
+    node.settings |= {"ringmain.metrics.host": node.host, "ssl.client.auth": "required"}
+    node.format()
+    context = ssl.create_default_context(cafile=security.authority)
+    signal.signal(signal.SIGIO, signal.SIG_IGN)
+    with (node.data / "meta.properties").open() as file:
+        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        node.launch()
+        is_live = wait_for(lambda: get(node.host, "/live", context)[0] == 200, 20)
+    return [] if is_live else ["/live needs a client certificate"]
 
 
 @scenario(Tier.CI, nodes="Rbc", settings={"ringmain.metrics.port": "9404"}, start=False)
