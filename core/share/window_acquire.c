@@ -1,6 +1,9 @@
 /* Which records a share fetch gets: those that came back first, then new ones, as far as the window has room. */
 #include "core/share/window_internal.h"
 
+/* Acquired of one batch at a time. With the largest lock limit, a state for each offset still fits into 1 MiB. */
+enum { BATCH_RECORDS_MAX = 20000 };
+
 /* One call of share_window_acquire. */
 struct acquire {
     struct share_window *window;
@@ -118,6 +121,8 @@ static int64_t acquire_new(struct acquire *acquire, int64_t first, int64_t limit
     int64_t offsets_before = offset_max(acquire->batch->first - first, 0);
     if (!acquisition->is_record_limit || offsets_before + batch_record_count(acquire->batch) <= wanted)
         last = offset_min(acquire->batch->last, limit);
+    if (batch_record_count(acquire->batch) > BATCH_RECORDS_MAX)
+        last = first + offset_min(last - first, BATCH_RECORDS_MAX - 1);
     struct share_run *run = acquire_lock(acquire, first, last);
     if (run != NULL) {
         run->batch_first = first;

@@ -272,6 +272,24 @@ static void a_key_is_placed_by_the_java_hash_of_its_text(void **state)
                      abs(hash_java_string(SLICE_LITERAL("grüppe:AAAAAAAAAAAAAAAAAAAAAg:12"))) % 50);
 }
 
+/* Each record may get a state of its own, which takes 20 bytes in one record of __share_group_state. */
+static void a_huge_batch_is_acquired_in_parts_whose_states_can_be_stored(void **state)
+{
+    enum { RECORDS = 100000, STATE_BYTES = 20 };
+    struct share_acquired_records ranges[RANGES];
+    begin(1);
+    model.log[0] = (struct share_log_batch){.first = 0, .last = RECORDS - 1};
+    model.log_count = 1;
+    while (model.window.start_offset < RECORDS) {
+        struct share_acquisition acquisition = {1, 500, 500, false, ranges, 0, RANGES};
+        assert_in_range(acquire(&acquisition), 1, (1 << 20) / STATE_BYTES);
+        assert_int_equal(acquisition.range_count, 1);
+        assert_int_equal(ranges[0].first_offset, model.window.start_offset);
+        share_window_skip_to(&model.window, ranges[0].last_offset + 1);
+    }
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -279,6 +297,7 @@ int main(void)
         cmocka_unit_test(a_batch_that_keeps_failing_comes_in_ever_smaller_parts),
         cmocka_unit_test(a_gap_that_compaction_left_is_archived_and_not_acquired),
         cmocka_unit_test(a_record_limit_counts_the_records_of_a_compacted_batch_and_not_its_offsets),
+        cmocka_unit_test(a_huge_batch_is_acquired_in_parts_whose_states_can_be_stored),
         cmocka_unit_test(overlapping_batches_combine_by_count_and_then_by_state),
         cmocka_unit_test(a_key_is_placed_by_the_java_hash_of_its_text),
     };
