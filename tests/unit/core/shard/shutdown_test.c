@@ -14,7 +14,8 @@ static struct image_partition many_partitions[MANY];
 static struct image_topic many;
 static struct image_topic *both[] = {&many, &topic};
 static struct image wide;
-static bool is_full, next_write_fails;
+static bool is_full;
+static io_file failing_file = IO_NONE; /* its next write fails */
 
 static enum err counting_sync(struct fs *fs, io_file file)
 {
@@ -47,9 +48,10 @@ static enum err counting_space(struct fs *fs, const char *path, int64_t *total_b
 
 static enum err counting_write(struct fs *fs, io_file file, const void *buffer, size_t length, int64_t pos)
 {
-    bool fails = next_write_fails;
-    next_write_fails = false;
-    return fails ? ERR_IO : real_fs->write(fs, file, buffer, length, pos);
+    if (file != failing_file)
+        return real_fs->write(fs, file, buffer, length, pos);
+    failing_file = IO_NONE;
+    return ERR_IO;
 }
 
 static struct partition *nth(int index)
@@ -190,7 +192,6 @@ static void use_write_buffers(void)
     apply(&image);
 }
 
-/* The first partition of the image is the first to write during the shutdown. */
 static void fail_buffered_write_at_shutdown(void)
 {
     static struct sent sent;
@@ -203,7 +204,7 @@ static void fail_buffered_write_at_shutdown(void)
     }
     int64_t acknowledged = log_end_offset(partition->log);
     whole_fails_at = 1; /* the drive fails the flush of many partitions too */
-    next_write_fails = true;
+    failing_file = log_active(partition->log)->file;
     assert_int_equal(stop_counted(), ERR_IO);
     bool went_offline = partition->state == PARTITION_OFFLINE && log_dirs_is_offline(dirs, 0);
     start_again(false);
