@@ -20,7 +20,7 @@ fi
 {
     nice -n 10 tests/interop/setup.sh >/dev/null # what the clients need, and Kafka's tools for all of them
     run cluster 300 python3 tests/cluster/run.py "$build/ringmain" --tier check &
-    run stored 100 python3 tests/crash/stored.py "$build/ringmain" &
+    run stored 300 python3 tests/crash/stored.py "$build/ringmain" &
     run interop 900 tests/interop/run.sh "$build/ringmain"
     wait
 } &
