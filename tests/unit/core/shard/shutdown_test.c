@@ -5,7 +5,7 @@
 #include "tests/unit/core/partition/fixture.h"
 #include "tests/support/replay_journals.h"
 
-enum { MANY = 100 };
+enum { MANY = 100, ATTEMPTS_MAX = 5 };
 
 static struct fs_backend counting;
 static const struct fs_backend *real_fs;
@@ -192,7 +192,8 @@ static void use_write_buffers(void)
     apply(&image);
 }
 
-static void fail_buffered_write_at_shutdown(void)
+/* False: a job that was already running has written the records, so no write was left to fail. */
+static bool fail_buffered_write_at_shutdown(void)
 {
     static struct sent sent;
     struct partition *partition = shard_data_find(data, wide.topics[0]->id, 0);
@@ -205,26 +206,33 @@ static void fail_buffered_write_at_shutdown(void)
     int64_t acknowledged = log_end_offset(partition->log);
     whole_fails_at = 1; /* the drive fails the flush of many partitions too */
     failing_file = log_active(partition->log)->file;
-    assert_int_equal(stop_counted(), ERR_IO);
+    enum err err = stop_counted();
     bool went_offline = partition->state == PARTITION_OFFLINE && log_dirs_is_offline(dirs, 0);
+    bool has_failed = failing_file == IO_NONE;
+    failing_file = IO_NONE;
     start_again(false);
-    assert_true(went_offline);
+    assert_true(!has_failed || ((err == ERR_IO || err == ERR_SEALED) && went_offline)); /* sealed: by a job */
     assert_int_equal(log_end_offset(shard_data_find(data, wide.topics[0]->id, 0)->log), acknowledged);
+    return has_failed;
 }
 
 static void a_failed_write_of_buffered_records_takes_the_partition_offline(void **state)
 {
     use_write_buffers();
     wide = image;
-    fail_buffered_write_at_shutdown();
+    for (int attempts = 1; !fail_buffered_write_at_shutdown(); attempts++)
+        assert_true(attempts < ATTEMPTS_MAX);
 }
 
 static void a_failed_write_of_buffered_records_takes_one_of_many_partitions_offline(void **state)
 {
     use_write_buffers();
-    write_to_many();
-    many.config.segment_bytes = topic.config.segment_bytes;
-    fail_buffered_write_at_shutdown();
+    int attempts = 0;
+    do {
+        assert_true(attempts++ < ATTEMPTS_MAX);
+        write_to_many();
+        many.config.segment_bytes = topic.config.segment_bytes;
+    } while (!fail_buffered_write_at_shutdown());
 }
 
 /* A reference to a segment stands for any operation in progress, such as a write on a slow drive. */
