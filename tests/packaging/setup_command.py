@@ -167,6 +167,39 @@ def what_systemctl_edit_has_set_is_kept(checks: Results, binary: str, work: Path
     CONFIG.write_text(CONFIG.read_text() + "listeners=PLAINTEXT://:9192\nadvertised.listeners=PLAINTEXT://kafka4:9192\n")
     done = setup()
     checks.check("also if it has its own", done.returncode == 0 and values("listeners") == ["PLAINTEXT://:9192"], done)
+    CONFIG.write_text(CONFIG.read_text() + "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,KRAFT:PLAINTEXT\n")
+    done = setup()
+    checks.check("and its own protocol map", done.returncode == 0 and "level=" not in done.stderr, done)
+
+
+@test(Tier.ALL)
+def drop_ins_of_any_name_are_read(checks: Results, binary: str, work: Path) -> None:
+    enter_new_installation(binary, work)
+    CONFIG.write_text("log.dirs=/srv/data\n")
+    DROP_IN.parent.mkdir(parents=True)
+    DROP_IN.with_name("10-cluster.conf").write_text('[Service]\nEnvironment="RINGMAIN_OPTIONS=--cluster 127.0.0.1"')
+    done = setup("--user", "nobody")
+    checks.check("the cluster's listeners stay", done.returncode == 0 and values("listeners") == [], done)
+    DROP_IN.unlink()
+    for name, user in (("20-old.conf", "daemon"), ("30-new.conf", "nobody")):
+        DROP_IN.with_name(name).write_text(f"[Service]\nUser={user}\n")
+    done = setup()
+    checks.check("the last user counts", done.returncode == 0 and CONFIG.group() == "nogroup", done)
+
+
+@test(Tier.ALL)
+def new_first_directory_does_not_hide_the_metadata_log(checks: Results, binary: str, work: Path) -> None:
+    enter_new_installation(binary, work)
+    setup("--user", "nobody", "--log-dirs", "/srv/old").check_returncode()
+    broker = Process([*AS_NOBODY, RINGMAIN, "start", str(CONFIG)], Path("/tmp/service"))
+    with broker:
+        broker.stop()
+    done = setup("--log-dirs", "/srv/new,/srv/old")
+    checks.check("it is refused", "has the metadata log" in done.stderr and values("log.dirs") == ["/srv/old"], done)
+    CONFIG.write_text(CONFIG.read_text() + "metadata.log.dir=/srv/old\n")
+    checks.check("the advice works", setup("--log-dirs", "/srv/new,/srv/old").returncode == 0)
+    with broker:
+        checks.check("kcat produces and consumes", kcat_round_trip("localhost:9092", "orders"), broker.log())
 
 
 @test(Tier.ALL)

@@ -140,6 +140,29 @@ def service_outlasts_late_names_late_secrets_and_retired_drives(checks: Results,
 
 
 @test(Tier.ALL, prepare=make_root)
+def service_waits_for_a_drive_that_is_not_in_fstab(checks: Results, binary: str, work: Path) -> None:
+    package, mount = package_of(binary, work), "mount --bind /srv/drive /var/lib/ringmain"
+    with machines(work, "server") as (machine,):
+        install(machine, package)
+        machine.run(f"mkdir -p /srv/drive /var/lib/ringmain; {mount}; ringmain setup; systemctl enable --now ringmain")
+        machine.run("echo hello | ringmain produce greetings")
+        machine.halt()
+        machine.boot()
+        machine.wait_until_booted()
+        assert machine.run("ls -A /var/lib/ringmain") == "", "the mount point was formatted"
+        checks.check("the journal says why", wait_for(
+            lambda: "ringmain is not mounted" in machine.run("journalctl -t ringmain -p err"), WAIT_SECONDS, 0.5))
+        checks.check("setup keeps the check", "is not mounted" in machine.attempt("ringmain setup").stderr)
+        machine.run(mount)
+        checks.check("it starts once the drive is mounted", wait_for(
+            lambda: machine.attempt(CONSUME).stdout == "hello\n", WAIT_SECONDS, 0.5), machine.journal())
+        machine.run("systemctl stop ringmain; umount /var/lib/ringmain; cp -a /srv/drive/. /var/lib/ringmain")
+        advice = re.findall("`(.*)`", machine.attempt("ringmain setup").stderr)[0]
+        machine.run(f"{advice}; ringmain setup; {RESTART}")
+        checks.check("the drive can be retired", machine.run(CONSUME) == "hello")
+
+
+@test(Tier.ALL, prepare=make_root)
 def edits_of_the_unit_apply_after_setup(checks: Results, binary: str, work: Path) -> None:
     package = package_of(binary, work)
     with machines(work, "kafka1") as (machine,):

@@ -191,8 +191,8 @@ void topology_find_storage(struct sysfs *sysfs, const char *path, struct storage
 {
     *storage = (struct storage){
         .path = sysfs_resolve(sysfs, path), .device = "", .type = "", .options = "", .node = NUMA_NODE_NONE};
-    const char *mount_point = topology_find_mount(sysfs, storage);
-    storage->name = topology_kernel_name(sysfs, storage->device, mount_point);
+    storage->mount_point = topology_find_mount(sysfs, storage);
+    storage->name = topology_kernel_name(sysfs, storage->device, storage->mount_point);
     storage->volume = topology_whole_device(sysfs, storage->name);
     topology_find_drives(sysfs, storage);
     for (int i = 0; i < storage->drives.count; i++) {

@@ -15,6 +15,7 @@ void topology_read(struct sysfs *sysfs, struct topology *topology);
 struct storage {
     const char *path;                    /* resolved */
     const char *device, *type, *options; /* of its mount; "" if there is none */
+    const char *mount_point;             /* likewise */
     const char *name;                    /* the kernel's name for the device: nvme0n1p1, dm-2 */
     const char *volume;                  /* its whole block device: nvme0n1, dm-2; NULL if it has none */
     struct names drives;                 /* the disks at the bottom of md, LVM and LUKS */

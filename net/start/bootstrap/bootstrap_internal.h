@@ -66,6 +66,8 @@ enum err bootstrap_read_listeners(struct client *client, int32_t broker, struct 
                                   struct bootstrap_listeners *listeners) MUST_CHECK;
 /* If the cluster has one listener, this node's only listener gets that name in place of PLAINTEXT. */
 enum err bootstrap_rename_listener(const struct bootstrap_run *run, const struct config_settings *saved) MUST_CHECK;
+/* Unless the controllers' listener is named, takes one of this node's own protocol map that it does not listen on. */
+enum err bootstrap_assume_controller_listener(const struct bootstrap_run *run) MUST_CHECK;
 enum err bootstrap_check_listeners(const struct bootstrap_run *run,
                                    const struct bootstrap_listeners *listeners) MUST_CHECK;
 bool bootstrap_advertises(const struct bootstrap_run *run, struct slice host, int32_t port);

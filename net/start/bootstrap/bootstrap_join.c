@@ -143,6 +143,20 @@ static enum err join_recall(const struct bootstrap_run *run, const char *path, c
     return join_apply(run, &saved);
 }
 
+/* For a check that contacts no node. Before the first start, placeholders stand for what the cluster will supply. */
+static enum err join_assume(const struct bootstrap_run *run, const char *path)
+{
+    static const char placeholders[] = "process.roles=broker\nnode.id=1\ncontroller.listener.names=CONTROLLER\n"
+                                       "controller.quorum.voters=2147483647@controller.invalid:9093\n";
+    struct config_settings saved = {0}, assumed = {0};
+    if (join_load(run, path, &saved) == ERR_OK)
+        return join_apply(run, &saved);
+    enum err err = config_parse_properties(slice_from_string(placeholders), run->arena, &assumed, run->problems);
+    if (err == ERR_OK)
+        err = bootstrap_assume_controller_listener(run);
+    return err == ERR_OK ? join_apply(run, &assumed) : err;
+}
+
 static enum err join_save(const struct bootstrap_run *run, const char *directory, const char *name, const char *text)
 {
     char path[FS_PATH_MAX];
@@ -308,6 +322,8 @@ enum err bootstrap_resolve_join(const struct bootstrap_run *run)
     bootstrap->is_new =
         !bootstrap_has_partitions(run) && (is_provisional || (!is_formatted && !bootstrap_has_metadata(run)));
     snprintf(path, sizeof path, "%.900s/joined.properties", directory);
+    if (bootstrap->machine == NULL)
+        return join_assume(run, path);
     enum err err = bootstrap_connect(run, &connection, bootstrap->join, JOIN_TIMEOUT_MS);
     if (err == ERR_OK)
         err = bootstrap_use_inter_broker_listener(run, client);

@@ -163,6 +163,20 @@ enum err bootstrap_rename_listener(const struct bootstrap_run *run, const struct
     return err;
 }
 
+enum err bootstrap_assume_controller_listener(const struct bootstrap_run *run)
+{
+    const char *rest = config_setting(run->settings, LISTENERS_MAP), *own = config_setting(run->settings, "listeners");
+    struct slice name, protocol, unused, chosen = {0};
+    /* Maps often keep unused entries of the default, such as SSL:SSL. */
+    while (rest != NULL && listeners_next(&rest, &name, &protocol))
+        if (!listeners_find(own != NULL ? own : "PLAINTEXT", name, &unused) &&
+            (chosen.length == 0 || !listeners_is_named(name, protocol)))
+            chosen = name;
+    if (chosen.length == 0)
+        return ERR_OK;
+    return bootstrap_default(run, "controller.listener.names", arena_string(run->arena, chosen.data, chosen.length));
+}
+
 /* A broker that has joined before keeps starting, with a warning. */
 enum err bootstrap_check_listeners(const struct bootstrap_run *run, const struct bootstrap_listeners *listeners)
 {

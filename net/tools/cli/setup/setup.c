@@ -171,10 +171,19 @@ static bool setup_leaves_own_cluster(const struct setup *setup, const struct bro
            !setup_was_in_cluster(setup, config);
 }
 
-static bool setup_has_lost_its_mount(const struct setup *setup, const char *directory)
+static bool setup_check_mount(const struct setup *setup, const char *directory)
 {
-    struct names mounted = names_split(setup->arena, setup->mounted_dirs, " ");
-    return names_contain(&mounted, directory) && setup_is_on_root_file_system(setup, directory);
+    return !setup_has_lost_its_mount(setup, directory) ||
+           cli_error("The drive of %s is not mounted, and the broker would start without its data. Mount it. If you "
+                     "no longer use that drive, run `sed -i /^%s/d %s` and repeat this command.",
+                     directory, SETUP_MOUNTS_PREFIX, SETUP_DROP_IN);
+}
+
+static bool setup_has_metadata_log(const struct setup *setup, const char *directory)
+{
+    char path[FS_PATH_MAX];
+    snprintf(path, sizeof path, "%.900s/__cluster_metadata-0", directory);
+    return !setup_is_empty(io_fs(setup->io), path);
 }
 
 static bool setup_check_log_dir(const struct setup *setup, const char *directory, struct owner owner)
@@ -185,13 +194,9 @@ static bool setup_check_log_dir(const struct setup *setup, const char *directory
     for (size_t i = 0; i < COUNT_OF(hidden); i++)
         if (fnmatch(hidden[i], directory, 0) == 0)
             return cli_error("The service cannot use %s, because its unit hides the home directories.", directory);
-    if (ownership_belongs_to(directory, owner))
-        return true;
-    if (setup_has_lost_its_mount(setup, directory))
-        return cli_error("The drive of %s is not mounted, and the broker would start without its data. Mount it. To "
-                         "use the root file system instead, run `install -d -m 750 -o %s %s`.",
-                         directory, setup->chosen.user, directory);
-    if (setup_is_empty(io_fs(setup->io), directory))
+    if (!setup_check_mount(setup, directory))
+        return false;
+    if (ownership_belongs_to(directory, owner) || setup_is_empty(io_fs(setup->io), directory))
         return true;
     return cli_error("%s is not empty and does not belong to %s. Choose a new directory below it, or change its owner "
                      "with chown -R if it holds a broker's data.",
@@ -224,8 +229,12 @@ static bool setup_check_log_dirs(const struct setup *setup, const struct broker_
                              "join a new one. If it was in this cluster, set RINGMAIN_OPTIONS with `systemctl edit "
                              "ringmain` first. If you do not need the data, stop the broker and empty that directory.",
                              old);
+        if (setup_has_metadata_log(setup, old) && !setup_has_metadata_log(setup, config->metadata_dir))
+            return cli_error("%s has the metadata log, but the broker would look for it in %s and not start. Keep "
+                             "that directory first in the list, or set metadata.log.dir to it.",
+                             old, config->metadata_dir);
     }
-    return true;
+    return setup_check_mount(setup, config->metadata_dir);
 }
 
 /* ---- the command ------------------------------------------------------------------------------------------------- */

@@ -21,6 +21,7 @@
 #define SETUP_CONFIG         SETUP_CONFIG_FOLDER "/ringmain.properties"
 #define SETUP_DROP_IN_FOLDER "/etc/systemd/system/ringmain.service.d"
 #define SETUP_DROP_IN        SETUP_DROP_IN_FOLDER "/setup.conf"
+#define SETUP_MOUNTS_PREFIX  "#Mounts:"
 
 struct setup_choices {
     const char *log_dirs; /* separated by commas */
@@ -36,11 +37,11 @@ struct setup {
     const char *config_text;         /* of the current file */
     struct config_settings settings; /* likewise */
     struct setup_choices current, chosen;
-    struct setup_choices edited;          /* in the drop-in of `systemctl edit`; NULL members are not set there */
-    const char *mounted_dirs;             /* the log directories that were on other file systems than /, or NULL */
-    struct owner owner;                   /* chosen.user */
-    const char *node_file;                /* NULL: none */
-    const char *node_text;                /* its content */
+    struct setup_choices edited; /* in the unit's other drop-ins; NULL members are not set there */
+    const char *mounts;          /* of the previous run: " DIRECTORY=MOUNT-POINT" for each that was not on /; or NULL */
+    struct owner owner;          /* chosen.user */
+    const char *node_file;       /* NULL: none */
+    const char *node_text;       /* its content */
     struct config_settings node_settings; /* those of its settings that replace the current ones */
     bool is_renewal; /* the configuration has a key and the same CA, so only the key store is replaced */
 };
@@ -51,10 +52,10 @@ int setup_command(int argc, char **argv);
 bool setup_read_text(const struct setup *setup, const char *path, const char **text);
 /* What follows the prefix, up to a line end or a double quote. NULL: the text does not have it. */
 const char *setup_value_after(struct arena *arena, const char *text, const char *prefix);
-/* Fills in config_text, settings, current, edited and mounted_dirs. */
+/* Fills in config_text, settings, current, edited and mounts. */
 bool setup_read_files(struct setup *setup);
-/* The directory need not exist. */
-bool setup_is_on_root_file_system(const struct setup *setup, const char *directory);
+/* Whether the directory, which need not exist, is now on the file system below its previous mount. */
+bool setup_has_lost_its_mount(const struct setup *setup, const char *directory);
 /* After setup_read_files. Fills in the node_ fields and is_renewal, and chooses the cluster unless an option has. */
 bool setup_read_node_file(struct setup *setup);
 /* Whether the node file was made for the host that this machine is in the list. */

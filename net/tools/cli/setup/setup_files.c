@@ -2,6 +2,7 @@
 #include "net/tools/cli/setup/setup.h"
 
 #include "io/base/host_port.h"
+#include "io/base/prefix.h"
 #include "io/real/host/topology.h"
 #include "net/tools/cli/cli.h"
 #include "net/start/settings.h"
@@ -12,10 +13,8 @@
 #define SETUP_DEFAULT_USER   "ringmain"
 #define SETUP_STAGED         SETUP_CONFIG ".new"
 #define SETUP_BACKUP         SETUP_CONFIG ".bak"
-#define SETUP_EDITED_DROP_IN SETUP_DROP_IN_FOLDER "/override.conf"
 #define SETUP_TUNER_FOLDER   "/etc/systemd/system/ringmain-tune.service.d"
 #define SETUP_OPTIONS_PREFIX "\nEnvironment=\"RINGMAIN_OPTIONS="
-#define SETUP_MOUNTED_PREFIX "# Not on the root file system:"
 
 enum { SETUP_FILE_MAX_BYTES = 1 << 20 };
 
@@ -57,21 +56,36 @@ static struct setup_choices setup_parse_drop_in(struct arena *arena, const char 
                                   .user = setup_value_after(arena, drop_in, "\nUser=")};
 }
 
-/* systemd reads drop-ins in the order of their names, so what setup.conf sets takes precedence. */
+/* The drop-ins of `systemctl edit` and of configuration management as one text, the last of them first. */
+static bool setup_read_other_drop_ins(const struct setup *setup, const char **all)
+{
+    struct sysfs sysfs = {.root = "", .arena = setup->arena};
+    struct names paths = sysfs_glob(&sysfs, SETUP_DROP_IN_FOLDER "/*.conf");
+    *all = "";
+    for (int i = 0; i < paths.count && *all != NULL; i++) {
+        const char *text = "";
+        if (strcmp(paths.items[i], SETUP_DROP_IN) != 0 && !setup_read_text(setup, paths.items[i], &text))
+            return false;
+        *all = arena_printf(setup->arena, "%s\n%s", text, *all);
+    }
+    return *all != NULL || cli_out_of_memory();
+}
+
+/* systemd reads drop-ins in the order of their names, so setup.conf takes precedence over override.conf. */
 bool setup_read_files(struct setup *setup)
 {
     struct config_problems problems = {0};
     struct setup_choices *current = &setup->current;
     const char *drop_in, *edited;
     if (!setup_read_text(setup, SETUP_CONFIG, &setup->config_text) ||
-        !setup_read_text(setup, SETUP_DROP_IN, &drop_in) || !setup_read_text(setup, SETUP_EDITED_DROP_IN, &edited))
+        !setup_read_text(setup, SETUP_DROP_IN, &drop_in) || !setup_read_other_drop_ins(setup, &edited))
         return false;
     if (config_parse_properties(slice_from_string(setup->config_text), setup->arena, &setup->settings, &problems) !=
         ERR_OK)
         return cli_error("Cannot parse %s. `ringmain start --check %s` shows why.", SETUP_CONFIG, SETUP_CONFIG);
     const char *log_dirs = config_setting(&setup->settings, "log.dirs");
     log_dirs = log_dirs != NULL ? log_dirs : config_setting(&setup->settings, "log.dir");
-    setup->mounted_dirs = setup_value_after(setup->arena, drop_in, SETUP_MOUNTED_PREFIX);
+    setup->mounts = setup_value_after(setup->arena, drop_in, SETUP_MOUNTS_PREFIX);
     setup->edited = setup_parse_drop_in(setup->arena, edited);
     *current = setup_parse_drop_in(setup->arena, drop_in);
     current->log_dirs = log_dirs != NULL ? log_dirs : "/var/lib/ringmain";
@@ -84,13 +98,21 @@ bool setup_read_files(struct setup *setup)
     return !setup->arena->failed || cli_out_of_memory();
 }
 
-bool setup_is_on_root_file_system(const struct setup *setup, const char *directory)
+static const char *setup_mount_point_of(struct arena *arena, const char *directory)
 {
-    struct sysfs sysfs = {.root = "", .arena = setup->arena};
-    struct storage root, storage;
-    topology_find_storage(&sysfs, "/", &root);
+    struct sysfs sysfs = {.root = "", .arena = arena};
+    struct storage storage;
     topology_find_storage(&sysfs, directory, &storage);
-    return strcmp(storage.device, root.device) == 0;
+    return storage.mount_point;
+}
+
+bool setup_has_lost_its_mount(const struct setup *setup, const char *directory)
+{
+    const char *key = arena_printf(setup->arena, " %s=", directory);
+    const char *before =
+        key == NULL || setup->mounts == NULL ? NULL : setup_value_after(setup->arena, setup->mounts, key);
+    const char *now = setup_mount_point_of(setup->arena, directory);
+    return before != NULL && string_starts_with(before, now) && (strcmp(now, "/") == 0 || before[strlen(now)] == '/');
 }
 
 /* ---- the configuration ------------------------------------------------------------------------------------------- */
@@ -208,16 +230,8 @@ bool setup_stage_config(struct setup *setup, const struct broker_config **config
         return cli_error("Cannot create %s: %s. Run this as root.", SETUP_CONFIG_FOLDER, err_text(err));
     if (!setup_write_private(setup, SETUP_STAGED, text))
         return false;
-    struct bootstrap bootstrap = {.cluster = setup->chosen.cluster};
-    /* These stand for what --join gets from the cluster at the start. */
-    const char *joined[] = {"process.roles=broker", "node.id=1", "controller.quorum.voters=0@controller.invalid:9093",
-                            "controller.listener.names=CONTROLLER"};
-    bool has_names = setup->node_file != NULL || config_setting(&setup->settings, "controller.listener.names") != NULL;
-    int joined_count = (int)COUNT_OF(joined) - has_names;
-    const struct settings_source source = {.file = SETUP_STAGED,
-                                           .overrides = joined,
-                                           .override_count = setup->chosen.join != NULL ? joined_count : 0,
-                                           .bootstrap = &bootstrap};
+    struct bootstrap bootstrap = {.cluster = setup->chosen.cluster, .join = setup->chosen.join};
+    const struct settings_source source = {.file = SETUP_STAGED, .bootstrap = &bootstrap};
     struct config_settings settings = {0};
     return settings_load(setup->io, &source, setup->arena, &settings, config) == 0 ||
            cli_error("The configuration would not be valid, so it has not been changed.");
@@ -263,17 +277,49 @@ static const char *setup_user_and_options(const struct setup *setup)
                         chosen->join != NULL ? "--join" : "--cluster", hosts);
 }
 
+/* NULL: it is the root, or a symbolic link leads to one whose name would need escapes in a unit. */
+static const char *setup_required_mount(struct arena *arena, const char *directory)
+{
+    const char *point = setup_mount_point_of(arena, directory);
+    for (const char *c = point; *c != '\0'; c++)
+        if (!isalnum((unsigned char)*c) && strchr("/._-+", *c) == NULL)
+            return NULL;
+    return strlen(point) > 1 ? point : NULL;
+}
+
+static const char *setup_add_mount(struct arena *arena, const char *mounts, const char *directory)
+{
+    const char *point = setup_required_mount(arena, directory);
+    if (point == NULL || mounts == NULL)
+        return mounts;
+    return arena_printf(arena, "%s %s=%s", mounts[0] == '\0' ? SETUP_MOUNTS_PREFIX : mounts, directory, point);
+}
+
+/* RequiresMountsFor= ignores a drive that is not in /etc/fstab, and the broker would format the empty mount point. A
+ * failed ExecStartPre= is retried, unlike AssertPathIsMountPoint=. It reads the mounts of process 1, because each
+ * writable path is a mount point in the service's own namespace. */
+static const char *setup_mount_check(struct arena *arena, const char *directory)
+{
+    const char *point = setup_required_mount(arena, directory);
+    if (point == NULL)
+        return "";
+    return arena_printf(arena,
+                        "ExecStartPre=+/bin/sh -c 'findmnt --task 1 --mountpoint %s >/dev/null || "
+                        "{ echo \"<3>%s is not mounted. Mount it, or run ringmain setup again.\"; exit 1; }'\n",
+                        point, point);
+}
+
 /* The broker detects a missing log directory itself, so the service requires only the one with the metadata log. */
 static const char *setup_drop_in_text(const struct setup *setup, const struct broker_config *config)
 {
     struct arena *arena = setup->arena;
-    const char *paths = "", *units = "", *order = "", *mounted = "", *options = setup_user_and_options(setup);
+    const char *paths = "", *units = "", *order = "", *options = setup_user_and_options(setup);
+    const char *mounts = setup_add_mount(arena, "", config->metadata_dir);
+    const char *check = setup_mount_check(arena, config->metadata_dir);
     for (int i = 0; i < config->log_dir_count && !arena->failed; i++) {
-        if (!setup_is_on_root_file_system(setup, config->log_dirs_parsed[i]))
-            mounted = arena_printf(arena, "%s%s %s", mounted, mounted[0] == '\0' ? SETUP_MOUNTED_PREFIX : "",
-                                   config->log_dirs_parsed[i]);
         if (strcmp(config->log_dirs_parsed[i], config->metadata_dir) == 0)
             continue;
+        mounts = setup_add_mount(arena, mounts, config->log_dirs_parsed[i]);
         paths = arena_printf(arena, "%s -%s", paths, config->log_dirs_parsed[i]);
         units = setup_add_mount_units(arena, units, config->log_dirs_parsed[i]);
     }
@@ -283,8 +329,8 @@ static const char *setup_drop_in_text(const struct setup *setup, const struct br
         return NULL;
     return arena_printf(arena,
                         "# Written by `ringmain setup`. Make other changes with `systemctl edit ringmain`.\n%s\n"
-                        "[Unit]\nRequiresMountsFor=%s\n%s\n[Service]\nReadWritePaths=%s%s%s\n",
-                        mounted, config->metadata_dir, order, config->metadata_dir, paths, options);
+                        "[Unit]\nRequiresMountsFor=%s\n%s\n[Service]\n%sReadWritePaths=%s%s%s\n",
+                        mounts, config->metadata_dir, order, check, config->metadata_dir, paths, options);
 }
 
 /* The boot does not wait for a mount with nofail, and the tuner would then take the root file system's drive. */
