@@ -27,14 +27,14 @@ static const char *const environment_ignored[] = {
 
 /* Variables that name a file in ENVIRONMENT_SECRETS. The key gets the file's path, or the password in the file. */
 static const struct environment_secret {
-    const char *variable, *key;
+    const char *variable, *key, *key_variable;
     bool is_password;
 } environment_secrets[ENVIRONMENT_SECRET_COUNT] = {
-    {"KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location", false},
-    {"KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password", true},
-    {"KAFKA_SSL_KEY_CREDENTIALS", "ssl.key.password", true},
-    {"KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location", false},
-    {"KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password", true},
+    {"KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location", "KAFKA_SSL_KEYSTORE_LOCATION", false},
+    {"KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password", "KAFKA_SSL_KEYSTORE_PASSWORD", true},
+    {"KAFKA_SSL_KEY_CREDENTIALS", "ssl.key.password", "KAFKA_SSL_KEY_PASSWORD", true},
+    {"KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location", "KAFKA_SSL_TRUSTSTORE_LOCATION", false},
+    {"KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password", "KAFKA_SSL_TRUSTSTORE_PASSWORD", true},
 };
 
 struct environment_reader {
@@ -169,6 +169,26 @@ static enum err environment_read_secret(const struct environment_reader *reader,
     return err;
 }
 
+/* The images of Apache Kafka and Confluent overwrite the key's own variable if an advertised listener's name ends in
+ * SSL, and those of the trust store only if clients are asked for certificates. */
+static bool environment_secret_takes_precedence(const struct environment_reader *reader,
+                                                const struct environment_secret *secret)
+{
+    char path[FS_PATH_MAX];
+    struct fs_info info;
+    const char *file = environment_get(reader->variables, secret->variable);
+    const char *advertised = environment_get(reader->variables, "KAFKA_ADVERTISED_LISTENERS");
+    const char *auth = environment_get(reader->variables, "KAFKA_SSL_CLIENT_AUTH");
+    if (file == NULL || environment_get(reader->variables, secret->key_variable) == NULL || advertised == NULL ||
+        strstr(advertised, "SSL://") == NULL)
+        return false;
+    if (string_starts_with(secret->key, "ssl.truststore.") &&
+        (auth == NULL || (strstr(auth, "required") == NULL && strstr(auth, "requested") == NULL)))
+        return false;
+    snprintf(path, sizeof path, ENVIRONMENT_SECRETS "/%.900s", file);
+    return fs_info(reader->fs, path, &info) != ERR_NOT_FOUND;
+}
+
 const char *environment_password_file(char *const *variables, int index, struct arena *arena)
 {
     const char *file = environment_get(variables, environment_secrets[index].variable);
@@ -187,7 +207,8 @@ enum err environment_check_password_files(char *const *variables, struct fs *fs,
     for (int i = 0; uses_tls && i < ENVIRONMENT_SECRET_COUNT && err == ERR_OK; i++) {
         struct fs_info info;
         const char *path = environment_password_file(variables, i, arena);
-        if (path != NULL && fs_info(fs, path, &info) == ERR_NOT_FOUND)
+        if (path != NULL && environment_get(variables, environment_secrets[i].key_variable) == NULL &&
+            fs_info(fs, path, &info) == ERR_NOT_FOUND)
             err = environment_report_unreadable(&environment_secrets[i], path, ERR_NOT_FOUND, arena, problems);
     }
     return err;
@@ -286,6 +307,9 @@ enum err environment_read(char *const *variables, struct fs *fs, struct arena *a
     for (char *const *variable = variables; *variable != NULL && err == ERR_OK; variable++)
         if (string_starts_with(*variable, prefix) && !string_starts_with(*variable, bitnami_prefix))
             err = environment_read_variable(&reader, *variable, strlen(prefix));
+    for (size_t i = 0; i < COUNT_OF(environment_secrets) && err == ERR_OK; i++)
+        if (environment_secret_takes_precedence(&reader, &environment_secrets[i]))
+            err = environment_read_secret(&reader, &environment_secrets[i]);
     for (char *const *variable = variables; *variable != NULL && err == ERR_OK; variable++)
         if (string_starts_with(*variable, bitnami_prefix))
             err = environment_read_variable(&reader, *variable, strlen(bitnami_prefix));

@@ -154,6 +154,19 @@ def key_store_and_passwords_come_from_the_secrets_folder(checks: Results, binary
         listed = run("kcat", "-L", "-m", "60", "-b", "localhost:9093", "-X", "security.protocol=ssl", "-X", "ssl.ca.location=/tmp/certificate.pem")
         checks.check("kcat connects with TLS", "broker 1 at localhost:9093" in listed.stdout, listed.stderr)
         checks.check("the password is not logged", not broker.logged("pass word"))
+    other_name = {"KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://localhost:9092,SECURE://localhost:9093",
+                  "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "PLAINTEXT:PLAINTEXT,SECURE:SSL"}
+    trust = {"KAFKA_SSL_TRUSTSTORE_TYPE": "PEM", "KAFKA_SSL_TRUSTSTORE_FILENAME": "password",
+             "KAFKA_SSL_TRUSTSTORE_LOCATION": "/tmp/certificate.pem"}  # only the latter is valid
+    cases = [({"KAFKA_SSL_KEYSTORE_PASSWORD": "wrong", "KAFKA_SSL_KEYSTORE_LOCATION": "/absent"}, 0),
+             ({"KAFKA_SSL_KEYSTORE_FILENAME": "absent", "KAFKA_SSL_KEYSTORE_LOCATION": f"{secrets}/store.p12"}, 0),
+             (other_name | {"KAFKA_SSL_KEYSTORE_PASSWORD": "wrong"}, 2),
+             (other_name | {"KAFKA_SSL_KEY_CREDENTIALS": "pass word", "KAFKA_SSL_KEY_PASSWORD": "pass word"}, 0),
+             (trust, 0), (trust | {"KAFKA_SSL_CLIENT_AUTH": "required"}, 2)]
+    for both, code in cases:
+        check = container(f"/tmp/{Path(binary).name}", Path("/tmp/node"), variables | both)
+        check.command.append("--check")
+        checks.check(f"with {both}", check.exit_code() == code and not check.logged("pass word"), check.log())
 
 
 @test(Tier.CI)
