@@ -92,6 +92,18 @@ static void check_drive(struct checker *checker, const char *drive)
             drive);
 }
 
+static void check_metadata_directory(struct checker *checker, const char *directory)
+{
+    struct storage storage;
+    topology_find_storage(checker->sysfs, directory, &storage);
+    for (int i = 0; i < checker->host->directory_count; i++)
+        if (strcmp(checker->host->directories[i].mount_point, storage.mount_point) == 0)
+            return;
+    check_exists(checker, &storage);
+    check_file_system(checker, &storage);
+    check_mount_options(checker, &storage);
+}
+
 void check_storage(struct checker *checker)
 {
     const struct tune_host *host = checker->host;
@@ -101,6 +113,8 @@ void check_storage(struct checker *checker)
         check_mount_options(checker, &host->directories[i]);
         check_volume(checker, &host->directories[i]);
     }
+    if (checker->options->metadata_directory != NULL)
+        check_metadata_directory(checker, checker->options->metadata_directory);
     for (int i = 0; i < host->drives.count; i++)
         check_drive(checker, host->drives.items[i]);
 }

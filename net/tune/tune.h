@@ -21,6 +21,7 @@ struct tune_options {
     const char *profile;            /* a name or a file; by default the applied profile, or else "auto" */
     const char *const *directories; /* log.dirs */
     int directory_count;
+    const char *metadata_directory;      /* is checked, but not tuned; it may be one of those */
     int data_shards, job_threads;        /* ringmain.shards, ringmain.slow.lane.threads */
     int64_t memory_bytes;                /* ringmain.memory.bytes */
     bool is_unpinned;                    /* ringmain.pin.threads is false */

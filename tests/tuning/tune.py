@@ -120,6 +120,13 @@ def drives_are_found_in_a_configuration_that_the_start_completes(folder: Path) -
     expect_values(machine, {"/sys/block/nvme1n1/queue/scheduler": "none", "/sys/block/nvme0n1/queue/scheduler": "mq-deadline"})
 
 
+def drive_of_the_metadata_log_is_checked_too(folder: Path) -> None:
+    machine = machines.two_sockets(folder)
+    machine.put("/etc/ringmain/ringmain.properties", "log.dirs=/nvme1\nmetadata.log.dir=/scratch/metadata")
+    machine.put("/proc/mounts", (machine.root / "proc/mounts").read_text() + "\ntmpfs /scratch tmpfs rw 0 0")
+    expect(machine, 2, "/scratch/metadata is on tmpfs", "check")
+
+
 def interrupts_and_shards_stay_on_their_node(folder: Path) -> None:
     machine = machines.two_sockets(folder)
     layout = query(machine, "check")["layout"]
@@ -387,6 +394,7 @@ TESTS = [every_machine_is_tuned_and_restored, only_the_devices_in_use_are_tuned,
          drives_are_found_in_a_configuration_that_the_start_completes,
          drives_are_found_behind_other_devices, cloud_instances_steer_packets, what_others_control_is_left_alone,
          no_limit_is_lowered_and_rotational_disks_keep_their_scheduler, io_uring_is_not_opened_to_more_users,
+         drive_of_the_metadata_log_is_checked_too,
          a_bad_profile_changes_nothing, an_interrupted_apply_is_undone, missing_privileges_are_explained,
          printed_profiles_match_what_apply_does, a_setting_is_measured_and_restored,
          a_broker_logs_its_layout_and_spreads_connections, the_unit_is_valid]

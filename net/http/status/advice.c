@@ -39,6 +39,7 @@ static void advice_check(struct io_job *job, struct fs *fs)
     const struct broker_config *config = advice->_image->config;
     const struct tune_options options = {.directories = config->log_dirs_parsed,
                                          .directory_count = config->log_dir_count,
+                                         .metadata_directory = config->metadata_dir,
                                          .data_shards = advice->_shard->broker->data_shards,
                                          .is_unpinned = !config->ringmain_pin_threads,
                                          .is_broker = true,

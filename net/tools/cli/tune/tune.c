@@ -153,6 +153,7 @@ static void tune_keep_used_settings(struct config_settings *settings)
 {
     static const char *const keys[] = {"log.dirs",
                                        "log.dir",
+                                       "metadata.log.dir",
                                        "ringmain.shards",
                                        "ringmain.slow.lane.threads",
                                        "ringmain.memory.bytes",
@@ -183,6 +184,7 @@ static bool tune_read_config(struct tune_call *call, struct sysfs *sysfs, const 
     if (options->directory_count == 0) {
         options->directories = config->log_dirs_parsed;
         options->directory_count = config->log_dir_count;
+        options->metadata_directory = config->metadata_dir;
     }
     if (options->data_shards <= 0)
         options->data_shards = (int)MIN((size_t)config->ringmain_shards, LAYOUT_SHARDS_MAX);
