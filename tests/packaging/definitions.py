@@ -6,7 +6,7 @@ from __future__ import annotations
 import shutil
 from pathlib import Path
 
-from tests.harness.nodes import TOP
+from tests.harness.nodes import TOP, wait_for
 from tests.harness.results import Results
 from tests.harness.runner import Tier
 from tests.packaging.image import Container, Engine, Image
@@ -383,6 +383,48 @@ def image_has_the_certificates_of_bitnami(checks: Results, engine: Engine) -> No
             checks.check(f"{name}: a client with a certificate is admitted", is_admitted(
                 node, 9092, *trust, "ssl.keystore.type=PEM", f"ssl.keystore.location={inside}/{both.name}"), node.log())
             checks.check(f"{name}: one without is not", not is_admitted(node, 9092, *trust))
+
+
+@test(Tier.ALL)
+def image_does_not_choose_between_two_retentions(checks: Results, binary: str, work: Path) -> None:
+    """All three images use the variable without CFG_."""
+    engine = Engine(Image(binary, work), work)
+    node = engine.create("broker", bitnami(log_retention_hours=1) | kafka(log_retention_hours=720))
+    check_refused(checks, node, "KAFKA_LOG_RETENTION_HOURS and KAFKA_CFG_LOG_RETENTION_HOURS")
+    for hours in (720, 1):  # a node that has run only warns
+        node.variables |= kafka(cfg_log_retention_hours=hours)
+        check_starts(checks, node)
+        checks.check(f"the warning with {hours}", node.logged("different values") == (hours == 1), node.log())
+        node.stop()
+
+
+@test(Tier.ALL)
+def image_takes_the_id_from_bitnamis_older_variable(checks: Results, binary: str, work: Path) -> None:
+    variables = bitnami(controller_quorum_voters="0@localhost:9093") | {"BROKER_ID_COMMAND": "echo ${HOSTNAME##*-}"}
+    del variables["KAFKA_CFG_NODE_ID"]
+    node = Engine(Image(binary, work), work).create("kafka-0", variables)
+    check_starts(checks, node)
+    node.kill()
+
+
+@test(Tier.ALL)
+def image_warns_if_its_volume_hides_the_users(checks: Results, binary: str, work: Path) -> None:
+    engine = Engine(Image(binary, work), work)
+    for name, variables in (("hidden", {}), ("beside", kafka(log_dirs="/var/lib/kafka/data2"))):
+        node = engine.create(name, variables)
+        node.mount_volume("/var/lib/kafka", name)
+        node.mount("/var/lib/kafka/data", node.data)  # the anonymous volume
+        with node:
+            checks.check(name, node.logged("the data is not in the volume") == (name == "hidden"), node.log())
+
+
+@test(Tier.ALL)
+def health_checks_leave_no_zombies_in_the_image(checks: Results, binary: str, work: Path) -> None:
+    node = Engine(Image(binary, work), work).create("broker")
+    with node:
+        check_command(checks, node, f"echo ok | kafka-console-producer {SERVER} --topic health")
+        children = Path(f"/proc/{node.process.pid}/task/{node.process.pid}/children")
+        checks.check("process 1 has no children", wait_for(lambda: children.read_text() == "", WAIT_SECONDS, 0.1))
 
 
 @test(Tier.CI)
