@@ -11,6 +11,7 @@
 
 /* Who types, or a pipe that comes to rest, does not wait for a full batch. */
 enum { LINGER_MS = 20, CHUNK_BYTES = 64 * 1024, PROGRESS_NS = 200000000, TRANSACTION_TIMEOUT_MS = 60000 };
+enum { LINGER_MAX_NS = 500000000 }; /* for a pipe that is never idle for LINGER_MS */
 enum { LOOK_MS = 100 }; /* for a signal, while no input comes */
 enum { SEPARATOR_MAX = 256 };
 enum { JSON_LINE_MAX_BYTES = 6 * SENDER_RECORD_MAX_BYTES }; /* a byte may be written as \u0000 */
@@ -36,7 +37,7 @@ struct produce {
     int64_t record_count, byte_count;
     int input;                        /* which one is read: a word of the command, 0: standard input */
     int64_t lines[CLI_WORDS_MAX + 1]; /* that stood before it, in all inputs together */
-    int64_t began_ns, shown_ns;
+    int64_t began_ns, shown_ns, flushed_ns;
     int64_t line_count; /* including the blank ones that are skipped */
     struct cli_registry registry;
     struct cli_encoding encoding;
@@ -263,11 +264,13 @@ static bool add_chunk(struct produce *produce, const char *chunk, size_t length)
 static bool await_input(struct produce *produce, FILE *file)
 {
     struct client *client = &produce->cli->client;
-    if (!console_has_input(file, LINGER_MS)) {
+    bool is_due = io_now_ns(client->io) - produce->flushed_ns >= LINGER_MAX_NS;
+    if (!console_has_input(file, is_due ? 0 : LINGER_MS)) {
         if (!fine(produce, sender_flush(produce->sender)))
             return false;
         while (!client_is_interrupted(client) && !console_has_input(file, LOOK_MS))
             ;
+        produce->flushed_ns = io_now_ns(client->io);
     }
     return !client_is_interrupted(client);
 }
@@ -451,7 +454,7 @@ static bool run(struct produce *produce)
 {
     struct cli *cli = produce->cli;
     bool ok = open_sender(produce);
-    produce->began_ns = io_now_ns(cli->client.io);
+    produce->began_ns = produce->flushed_ns = io_now_ns(cli->client.io);
     for (int i = 1; ok && i < cli->word_count; i++) {
         FILE *file = cli_open_file(cli->words[i]);
         ok = file != NULL && add_input(produce, i, file);
