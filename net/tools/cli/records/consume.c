@@ -1,17 +1,48 @@
 /* ringmain consume TOPIC: prints records, from where it is told, until it is told to stop. */
 #include "core/wire/error.h"
 #include "core/wire/internal_topics.h"
+#include "io/base/duration.h"
 #include "net/tools/cli/records/consume_share.h"
 #include "net/tools/cli/records/consumer.h"
 #include "net/tools/cli/print.h"
 
-enum { FETCH_BYTES = 8 << 20, BUFFER_BYTES = 64 << 20, PAUSE_MS = 200, LONG_ROUND_MS = 1000 };
+enum { FETCH_BYTES = 8 << 20, BUFFER_BYTES = 64 << 20, PAUSE_MS = 200, LONG_ROUND_MS = 1000, METADATA_MS = 30000 };
+
+static void consumer_refresh_topic_done(struct network_call *call)
+{
+    ASSERT(!network_is_in_flight(call)); /* which the caller waits for */
+}
+
+/* Updates partition_count from any known broker, because those in --bootstrap may have stopped. It prints nothing. */
+static bool consumer_refresh_topic(struct consumer *consumer)
+{
+    struct client *client = &consumer->cli->client;
+    struct network *network = client_network(client);
+    bool is_found = false, should_send = network != NULL;
+    for (int attempt = 0; should_send && attempt < 2; attempt++) {
+        struct network_call call = {.done = consumer_refresh_topic_done};
+        if (network_send_metadata(network, &call, &consumer->topic, 1, false) != ERR_OK)
+            return false;
+        while (network_is_in_flight(&call) && client->interrupts == 0)
+            client->turn(client);
+        const struct metadata_response *response = network_is_in_flight(&call) ? NULL : call.response;
+        is_found =
+            response != NULL && response->topics.count == 1 && response->topics.items[0].error_code == KAFKA_ERROR_NONE;
+        if (is_found)
+            consumer->partition_count = response->topics.items[0].partitions.count;
+        should_send = call.err != ERR_OK && call.was_sent;
+        network_release(&call);
+    }
+    return is_found;
+}
 
 bool consumer_find_leaders(struct consumer *consumer)
 {
     struct metadata_response response;
     struct cli *cli = consumer->cli;
     arena_reset(&cli->arena);
+    if (consumer->partition_count > 0 && (consumer_refresh_topic(consumer) || cli->client.interrupts > 0))
+        return true;
     if (!cli_metadata(cli, &consumer->topic, 1, &response))
         return false;
     const struct metadata_response_metadata_response_topic *topic = &response.topics.items[0];
@@ -323,11 +354,39 @@ bool consumer_round(struct consumer *consumer)
     return ok && check_trouble(consumer);
 }
 
+/* All records of an added partition are new, so it is read from its beginning. Without metadata, the next call tries
+ * again. */
+static bool consumer_take_added_partitions(struct consumer *consumer)
+{
+    if (!consumer_refresh_topic(consumer) || consumer->partition_count <= consumer->position_count)
+        return true;
+    int32_t count = consumer->partition_count;
+    struct position *all = ARENA_ARRAY(&consumer->kept, struct position, (size_t)count);
+    if (all == NULL)
+        return cli_out_of_memory();
+    consumer->positions = memcpy(all, consumer->positions, (size_t)consumer->position_count * sizeof *all);
+    for (int32_t i = consumer->position_count; i < count; i++) {
+        all[i] = (struct position){.partition = i, .next_epoch = -1, .written_epoch = -1};
+        if (!consumer_ask_offset(consumer, &all[i], FROM_BEGINNING, &all[i].next))
+            return false;
+    }
+    consumer->position_count = count;
+    return true;
+}
+
 static bool run(struct consumer *consumer)
 {
+    struct io *io = consumer->cli->client.io;
+    int64_t metadata_ns = io_now_ns(io);
+    bool follows_topic = consumer->only < 0 && !consumer->exit_at_end;
     bool ok = take_all_partitions(consumer) && find_offsets(consumer);
-    while (ok && !consumer_finished(consumer) && !(consumer->exit_at_end && consumer_at_end(consumer)))
-        ok = consumer_round(consumer);
+    while (ok && !consumer_finished(consumer) && !(consumer->exit_at_end && consumer_at_end(consumer))) {
+        if (follows_topic && io_now_ns(io) - metadata_ns >= METADATA_MS * NS_PER_MS) {
+            ok = consumer_take_added_partitions(consumer);
+            metadata_ns = io_now_ns(io);
+        }
+        ok = ok && consumer_round(consumer);
+    }
     return ok;
 }
 
