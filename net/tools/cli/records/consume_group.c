@@ -2,10 +2,21 @@
  * Rebalances are held back until a round of records has been written out, so that exactly those are committed.
  * The member sends nothing while a write to standard output blocks, so a slow reader can cost it its session. */
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "net/tools/cli/records/consumer.h"
 #include "net/client/consume/member.h"
 
 enum { CONSUME_GROUP_COMMIT_MS = 1000, CONSUME_GROUP_PAUSE_MS = 10, CONSUME_GROUP_PAUSES_MAX = 100 };
+enum { CONSUME_GROUP_SESSION_MS = 45000 }; /* by default, a member that has stopped keeps its partitions for so long */
+
+/* With --exit, a member without partitions may still get some. It ends when the others have committed all records. */
+struct consume_group_standby {
+    struct group_position *committed; /* of all partitions; NULL: the member has always had some */
+    int64_t *starts, *ends;
+    int32_t count;
+    int64_t unread_count; /* -1: not known */
+    int64_t until_ns;     /* when it fails unless that number changes */
+};
 
 static void consume_group_changed(struct member *member)
 {
@@ -114,9 +125,67 @@ static void consume_group_keep_alive(struct client *client, const struct member 
     while (member_awaits_response(member) && ++pause_count < CONSUME_GROUP_PAUSES_MAX);
 }
 
+static bool consume_group_begin_standby(struct consumer *consumer, struct consume_group_standby *standby)
+{
+    standby->count = consumer->partition_count;
+    standby->committed = ARENA_ARRAY(&consumer->kept, struct group_position, (size_t)standby->count);
+    standby->starts = ARENA_ARRAY(&consumer->kept, int64_t, (size_t)standby->count);
+    standby->ends = ARENA_ARRAY(&consumer->kept, int64_t, (size_t)standby->count);
+    bool is_ok = !consumer->kept.failed || cli_out_of_memory();
+    for (int32_t i = 0; is_ok && i < standby->count; i++) {
+        const struct position position = {.partition = i};
+        standby->committed[i] = (struct group_position){.topic = consumer->topic, .partition = i};
+        is_ok = consumer_ask_offset(consumer, &position, FROM_END, &standby->ends[i]) &&
+                consumer_ask_offset(consumer, &position, consumer->timestamp, &standby->starts[i]);
+    }
+    return is_ok;
+}
+
+static void consume_group_count_unread_done(struct group_client_call *call)
+{
+    MAYBE(call->error == KAFKA_ERROR_NONE); /* the caller waits for it */
+}
+
+/* If the offsets cannot be fetched, it returns the previous count. */
+static int64_t consume_group_count_unread(struct client *client, struct member *member,
+                                          const struct consume_group_standby *standby)
+{
+    struct group_client_call call = {.done = consume_group_count_unread_done};
+    enum err err = group_client_fetch(&member->coordinator, &call, standby->committed, standby->count);
+    while (group_client_is_in_flight(&call) && client->interrupts == 0)
+        client->turn(client);
+    bool is_fetched = err == ERR_OK && !group_client_is_in_flight(&call) && call.error == KAFKA_ERROR_NONE;
+    group_client_release(&call);
+    if (!is_fetched)
+        return standby->unread_count;
+    int64_t count = 0;
+    for (int32_t i = 0; i < standby->count; i++) {
+        int64_t offset = standby->committed[i].offset < 0 ? standby->starts[i] : standby->committed[i].offset;
+        count += MAX(standby->ends[i] - offset, 0);
+    }
+    return count;
+}
+
+static bool consume_group_stand_by(struct consumer *consumer, struct member *member,
+                                   struct consume_group_standby *standby)
+{
+    struct client *client = &consumer->cli->client;
+    if (standby->committed == NULL && !consume_group_begin_standby(consumer, standby))
+        return false;
+    int64_t unread_count = consume_group_count_unread(client, member, standby), now_ns = io_now_ns(client->io);
+    if (unread_count != standby->unread_count || standby->until_ns == 0)
+        standby->until_ns = now_ns + ((int64_t)client->timeout_ms + CONSUME_GROUP_SESSION_MS) * NS_PER_MS;
+    standby->unread_count = unread_count;
+    return now_ns < standby->until_ns ||
+           cli_error("Topic %.*s may have more records: other members of the group have all of its partitions, and "
+                     "their offsets do not advance. See `ringmain group describe GROUP`.",
+                     SLICE_ARG(consumer->topic));
+}
+
 static bool consume_group_read(struct consumer *consumer, struct member *member)
 {
-    while (!consume_group_is_done(consumer, member)) {
+    struct consume_group_standby standby = {.unread_count = -1};
+    while (!consume_group_is_done(consumer, member) && standby.unread_count != 0) {
         if (member->state == MEMBER_FAILED)
             return consume_group_failed(member, member->failed_step);
         if (member->state != MEMBER_STABLE || member->needs_join) {
@@ -124,6 +193,9 @@ static bool consume_group_read(struct consumer *consumer, struct member *member)
                 return false;
             continue;
         }
+        if (consumer->exit_at_end && consumer->position_count == 0 &&
+            !consume_group_stand_by(consumer, member, &standby))
+            return false;
         bool is_read = consumer_round(consumer);
         consume_group_note_progress(consumer, member);
         if (!is_read)

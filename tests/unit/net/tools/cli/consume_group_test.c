@@ -1,5 +1,6 @@
 /* Goal: `consume --group` and `--share` make progress, however slowly their output is read. */
 #include "io/base/duration.h"
+#include "net/client/consume/member.h"
 #include "net/tools/cli/cli.h"
 #include "tests/support/handler_test.h"
 
@@ -22,13 +23,23 @@ static ssize_t write_out(int fd, const void *bytes, size_t size)
     return (ssize_t)size;
 }
 
+static struct {
+    struct member member;
+    int64_t joined_ns;  /* 0: there is no other member */
+    int64_t end_offset; /* up to which it commits a record each second */
+} owner;
+
 static void turn(struct client *client)
 {
+    if (owner.joined_ns > 0) {
+        int64_t seconds = (sim_now_ns(handler.host.sim) - owner.joined_ns) / NS_PER_SECOND;
+        assert_in_range(seconds, 0, 2 * RECORDS);
+        owner.member.partitions[0].offset = MIN(seconds, owner.end_offset);
+    }
     sim_broker_turn(&handler.host);
 }
 
-/* Returns the number of records that were printed. */
-static size_t consume_slowly(const char *options, int64_t write_ms, size_t paused_pos)
+static int run_consume(const char *options, int64_t write_ms, size_t paused_pos)
 {
     static const struct console_calls calls = {.write = write_out, .alloc = malloc, .buffer_bytes = BUFFER_BYTES};
     const struct cli_ground ground = {.io = sim_broker_other_io(&handler.host), .turn = turn};
@@ -41,7 +52,13 @@ static size_t consume_slowly(const char *options, int64_t write_ms, size_t pause
     cli_begin(&calls, &ground);
     int code = consume_command(argc, argv);
     console_end();
-    assert_int_equal(code, CLI_OK);
+    return code;
+}
+
+/* Returns the number of records that were printed. */
+static size_t consume_slowly(const char *options, int64_t write_ms, size_t paused_pos)
+{
+    assert_int_equal(run_consume(options, write_ms, paused_pos), CLI_OK);
     return output.length / RECORD_BYTES;
 }
 
@@ -116,6 +133,50 @@ static void a_share_consumer_acquires_no_more_than_its_reader_takes(void **state
     assert_int_equal(consume_slowly("--share workers --exit", 0, 0), 0);
 }
 
+static void owner_changed(struct member *member)
+{
+    assert_int_equal(member->partition_count, 1);
+}
+
+/* Returns the exit code of a member that gets no partition. */
+static int consume_beside_owner(const char *group, int64_t end_offset)
+{
+    char words[64];
+    const struct member_options options = {.on_change = owner_changed,
+                                           .group = slice_from_string(group),
+                                           .rebalance_timeout_ms = 10000,
+                                           .commit_interval_ms = 1000};
+    member_init(&owner.member, client_network(&handler.client), &options);
+    assert_int_equal(member_subscribe(&owner.member, &SLICE_LITERAL("t"), 1), ERR_OK);
+    while (owner.member.state != MEMBER_STABLE)
+        client_pause(&handler.client, 10);
+    owner.joined_ns = sim_now_ns(handler.host.sim);
+    owner.end_offset = end_offset;
+    snprintf(words, sizeof words, "--group %s --exit", group);
+    int code = run_consume(words, 0, 0);
+    owner.joined_ns = 0;
+    member_close(&owner.member);
+    assert_int_equal(output.length, 0);
+    assert_int_equal(committed_offset(group), end_offset);
+    return code;
+}
+
+static void a_member_without_a_partition_ends_when_the_others_have_read_everything(void **state)
+{
+    assert_int_equal(consume_beside_owner("busy", RECORDS), CLI_OK);
+}
+
+static void a_member_without_a_partition_fails_if_the_others_are_stuck(void **state)
+{
+    assert_int_equal(consume_beside_owner("stuck", 5), CLI_FAILED);
+}
+
+static void a_member_without_a_partition_outlasts_the_session_of_a_static_one(void **state)
+{
+    assert_int_equal(consume_slowly("--group static --instance a --count 5", 0, 0), 5);
+    assert_int_equal(consume_slowly("--group static --exit", 0, 0), RECORDS - 5);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -123,6 +184,9 @@ int main(void)
         cmocka_unit_test(a_reader_that_outlasts_the_session_gets_no_record_again),
         cmocka_unit_test(the_last_records_are_committed_after_a_lost_session),
         cmocka_unit_test(a_share_consumer_acquires_no_more_than_its_reader_takes),
+        cmocka_unit_test(a_member_without_a_partition_outlasts_the_session_of_a_static_one),
+        cmocka_unit_test(a_member_without_a_partition_ends_when_the_others_have_read_everything),
+        cmocka_unit_test(a_member_without_a_partition_fails_if_the_others_are_stuck),
     };
     return cmocka_run_group_tests(tests, open_broker, handler_close);
 }
