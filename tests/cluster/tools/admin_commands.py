@@ -139,7 +139,11 @@ def a_bundle_has_no_secrets_and_needs_no_broker(cluster: Cluster) -> list[str]:
     with (node.folder / "server.properties").open("a") as file:
         file.write('ssl.keystore.password=secret-store\nsasl.jaas.config=a.Module required username="admin" password="secret-jaas";\n')
         file.write('plugin.api.token=secret-plugin\nplugin.url=https://me:secret-url@example.invalid\nuser_bob="secret-stray";\n')
-    (cluster.folder / "log").write_text(node.log() + "admin printed secret-store and secret-jaas\n")
+        file.write("secret-alone.1\nssl.key.password=\nsecret-wrapped.1=x\n")
+        file.write("plugin.jaas.config=a.Module required password='secret-single' user_eve=secret-bare debug=true;\n")
+        file.write("plugin.a.password=hunter2secret-longer\nplugin.b.password=hunter2\n")
+    printed = "admin printed secret-store, secret-jaas, secret-single, secret-bare, hunter2secret-longer\n"
+    (cluster.folder / "log").write_text(node.log() + printed)
     running = read_bundle(cluster, "running.tar.gz")
     node.stop()
     stopped = read_bundle(cluster, "stopped.tar.gz")

@@ -65,15 +65,44 @@ static bool bundle_remember(struct bundle *bundle, struct slice text)
     struct bundle_secret *secret = ARENA_NEW(&bundle->cli->arena, struct bundle_secret);
     if (secret == NULL)
         return false;
-    *secret = (struct bundle_secret){text, bundle->secrets};
-    bundle->secrets = secret;
+    struct bundle_secret **link = &bundle->secrets; /* the longest first, because one may be a part of another */
+    while (*link != NULL && (*link)->text.length > text.length)
+        link = &(*link)->next;
+    *secret = (struct bundle_secret){text, *link};
+    *link = secret;
     return true;
 }
 
-/* The value, and the quoted options of a JAAS line other than the user's name. The whole value is overwritten first. */
+/* A password that has slipped to the next line is read as a key, usually one without a value. */
+static bool bundle_is_secret_name(const struct config_settings *settings, int index)
+{
+    const struct config_setting *setting = &settings->items[index];
+    if (bundle_key(slice_from_string(setting->name)) != NULL)
+        return false;
+    bool follows_empty_secret = index > 0 && setting[-1].value[0] == '\0' && bundle_is_secret(&setting[-1]);
+    return !bundle_looks_like_key(setting->name) || setting->value[0] == '\0' || follows_empty_secret;
+}
+
+/* JAAS also takes a password in single quotes, or without any. */
+static bool bundle_remember_option(struct bundle *bundle, const char *value, const char *name)
+{
+    for (const char *at = value; (at = strstr(at, name)) != NULL && (at = strchr(at, '=')) != NULL;) {
+        at += 1 + strspn(at + 1, " \t");
+        bool is_quoted = *at == '\'';
+        at += is_quoted;
+        if (!bundle_remember(bundle, slice_of(at, strcspn(at, is_quoted ? "'" : "\" \t;"))))
+            return false;
+    }
+    return true;
+}
+
+/* The value, and of a JAAS line the passwords and the quoted options other than the user's name. */
 static bool bundle_remember_value(struct bundle *bundle, const char *value)
 {
     static const char user[] = "username=";
+    if (!bundle_remember_option(bundle, value, "password") || !bundle_remember_option(bundle, value, "user_") ||
+        !bundle_remember_option(bundle, value, "clientSecret"))
+        return false;
     const char *start = strchr(value, '"'), *end;
     for (; start != NULL && (end = strchr(start + 1, '"')) != NULL; start = strchr(end + 1, '"')) {
         bool is_user =
@@ -101,8 +130,7 @@ bool bundle_read_config(struct bundle *bundle, struct config_settings *settings,
     for (int i = 0; i < settings->count; i++) {
         const struct config_setting *setting = &settings->items[i];
         if ((bundle_is_secret(setting) && !bundle_remember_value(bundle, setting->value)) ||
-            (!bundle_looks_like_key(setting->name) && bundle_key(slice_from_string(setting->name)) == NULL &&
-             !bundle_remember(bundle, slice_from_string(setting->name))))
+            (bundle_is_secret_name(settings, i) && !bundle_remember(bundle, slice_from_string(setting->name))))
             return cli_out_of_memory();
     }
     if (err != ERR_OK || config_load(&layers, arena, problems, &bundle->config) != ERR_OK)
@@ -125,7 +153,7 @@ void bundle_add_config(struct bundle *bundle, const struct config_settings *sett
         struct slice name = slice_from_string(setting->name);
         if (bundle_may_show(name, slice_from_string(setting->value)))
             bundle_printf(bundle, "%s=%s\n", setting->name, setting->value);
-        else if (bundle_key(name) != NULL || bundle_looks_like_key(setting->name))
+        else if (!bundle_is_secret_name(settings, i))
             bundle_printf(bundle, "%s=[hidden]\n", setting->name);
         else
             bundle_printf(bundle, "# line %d is hidden\n", setting->line);
