@@ -16,6 +16,7 @@
 
 enum { TEXT_FIRST_BYTES = 256 * 1024, ROUNDS_MAX = 4, WALKS_MAX = 3 };
 #define WINDOW_NS ((int64_t)60000000000)
+#define HUNG_FSYNC_NS ((int64_t)10000000000)
 
 /* A partition of the reading, to be found by topic and index. */
 struct partition_place {
@@ -42,7 +43,7 @@ struct scrape {
     struct list *next; /* partition to go on with; NULL: a shard's first */
     int32_t first;     /* place of the shard's first partition in the reading */
     int walks;
-    uint64_t removals;
+    uint64_t removals, stalled_dirs;
     struct metrics_reading reading;
 
     /* Made from it. */
@@ -136,6 +137,7 @@ static void begin_round(struct scrape *scrape)
 {
     metrics_reading_clear(&scrape->reading);
     scrape->slow.count = 0;
+    scrape->stalled_dirs = log_dirs_stalled(scrape->control->shard->broker->dirs);
     scrape->rounds++;
     scrape->at = 0;
     scrape->next = NULL;
@@ -158,12 +160,22 @@ static void scrape_add_tiered(const struct tiering_status *status, const struct 
     to->copy_state = status->copy_state;
 }
 
+/* log_dirs_is_stalled covers neither the fsyncs of logs nor a broker's only directory. */
+static bool scrape_fsync_hangs(const struct partition *partition, int64_t now_ns)
+{
+    return partition->state == PARTITION_ONLINE && partition->_flush.started_ns > 0 &&
+           now_ns - partition->_flush.started_ns >= HUNG_FSYNC_NS &&
+           log_durable_offset(partition->log) < log_end_offset(partition->log);
+}
+
 static void add_partition(struct scrape *scrape, struct shard *shard, const struct partition *partition)
 {
     struct tiering_status status;
     struct metrics_remote remote;
     bool is_tiered = tiering_status_of(shard->broker->tiering, partition, &status);
     gauges_of_partition(partition, &shard->metrics);
+    if (scrape_fsync_hangs(partition, io_now_ns(shard->io)))
+        scrape->stalled_dirs |= log_dirs_bit(partition->_dir);
     if (is_tiered)
         tiering_read_metrics(partition, &status, &shard->metrics, &remote);
     if (!scrape->wants_partitions || partition->log == NULL)
@@ -582,7 +594,8 @@ static void written(struct io_job *job)
 /* Serves those who want no text. They may cancel other requests meanwhile. */
 static void show_facts(struct scrape *scrape, const struct image *image)
 {
-    const struct scrape_facts facts = {.reading = &scrape->reading, .image = image, .slow = &scrape->slow};
+    const struct scrape_facts facts = {
+        .reading = &scrape->reading, .image = image, .slow = &scrape->slow, .stalled_dirs = scrape->stalled_dirs};
     struct list lookers;
     list_init(&lookers);
     LIST_EACH(it, &scrape->served)
@@ -606,9 +619,11 @@ static void describe_node(struct scrape *scrape, const struct image *image)
     view->has_confluent_names = strcmp(image->config->ringmain_metrics_names, "confluent") == 0;
     view->directories = scrape->directories;
     view->directory_count = 0;
-    for (int i = 0; scrape->sources.history != NULL && i < log_dirs_count(scrape->control->shard->broker->dirs); i++)
-        view->directory_count +=
-            history_directory(scrape->sources.history, i, &scrape->directories[view->directory_count]);
+    for (int i = 0; scrape->sources.history != NULL && i < log_dirs_count(scrape->control->shard->broker->dirs); i++) {
+        struct metrics_directory *directory = &scrape->directories[view->directory_count];
+        view->directory_count += history_directory(scrape->sources.history, i, directory);
+        directory->is_stalled = (scrape->stalled_dirs & log_dirs_bit(i)) != 0;
+    }
 }
 
 static void home(struct io_msg *msg, struct io *io)

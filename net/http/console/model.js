@@ -106,7 +106,8 @@ function nodeProblems(node) {
   const problems = (report.problems ?? []).map(({text, directory}) =>
     ["bad", `${name} is not ready.`, `${text}${directory ? `: ${directory}` : ""}`]);
   for (const {path, state, full_seconds: seconds} of report.directories ?? [])
-    if (state === "online" && (seconds ?? Infinity) < DAY_S)
+    if (state === "stalled") problems.push(["bad", `${name} has a drive that hangs.`, `${path} does not respond.`]);
+    else if (state === "online" && (seconds ?? Infinity) < DAY_S)
       problems.push(["warn", `${name} will be full in ${duration(seconds * 1000)}.`, `${path} is filling up.`]);
   if (report.damaged_partitions)
     problems.push(["bad", `${name} has corrupt records in ${plural(report.damaged_partitions, "partition")}.`, "Its log names the offsets.", concerned("corrupt")]);

@@ -248,7 +248,6 @@ bool history_directory(const struct history *history, int dir, struct metrics_di
     const struct log_dirs *dirs = shard->broker->dirs;
     *directory = (struct metrics_directory){.path = log_dirs_path(dirs, dir),
                                             .reserve_bytes = shard->image->config->ringmain_disk_reserve_bytes};
-    directory->is_stalled = log_dirs_is_stalled(dirs, dir);
     log_dirs_space(dirs, dir, &directory->total_bytes, &directory->free_bytes);
     if (directory->free_bytes < 0)
         directory->free_bytes = 0;

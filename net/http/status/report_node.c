@@ -67,7 +67,7 @@ static void report_shards(struct json_writer *json, const struct history *histor
     json_put_int(json, "metadata_offset", (int64_t)metrics_reading_sum(reading, METRIC_METADATA_OFFSET));
 }
 
-static void report_directories(struct json_writer *json, const struct monitor *monitor)
+static void report_directories(struct json_writer *json, const struct monitor *monitor, uint64_t stalled_dirs)
 {
     const struct log_dirs *dirs = monitor->control->shard->broker->dirs;
     json_put_open(json, "directories", '[');
@@ -76,9 +76,10 @@ static void report_directories(struct json_writer *json, const struct monitor *m
         json_write_open(json, '{');
         json_put_text(json, "path", log_dirs_path(dirs, i));
         json_put_text(json, "state",
-                      log_dirs_is_offline(dirs, i) ? "offline"
-                      : log_dirs_is_full(dirs, i)  ? "full"
-                                                   : "online");
+                      log_dirs_is_offline(dirs, i)            ? "offline"
+                      : log_dirs_is_full(dirs, i)             ? "full"
+                      : (stalled_dirs & log_dirs_bit(i)) != 0 ? "stalled"
+                                                              : "online");
         if (history_directory(monitor->history, i, &directory)) {
             json_put_int(json, "total_bytes", directory.total_bytes);
             json_put_int(json, "free_bytes", directory.free_bytes);
@@ -141,7 +142,7 @@ void report_node(struct report *report, const struct scrape_facts *facts)
     report_health(json, monitor->control);
     report_history(json, monitor->history);
     report_shards(json, monitor->history, facts->reading);
-    report_directories(json, monitor);
+    report_directories(json, monitor, facts->stalled_dirs);
     advice_write(&monitor->advice, json);
     report_slow(report, facts);
 }

@@ -60,7 +60,7 @@ static void add_directories(struct page *page)
              "none.\n\n| name | meaning |\n|---|---|\n"
              "| `ringmain_directory_total_bytes` | Size of the file system. |\n"
              "| `ringmain_directory_free_bytes` | Free space. |\n"
-             "| `ringmain_directory_stalled` | 1 while the drive hangs. It is always 0 for a broker's only directory. |\n"
+             "| `ringmain_directory_stalled` | 1 while the drive hangs, or an fsync has run for 10 seconds. |\n"
              "| `ringmain_directory_reserve_bytes` | Free space below which producers are refused. |\n"
              "| `ringmain_directory_full_seconds` | Time until only the reserve is left, at the rate of the last "
              "hour, with deletions and without what replicas copy to catch up. It is absent while the free space is "

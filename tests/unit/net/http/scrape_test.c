@@ -4,6 +4,7 @@
 
 #include "core/dirs/log_dirs.h"
 #include "core/wire/batch.h"
+#include "io/sim/sim_drive.h"
 #include "net/client/client.h"
 #include "net/http/status/monitor.h"
 #include "tests/support/sim_broker.h"
@@ -190,7 +191,7 @@ static void write_marker(const char *name, int32_t partition)
     assert_int_equal(response.markers.items[0].topics.items[0].partitions.items[0].error_code, 0);
 }
 
-static void write_record(struct uuid topic_id, int32_t index)
+static void write_record_with(struct uuid topic_id, int32_t index, int16_t acks)
 {
     uint8_t bytes[256];
     struct batch_builder builder;
@@ -198,10 +199,15 @@ static void write_record(struct uuid topic_id, int32_t index)
     assert_true(batch_builder_add(&builder, 1000, SLICE_NULL, SLICE_LITERAL("value"), SLICE_NULL, 0));
     struct produce_request_partition_produce_data partition = {.index = index, .records.data = batch_builder_finish(&builder, NULL)};
     struct produce_request_topic_produce_data data = {.topic_id = topic_id, .partition_data = {&partition, 1}};
-    struct produce_request request = {.acks = -1, .timeout_ms = 60 * SECOND_MS, .topic_data = {&data, 1}};
+    struct produce_request request = {.acks = acks, .timeout_ms = 60 * SECOND_MS, .topic_data = {&data, 1}};
     struct produce_response response;
     assert_int_equal(client_call(&client, CLIENT_ANY_BROKER, API_PRODUCE, &request, &response, &arena), ERR_OK);
     assert_int_equal(response.responses.items[0].partition_responses.items[0].error_code, 0);
+}
+
+static void write_record(struct uuid topic_id, int32_t index)
+{
+    write_record_with(topic_id, index, -1);
 }
 
 static void delete_all_records(const char *name, int32_t index)
@@ -246,6 +252,27 @@ static void a_stalled_directory_shows_until_its_deferred_work_is_done(void **sta
         wait_for(&asked);
         assert_int_equal(says(&asked, "\nringmain_directory_stalled{directory=\"/data\"} 1\n"), change == 1);
         scrape_text_release(asked.request.text);
+    }
+    close_monitor(monitor, plain);
+}
+
+static void the_only_directory_shows_as_stalled_while_an_fsync_hangs(void **state)
+{
+    struct start start;
+    struct asked asked;
+    struct scrape *plain = scrape;
+    struct monitor *monitor = open_monitor();
+    struct uuid id = create_topic("t", 1);
+    write_record(id, 0);
+    sim_drive_slow_down(sim_node_disk(host.node), "/data", INT64_C(90000000000));
+    write_record_with(id, 0, 1);
+    for (int minute = 0; minute <= 2; minute++) {
+        ask(&start, &asked, 1);
+        wait_for(&asked);
+        assert_int_equal(says(&asked, "\nringmain_directory_stalled{directory=\"/data\"} 1\n"), minute == 1);
+        scrape_text_release(asked.request.text);
+        client_pause(&client, 60 * SECOND_MS);
+        sim_drive_slow_down(sim_node_disk(host.node), "/data", 0);
     }
     close_monitor(monitor, plain);
 }
@@ -353,6 +380,7 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(an_unread_record_ages_but_a_last_marker_or_a_deleted_record_does_not, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_stalled_directory_shows_until_its_deferred_work_is_done, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_only_directory_shows_as_stalled_while_an_fsync_hangs, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_asks_at_once_gets_one_text_and_who_asks_later_the_next, set_up, tear_down),
         cmocka_unit_test_setup_teardown(topics_may_go_while_they_are_looked_at, set_up, tear_down),
         cmocka_unit_test_setup_teardown(without_memory_the_answer_says_so_and_the_next_one_comes, set_up, tear_down),
