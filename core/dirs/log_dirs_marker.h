@@ -15,7 +15,7 @@ enum { LOG_DIRS_MARKER_SIZE = 128 };
 
 struct slice log_dirs_marker_text(struct fs *fs, struct mem *mem, const char *directory, int64_t epoch,
                                   char text[LOG_DIRS_MARKER_SIZE]);
-/* False: it was written beside another checkpoint. Markers of Apache Kafka and of releases up to 0.4 always fit. */
+/* False: it was written beside other files. Without the CRC, the modification times decide. */
 bool log_dirs_marker_fits(struct fs *fs, struct mem *mem, const char *directory, struct slice marker);
 
 #endif

@@ -3,6 +3,8 @@
 #include "core/dirs/log_dirs_internal.h"
 #include "tests/unit/core/log/tree.h"
 
+#include <utime.h>
+
 static const char topic_text[] = "8mYqGrmFRqqPzFgHkFGlIQ";
 #define EVENTS  SLICE_LITERAL("events")
 #define DELETED ".00112233445566778899aabbccddeeff-delete"
@@ -342,6 +344,39 @@ static void an_unusable_directory_goes_offline_alone(void **state)
     assert_int_equal(open_dirs(tree, one, 1, 1, &dirs, why), ERR_IO);
 }
 
+static void write_at(struct tree *tree, const char *name, const char *text, time_t seconds)
+{
+    char path[FS_PATH_MAX];
+    tree_write(tree, name, text);
+    assert_int_equal(utime(tree_path(tree, name, path), &(struct utimbuf){seconds, seconds}), 0);
+}
+
+static void a_marker_without_a_crc_counts_only_beside_files_of_its_shutdown(void **state)
+{
+    enum { STOP = 1700000000, BACKUP = STOP - 60, RESTORE = STOP + 1 };
+    static const struct {
+        time_t checkpoint, manifest, meta;
+        int64_t epoch;
+    } cases[] = {{STOP, BACKUP, BACKUP, 7},     /* Apache Kafka */
+                 {BACKUP, STOP - 1, BACKUP, 7}, /* an idle broker of 0.4 */
+                 {BACKUP, BACKUP, STOP - 1, 7}, /* its directory without partitions */
+                 {BACKUP, BACKUP, BACKUP, -1},  /* cp -a */
+                 {RESTORE, RESTORE, RESTORE, -1}};
+    struct tree *tree = *state;
+    tree_directory(tree, "a");
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        write_at(tree, "a/recovery-point-offset-checkpoint", "0\n0\n", cases[i].checkpoint);
+        write_at(tree, "a/ringmain-manifest", "", cases[i].manifest);
+        write_at(tree, "a/meta.properties", "version=1\nnode.id=1\ncluster.id=c\ndirectory.id=8mYqGrmFRqqPzFgHkFGlIQ\n",
+                 cases[i].meta);
+        write_at(tree, "a/.kafka_cleanshutdown", "{\"version\":0,\"brokerEpoch\":7}", STOP);
+        struct log_dirs *dirs = open_ok(tree, one, 1);
+        int64_t epoch = log_dirs_previous_epoch(dirs);
+        log_dirs_close(dirs, tree->fs, false);
+        assert_int_equal(epoch, cases[i].epoch);
+    }
+}
+
 static void the_clean_marker_counts_once(void **state)
 {
     struct tree *tree = *state;
@@ -642,6 +677,7 @@ int main(void)
         IN_TREE(an_unfinished_copy_is_removed_where_its_partition_is),
         IN_TREE(new_partitions_spread_over_the_directories_that_are_online),
         IN_TREE(an_unusable_directory_goes_offline_alone),
+        IN_TREE(a_marker_without_a_crc_counts_only_beside_files_of_its_shutdown),
         IN_TREE(the_clean_marker_counts_once),
         IN_TREE(a_shutdown_without_a_registered_directory_leaves_no_epoch),
         IN_TREE(a_start_that_is_stopped_leaves_the_epoch_of_the_last_registration),
