@@ -39,8 +39,10 @@ static enum err tail_keep(struct log *log, struct fs *fs, const struct segment *
                         .bytes = mem_alloc(log->mem, WALK_BYTES),
                         .capacity = WALK_BYTES};
     enum err err = walk.bytes == NULL ? ERR_NO_MEMORY : log_tail_is_incomplete(&walk, &is_incomplete);
+    /* Apache Kafka preallocates by setting the file's size, and trims it only at a roll or a clean shutdown. */
+    bool is_preallocated = is_incomplete && log->config->preallocate && walk_is_blank(&walk);
     mem_free(log->mem, walk.bytes, WALK_BYTES);
-    if (err != ERR_OK)
+    if (err != ERR_OK || is_preallocated)
         return err;
     if (is_incomplete) {
         log->recovery.truncated_bytes += segment->size - pos;

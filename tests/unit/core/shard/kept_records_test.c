@@ -149,6 +149,17 @@ static void only_an_incomplete_last_batch_and_zeros_are_deleted(void **state)
     expect_truncated_bytes("orders-0", 3 * BATCH_BYTES);
 }
 
+static void the_unused_part_of_a_preallocated_segment_is_no_incomplete_write(void **state)
+{
+    restart_after(CRASH POINT_0 "truncate -s +200000 " SEGMENT(8));
+    assert_int_equal(log_cut_bytes(first()->log), 200000);
+    topic.config.preallocate = true;
+    restart_after(CRASH POINT_0 "truncate -s +200000 " SEGMENT(8));
+    assert_int_equal(log_cut_bytes(first()->log), 0);
+    restart_after(CRASH POINT_0 "truncate -s -3 " SEGMENT(8));
+    assert_int_equal(log_cut_bytes(first()->log), BATCH_BYTES - 3);
+}
+
 static void a_follower_keeps_what_it_truncates_while_its_high_watermark_is_unknown(void **state)
 {
     replica_count = 3;
@@ -248,6 +259,7 @@ int main(void)
         WITH_LOG(compacted_batches_show_that_a_recovery_point_is_too_low),
         WITH_LOG(batches_after_corruption_are_kept_without_a_recovery_point),
         WITH_LOG(segments_after_a_gap_above_the_recovery_point_are_renamed),
+        WITH_LOG(the_unused_part_of_a_preallocated_segment_is_no_incomplete_write),
         WITH_LOG(only_an_incomplete_last_batch_and_zeros_are_deleted),
         WITH_LOG(a_follower_keeps_what_it_truncates_while_its_high_watermark_is_unknown),
         WITH_LOG(a_follower_keeps_a_copy_of_what_it_truncates_above_its_high_watermark),
