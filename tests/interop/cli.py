@@ -170,6 +170,22 @@ def blocks_are_allocated_at_once():
 
 # ---- dump ----------------------------------------------------------------------------------------------------------------
 
+def indexes_of_kafka(segment, verify):
+    copy = place + "/" + os.path.basename(segment)
+    os.symlink(segment + ".log", copy + ".log")
+    index = open(segment + ".index", "rb").read()
+    entry = lambda offset, pos: index[8 * offset:][:4] + index[8 * pos + 4:][:4]
+    for what, kind, content, code in (("a follower's entry for several batches", ".index", entry(1, 0) + entry(3, 2), 0),
+                                      ("an entry that reaches into the next one", ".index", entry(1, 0) + entry(3, 1), 1),
+                                      ("an entry behind its offset", ".index", entry(0, 1), 1),
+                                      ("a preallocated index", ".index", bytes(2400), 0),
+                                      ("a preallocated time index", ".timeindex", bytes(2400), 0),
+                                      ("an index with a zeroed start", ".index", bytes(16) + index[16:], 1)):
+        with open(copy + kind, "wb") as f:
+            f.write(content)
+        done = verify(copy + kind)
+        check("dump: %s ends with %d" % (what, code), done.returncode == code, done.stderr)
+
 def flips():
     """One bit at a time in each kind of file; what the format leaves without a check is left out."""
     run("topic", "create", "rotten", "--config", "index.interval.bytes=100")
@@ -186,6 +202,7 @@ def flips():
     files = sorted(filter(os.path.isfile, glob.glob(at + "*/*") + glob.glob(at + "*")))
     refused = [(path, verify(path).stderr) for path in files if verify(path).returncode != 0]
     check("dump: whole files are whole", files and not refused, refused)
+    indexes_of_kafka(at + "rotten-0/" + "0" * 20, verify)
     chance = random.Random(7)
     # Of a batch: its offset (the last batch's is checked by nothing else) and leader epoch lie outside of the CRC.
     outside = lambda size: [8 * byte + bit for byte in range(16, size) for bit in range(8)]

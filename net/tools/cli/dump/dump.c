@@ -76,8 +76,18 @@ static bool dump_batches(const struct dump *dump)
     return true;
 }
 
+/* Apache Kafka preallocates the indexes of an active segment, which may have no entry yet. */
+static bool dump_is_unused_index(const struct dump *dump, size_t entry_bytes)
+{
+    struct slice bytes = dump->bytes;
+    return bytes.length > entry_bytes && bytes.length % entry_bytes == 0 && bytes.data[0] == 0 &&
+           memcmp(bytes.data, bytes.data + 1, bytes.length - 1) == 0;
+}
+
 static bool dump_index(struct dump *dump)
 {
+    if (dump_is_unused_index(dump, INDEX_ENTRY))
+        return true;
     int64_t base = base_offset_of(dump->path);
     uint32_t last_offset = 0, last_pos = 0;
     for (size_t pos = 0; pos + INDEX_ENTRY <= dump->bytes.length; pos += INDEX_ENTRY) {
@@ -99,6 +109,8 @@ static bool dump_index(struct dump *dump)
 
 static bool dump_time_index(struct dump *dump)
 {
+    if (dump_is_unused_index(dump, TIME_INDEX_ENTRY))
+        return true;
     int64_t base = base_offset_of(dump->path), last = INT64_MIN;
     for (size_t pos = 0; pos + TIME_INDEX_ENTRY <= dump->bytes.length; pos += TIME_INDEX_ENTRY) {
         int64_t timestamp = get_i64(dump->bytes.data + pos);

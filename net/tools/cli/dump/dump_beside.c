@@ -20,13 +20,20 @@ static bool find(struct slice log, size_t *pos, int64_t offset, struct batch_hea
     return false;
 }
 
-const char *dump_beside_index(const struct dump_beside *beside, int64_t offset, uint32_t pos)
+const char *dump_beside_index(struct dump_beside *beside, int64_t offset, uint32_t pos)
 {
     struct batch_header header;
     if (!batch_at(beside->log, pos, &header))
         return "no batch starts at the indexed position of the log segment";
-    return batch_last_offset(&header) == offset ? NULL
-                                                : "the batch at the indexed position has a different last offset";
+    if (pos < beside->pos)
+        return "the offset of the previous entry is not before the indexed position";
+    beside->pos = pos;
+    while (batch_at(beside->log, beside->pos, &header) && batch_last_offset(&header) <= offset) {
+        beside->pos += header.size;
+        if (batch_last_offset(&header) == offset)
+            return NULL;
+    }
+    return "the batch at the indexed position has a different last offset";
 }
 
 const char *dump_beside_time(struct dump_beside *beside, int64_t timestamp, int64_t offset)
