@@ -188,7 +188,8 @@ static bool typos_is_set_elsewhere(const struct config_settings *node, const cha
 static enum err typos_report(const struct config_settings *node, const struct config_setting *setting,
                              const char *meant, struct arena *arena, struct config_problems *problems)
 {
-    bool is_error = is_vital(meant) && !typos_is_set_elsewhere(node, meant);
+    bool is_default = strcmp(meant, "ssl.client.auth") == 0 && strcasecmp(setting->value, "none") == 0;
+    bool is_error = is_vital(meant) && !is_default && !typos_is_set_elsewhere(node, meant);
     return config_problem_add(problems, arena, is_error, setting->line,
                               "%s: unknown broker key, did you mean %s? Its value '%s' %s", setting->name, meant,
                               config_key_sensitive(config_broker_key(slice_from_string(meant))) ? "[hidden]"

@@ -554,10 +554,10 @@ static bool is_sensible(const struct cli *cli, const struct group_options *optio
     if (strcmp(what, "delete") == 0) /* an ignored --topic would delete too much */
         return (cli->word_count > 1 || has_conditions(options)) && targets + options->topic_count == 0 &&
                options->partition == NULL;
+    if (strcmp(what, "describe") == 0)
+        return cli->word_count > 1 && targets == 0;
     if (options->state_count > 0)
         return false;
-    if (strcmp(what, "describe") == 0)
-        return cli->word_count > 1 && targets + options->topic_count == 0 && options->partition == NULL;
     if (strcmp(what, "reset-offsets") == 0)
         return cli->word_count == 2 && targets == 1 && (options->partition == NULL || options->topic_count > 0);
     return strcmp(what, "delete-offsets") == 0 && cli->word_count == 2 && targets == 0 && options->topic_count > 0;
@@ -567,8 +567,11 @@ static bool run(struct cli *cli, const struct group_options *options)
 {
     if (strcmp(cli->words[0], "list") == 0)
         return list(cli, options);
-    if (strcmp(cli->words[0], "describe") == 0)
+    if (strcmp(cli->words[0], "describe") == 0) {
+        if (options->topic_count + options->state_count > 0 || options->partition != NULL)
+            cli_error("Warning: group describe ignores --topic, --partition and --state.");
         return cli_for_each_name(cli, describe_one);
+    }
     if (strcmp(cli->words[0], "reset-offsets") == 0)
         return reset_offsets(cli, options);
     return strcmp(cli->words[0], "delete") == 0 ? delete_groups(cli, options) : delete_offsets(cli, options);

@@ -82,6 +82,7 @@ static void a_setting_that_would_be_misread_is_an_error_that_names_its_key(void 
         {"listener.name.tls.ssl.keystore.type=PEM", "warning listener.name.tls.ssl.keystore.type: there is no such"},
         {"listener.name.a.sasl.oauthbearer.expected.issuer=x", "warning listener.name.a.sasl.oauthbearer.expected."},
         {"listener.name.SSL.ssl.client.auth=none", "warning listener.name.SSL.ssl.client.auth: Apache Kafka ignores"},
+        {"tls.client.auth=none", "warning tls.client.auth: unknown broker key"},
         {"tls.client.auth=required", "error tls.client.auth: unknown broker key"},
         {"tls.client.auth.file=/run/secrets/a", "error tls.client.auth.file: unknown broker key"},
     };

@@ -577,7 +577,6 @@ static void no_argument_is_dropped_silently(void **state)
                                         "consume t --count 1 --group --json",
                                         "config describe topic t --set retention.ms=1",
                                         "group list --topic e",
-                                        "group describe g --topic e",
                                         "group reset-offsets g --to-latest --state Stable",
                                         "topic list --config cleanup.policy=compact",
                                         "topic alter t --replication-factor 1 --replica-assignment 2",
@@ -590,6 +589,8 @@ static void no_argument_is_dropped_silently(void **state)
     }
     expect_done("consume t --partition 0 --partition 0 --count 5 --count 1 --format --%v", NULL);
     assert_string_equal(got->out, "--0");
+    expect_done("group describe g --topic e", NULL); /* as in 0.4 */
+    assert_non_null(strstr(got->err, "Warning: group describe ignores"));
 }
 
 static void the_deletion_of_a_mistyped_key_fails(void **state)
