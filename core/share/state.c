@@ -106,6 +106,8 @@ static struct share_append *state_initialize(struct share_state *state, struct s
                                          .delivery_complete_count = request->start_offset == -1 ? -1 : 0,
                                          .create_timestamp = state->_wall_ms,
                                          .write_timestamp = state->_wall_ms};
+    if (request->start_offset > 0)
+        value.ringmain_epoch_limit = share_entry_estimate_epoch(state, entry);
     return share_append_snapshot(state, entry, &value);
 }
 
@@ -162,8 +164,7 @@ static struct share_append *state_read(struct share_state *state, struct share_e
     return state_update(state, entry, update, (struct share_batches){0});
 }
 
-/* A write that was delayed must not lower the start offset or the epoch limit, or records would be delivered again.
- * After a write of a leader that sends no limit, it is unknown. */
+/* A write that was delayed must not lower the start offset or the epoch limit, or records would be delivered again. */
 static struct share_append *state_write(struct share_state *state, struct share_entry *entry,
                                         const struct share_request *request)
 {
@@ -174,7 +175,9 @@ static struct share_append *state_write(struct share_state *state, struct share_
         update.ringmain_epoch_limit = request->epoch_limit;
         return state_snapshot(state, entry, update, (struct share_batches){0}, request_batches(request));
     }
-    if (request->epoch_limit == 0 || request->epoch_limit > update.ringmain_epoch_limit)
+    if (request->epoch_limit <= 0)
+        update.ringmain_epoch_limit = share_entry_estimate_epoch(state, entry);
+    else if (request->epoch_limit > update.ringmain_epoch_limit)
         update.ringmain_epoch_limit = request->epoch_limit;
     if (request->start_offset == -1 || request->start_offset >= update.start_offset)
         update.delivery_complete_count = request->complete_count;

@@ -34,6 +34,8 @@ static inline struct share_batches share_entry_batches(const struct share_entry 
 struct share_entry *share_entry_find(const struct share_state *state, const struct share_key *key);
 struct share_entry *share_entry_add(struct share_state *state, const struct share_key *key); /* NULL: no memory */
 void share_entry_free_if_unused(struct share_state *state, struct share_entry *entry);
+/* The negative epoch_limit (state_request.h) of state that exists now; 0: the partition is unknown. */
+int32_t share_entry_estimate_epoch(const struct share_state *state, const struct share_entry *entry);
 
 /* Each queues an append and makes the entry busy. NULL: no memory. A snapshot without a value is a tombstone. */
 struct share_append *share_append_snapshot(struct share_state *state, struct share_entry *entry,

@@ -168,6 +168,14 @@ struct share_append *share_append_fence(struct share_state *state, struct share_
     return append_queue(state, append);
 }
 
+int32_t share_entry_estimate_epoch(const struct share_state *state, const struct share_entry *entry)
+{
+    const struct image_topic *topic = image_topic_by_id(state->image, entry->key.topic_id);
+    if (topic == NULL || entry->key.partition < 0 || entry->key.partition >= topic->partition_count)
+        return 0;
+    return -1 - MAX(topic->partitions[entry->key.partition].leader_epoch, entry->value.leader_epoch);
+}
+
 /* ---- replaying --------------------------------------------------------------------------------------------------- */
 
 /* A key or a value, behind its type or version. */
@@ -202,6 +210,8 @@ static enum err replay_store(struct share_state *state, struct share_entry *entr
         value.leader_epoch = entry->value.leader_epoch;
     entry_free_batches(state, entry);
     entry->value = value;
+    if (value.ringmain_epoch_limit == 0 && (value.start_offset > 0 || batches.count > 0)) /* of Kafka, or of 0.4 */
+        entry->value.ringmain_epoch_limit = share_entry_estimate_epoch(state, entry);
     return ERR_OK;
 }
 

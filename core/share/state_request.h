@@ -10,7 +10,9 @@
  *   DELETE
  *   SUMMARIZE                                                    both epochs, start_offset (-1: none), complete_count
  *
- * WRITE also sends, and READ gets, epoch_limit. It and `replaces` are tagged fields that Apache Kafka ignores.
+ * WRITE also sends, and READ gets, epoch_limit. It and `replaces` are tagged fields that Apache Kafka ignores. If no
+ * leader has sent it, as after a reset, the coordinator estimates it from the partition's current leader epoch. An
+ * estimate is negated, and the next limit of a leader replaces it.
  *
  * An epoch of -1 is not checked. core/coordinator/shares.h sends a request to wherever its coordinator is.
  *

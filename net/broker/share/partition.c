@@ -375,8 +375,11 @@ static int64_t share_diverging_offset(const struct share_partition *partition)
     struct partition *log;
     int32_t epoch, count = request->batch_count;
     int64_t offset;
-    if (request->epoch_limit <= 0 || share_find_log(partition->_shard, &partition->key, &log) != KAFKA_ERROR_NONE ||
-        partition_epoch_end(log, -1, request->epoch_limit - 1, &epoch, &offset) != KAFKA_ERROR_NONE)
+    int32_t last_epoch = request->epoch_limit < 0 ? -1 - request->epoch_limit : request->epoch_limit - 1;
+    if (request->epoch_limit < 0 && last_epoch >= partition->_leader_epoch) /* a reset may be beyond the log's end */
+        return -1;
+    if (last_epoch < 0 || share_find_log(partition->_shard, &partition->key, &log) != KAFKA_ERROR_NONE ||
+        partition_epoch_end(log, -1, last_epoch, &epoch, &offset) != KAFKA_ERROR_NONE)
         return -1;
     bool is_within = request->start_offset > offset || (count > 0 && request->batches[count - 1].last_offset >= offset);
     return is_within ? offset : -1;
@@ -406,7 +409,7 @@ static void share_truncate(struct share_partition *partition, int64_t offset)
     share_request_write(partition, offset);
 }
 
-/* After a reset, or if Apache Kafka or an earlier release has written the state, its leader epoch is unknown. */
+/* After a reset beyond the end, or if the state's leader epoch was unknown at the election. */
 static void share_warn_if_ahead(const struct share_partition *partition)
 {
     char group[128];

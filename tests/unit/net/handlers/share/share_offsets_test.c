@@ -1,4 +1,5 @@
 /* Goal: a share group's offsets show its lag, and can be altered and deleted while it has no members. */
+#include "core/share/state_internal.h"
 #include "io/base/duration.h"
 #include "net/broker/shard.h"
 #include "net/client/coordinator.h"
@@ -291,7 +292,62 @@ static void a_clean_election_delivers_nothing_again(void **state)
     share_test_join(&member, "a", &topic, 1);
     assert_string_equal(share_test_fetch(&member), "");
     share_test_initialize(&topic, 0, 2, 12);
-    assert_int_equal(read_state().epoch_limit, 0);
+    assert_int_equal(read_state().epoch_limit, -2);
+}
+
+/* The group is at offset 12 of the previous leader's log. The restart shows that the epoch was stored. */
+static void expect_new_records_after_election(void)
+{
+    struct share_test_member member;
+    raise_leader_epoch();
+    share_test_produce(&topic, 0, 5, NULL);
+    share_test_restart();
+    share_test_join(&member, "a", &topic, 1);
+    assert_string_equal(share_test_fetch(&member), "10-14/1");
+}
+
+static void new_records_below_the_offset_of_a_reset_are_delivered(void **state)
+{
+    assert_int_equal(alter(0, 12), KAFKA_ERROR_NONE);
+    expect_new_records_after_election();
+}
+
+static void new_records_are_delivered_after_a_leader_that_named_no_epoch(void **state)
+{
+    struct share_request write = {.action = SHARE_WRITE, .state_epoch = 1, .start_offset = 12};
+    share_test_initialize(&topic, 0, 1, 0);
+    assert_int_equal(share_test_state(write, &topic).error, KAFKA_ERROR_NONE);
+    expect_new_records_after_election();
+}
+
+static void state_of_another_release_gets_the_leader_epoch_of_its_load(void **state)
+{
+    struct share_state machine;
+    raise_leader_epoch();
+    share_state_init(&machine, handler.client.mem, 1);
+    machine.image = broker_control(handler.host.broker)->image;
+    struct share_key key = {.group_id = SLICE_LITERAL("g"), .topic_id = topic.id};
+    struct share_entry *entry = share_entry_add(&machine, &key);
+    struct share_snapshot_value value = {.start_offset = 12};
+    struct share_append *append = share_append_snapshot(&machine, entry, &value);
+    struct machine_replay record = {.key = append->record.key, .value = append->record.value};
+    assert_int_equal(share_state_replay(&machine, &record), ERR_OK);
+    assert_int_equal(entry->value.ringmain_epoch_limit, -2);
+    list_remove(&append->base.link);
+    share_state_appended(&machine, &append->base);
+    share_state_fini(&machine);
+}
+
+static void a_clean_election_does_not_undo_a_reset(void **state)
+{
+    struct share_test_member member;
+    raise_leader_epoch();
+    share_test_produce(&topic, 0, 5, NULL);
+    assert_int_equal(alter(0, 15), KAFKA_ERROR_NONE);
+    raise_leader_epoch();
+    share_test_produce(&topic, 0, 5, NULL);
+    share_test_join(&member, "a", &topic, 1);
+    assert_string_equal(share_test_fetch(&member), "15-19/1");
 }
 
 static void a_start_without_earlier_records_has_a_leader_epoch(void **state)
@@ -347,6 +403,13 @@ int main(void)
         cmocka_unit_test_setup_teardown(new_records_at_acknowledged_offsets_are_delivered, open_broker, close_broker),
         cmocka_unit_test_setup_teardown(records_that_an_unclean_election_has_kept_stay_acknowledged, open_broker,
                                         close_broker),
+        cmocka_unit_test_setup_teardown(new_records_below_the_offset_of_a_reset_are_delivered, open_broker,
+                                        close_broker),
+        cmocka_unit_test_setup_teardown(new_records_are_delivered_after_a_leader_that_named_no_epoch, open_broker,
+                                        close_broker),
+        cmocka_unit_test_setup_teardown(state_of_another_release_gets_the_leader_epoch_of_its_load, open_broker,
+                                        close_broker),
+        cmocka_unit_test_setup_teardown(a_clean_election_does_not_undo_a_reset, open_broker, close_broker),
         cmocka_unit_test_setup_teardown(a_clean_election_delivers_nothing_again, open_broker, close_broker),
         cmocka_unit_test_setup_teardown(a_start_without_earlier_records_has_a_leader_epoch, open_broker, close_broker),
         cmocka_unit_test_setup_teardown(offsets_of_a_forbidden_topic_are_neither_shown_nor_changed, open_broker,
