@@ -35,6 +35,8 @@ struct list_offsets_part {
     struct partition *partition; /* while it waits */
     struct leadership_check check;
     struct broker *broker;
+    struct io *io;
+    int32_t leader_epoch; /* when the search for the largest timestamp began */
     int16_t version;
     bool was_checked;
     bool needs_proof; /* of the leadership: the schema registry takes a miss below this offset as final */
@@ -201,11 +203,16 @@ static void list_offsets_look(struct list_offsets_part *part, struct partition *
 {
     partition_answer *answer = part->base.answer;
     int64_t at = ((const partition_asked *)part->base.asked)->timestamp, below = list_offsets_below(part, partition);
-    if (at >= 0 || at == AT_MAX_TIMESTAMP) {
+    if (at == AT_MAX_TIMESTAMP) { /* the search has already run */
+        if (part->find.offset >= below)
+            part->find.offset = part->find.timestamp = part->find.leader_epoch = -1;
+        list_offsets_found(&part->find);
+        return;
+    }
+    if (at >= 0) {
         part->find.done = list_offsets_found;
-        part->find.at = at >= 0 ? at : LOG_AT_MAX;
+        part->find.at = at;
         part->find.below = below;
-        part->find.timeout_ms = ((const struct list_offsets_request *)part->base.message)->timeout_ms;
         remote_find(partition, &part->find);
         return;
     }
@@ -256,6 +263,31 @@ static bool list_offsets_wait(struct list_offsets_part *part, struct partition *
         return true;
     io_timer_stop(io, &part->patience);
     return false;
+}
+
+static void list_offsets_find_largest_done(struct remote_find *find)
+{
+    struct list_offsets_part *part = CONTAINER_OF(find, struct list_offsets_part, find);
+    const struct on_partition *on = &part->base.on;
+    struct partition *partition = shard_data_find(broker_shard(part->broker, part->io)->data, on->topic_id, on->index);
+    if (partition == NULL || partition_check_access(partition, part->leader_epoch) != KAFKA_ERROR_NONE)
+        find->err = ERR_CANCELED;
+    if (find->err != ERR_OK)
+        list_offsets_found(find);
+    else if (find->offset < partition->high_watermark || !list_offsets_wait(part, partition))
+        list_offsets_look(part, partition);
+}
+
+/* The newest record of a busy partition is never fsynced yet, so this search comes before the wait. As in Kafka, it
+ * covers the whole log, and a record that a consumer may not read is then left out. */
+static void list_offsets_find_largest(struct list_offsets_part *part, struct partition *partition)
+{
+    part->io = partition_io(partition);
+    part->leader_epoch = partition->leader_epoch;
+    part->find.done = list_offsets_find_largest_done;
+    part->find.at = LOG_AT_MAX;
+    part->find.below = INT64_MAX;
+    remote_find(partition, &part->find);
 }
 
 static void list_offsets_run(struct on_partition *on, struct partition *partition);
@@ -309,7 +341,10 @@ static void list_offsets_run(struct on_partition *on, struct partition *partitio
     if (asks_for_end && !is_replica && list_offsets_check(part, partition))
         return;
     part->is_unsure = !is_replica && !partition_knows_its_end(partition);
-    if (!asks_for_end || !list_offsets_wait(part, partition))
+    part->find.timeout_ms = message->timeout_ms;
+    if (asked->timestamp == AT_MAX_TIMESTAMP)
+        list_offsets_find_largest(part, partition);
+    else if (!asks_for_end || !list_offsets_wait(part, partition))
         list_offsets_look(part, partition);
 }
 
