@@ -171,13 +171,22 @@ static bool produce_is_whole(const struct produce_part *part)
     return part->append.length > 0 && part->append.header.size == part->append.length;
 }
 
-/* kafka-go's Conn sends the last record's timestamp as the largest, which the header of a compressed batch does not
- * reveal. Its default client id ends like this, and that of kafka-go's Writer does not. */
-static bool produce_validate(struct request *request, const struct topic_config *config, struct produce_part *part)
+/* kafka-go's Conn sends the last record's timestamp as the largest, which the header of a compressed batch reveals only
+ * for up to two records. librdkafka, sarama and kafkajs use its versions too, but send the leader epoch 0. */
+static bool produce_may_be_of_kafka_go(const struct produce *produce, const struct partition_append *append)
 {
-    const struct slice suffix = SLICE_LITERAL("(github.com/segmentio/kafka-go)"), id = request->header.client_id;
-    if (LIKELY(id.length < suffix.length ||
-               memcmp(id.data + id.length - suffix.length, suffix.data, suffix.length) != 0))
+    int16_t version = produce->request->header.version;
+    struct batch_header header;
+    return (version == 3 || version == 7) && produce->part_count == 1 &&
+           batch_read_header(append->records, append->length, &header) == ERR_OK && header.leader_epoch == -1 &&
+           (header.attributes & BATCH_CODEC_MASK) != 0 && header.producer_id == BATCH_NO_PRODUCER_ID &&
+           header.record_count > 2;
+}
+
+static bool produce_validate(struct produce *produce, const struct topic_config *config, struct produce_part *part)
+{
+    struct request *request = produce->request;
+    if (LIKELY(!produce_may_be_of_kafka_go(produce, &part->append)))
         return partition_validate(config, io_wall_ms(request->io), &request->arena, &part->append);
     struct topic_config strict = *config;
     strict.produce_validation = CONFIG_VALIDATION_RECORDS;
@@ -211,7 +220,7 @@ static bool produce_admit(struct produce *produce, const struct image_topic *top
         produce_refuse(part, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER, NULL);
         return false;
     }
-    if (!produce_validate(request, &topic->config, part))
+    if (!produce_validate(produce, &topic->config, part))
         return false;
     if ((part->append.header.attributes & BATCH_CODEC_MASK) == CODEC_ZSTD && request->header.version < VERSION_ZSTD) {
         produce_refuse(part, KAFKA_ERROR_UNSUPPORTED_COMPRESSION_TYPE, NULL);

@@ -208,8 +208,23 @@ static void the_largest_timestamp_of_kafka_gos_conn_is_computed(void **state)
     struct topic topic = handler_topic("t", 1, NULL);
     network_peer(&handler.client._blocking, NETWORK_ANY_BROKER)->client_id =
         SLICE_LITERAL("program@host (github.com/segmentio/kafka-go)");
+    network_peer(&handler.client._blocking, NETWORK_ANY_BROKER)->_highest[API_PRODUCE] = 3;
     assert_int_equal(handler_produce(&topic, 0, batch_of_kafka_go(), -1)->error_code, KAFKA_ERROR_NONE);
     assert_int_equal(offset_for_time(&topic, 2500), 1);
+}
+
+static void kafka_gos_conn_is_recognized_with_any_client_id(void **state)
+{
+    struct topic of_conn = handler_topic("conn", 1, NULL), of_librdkafka = handler_topic("librdkafka", 1, NULL);
+    struct slice batch = batch_of_kafka_go();
+    network_peer(&handler.client._blocking, NETWORK_ANY_BROKER)->_highest[API_PRODUCE] = 7;
+    assert_int_equal(handler_produce(&of_conn, 0, batch, -1)->error_code, KAFKA_ERROR_NONE);
+    assert_int_equal(offset_for_time(&of_conn, 2500), 1);
+    uint8_t *bytes = arena_copy(&handler.arena, batch.data, batch.length);
+    batch_set_offset(bytes, 0, 0);
+    batch.data = bytes;
+    assert_int_equal(handler_produce(&of_librdkafka, 0, batch, -1)->error_code, KAFKA_ERROR_NONE);
+    assert_int_equal(offset_for_time(&of_librdkafka, 2500), -1); /* it was not decompressed */
 }
 
 int main(void)
@@ -229,6 +244,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_request_times_out_although_its_timeout_passed_during_the_write,
                                         open_with_thread_writes, handler_close),
         HANDLER_TEST(the_largest_timestamp_of_kafka_gos_conn_is_computed),
+        HANDLER_TEST(kafka_gos_conn_is_recognized_with_any_client_id),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
