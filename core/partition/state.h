@@ -88,11 +88,13 @@ struct partition_shard_state { /* core/shard */
     bool retire_waits;           /* it is deleted, and the rename of its directory has not begun */
 };
 
-struct partition_cleaner {      /* core/shard/log_cleaner.c */
-    int64_t offset;             /* compacted up to here */
-    bool has_logged_old_format; /* that compaction skips such messages */
-    bool is_uncleanable;        /* compaction met unreadable data; it is retried after the next start */
-    int32_t failure_count;      /* of the compactions since the last one that succeeded */
+struct partition_cleaner {   /* core/shard/log_cleaner.c */
+    int64_t offset;          /* compacted up to here */
+    int64_t repeated_offset; /* how far that part has been compacted again */
+    bool is_repeating;       /* repeated_offset is in use */
+    bool has_met_old_format; /* a compaction since the start has kept messages of the formats 0 and 1 */
+    bool is_uncleanable;     /* compaction met unreadable data; it is retried after the next start */
+    int32_t failure_count;   /* of the compactions since the last one that succeeded */
 };
 
 #endif

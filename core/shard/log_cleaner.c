@@ -45,17 +45,24 @@ static bool is_candidate(const struct partition *partition)
            !partition->_cleaner.is_uncleanable && permit_is_available(&partition->permits, PERMIT_COMPACTION);
 }
 
+static bool cleaner_find_dirt(struct partition *partition, int64_t offset, int64_t now_ms, struct log_dirt *dirt)
+{
+    return log_find_dirt(partition->log, offset, partition_last_stable(partition), now_ms, dirt) &&
+           dirt->dirty_bytes > 0 && dirt->first_dirty_offset < dirt->below_offset;
+}
+
 /* The share of dirty bytes; negative: not to be cleaned now. */
 static double dirtiness(struct partition *partition, int64_t now_ms, struct log_dirt *dirt)
 {
-    if (!is_candidate(partition) ||
-        !log_find_dirt(partition->log, partition->_cleaner.offset, partition_last_stable(partition), now_ms, dirt))
+    const struct partition_cleaner *state = &partition->_cleaner;
+    if (!is_candidate(partition))
         return -1;
-    int64_t total = dirt->clean_bytes + dirt->dirty_bytes;
-    if (total == 0 || dirt->dirty_bytes == 0 || dirt->first_dirty_offset >= dirt->below_offset)
+    bool repeats = state->is_repeating && state->repeated_offset < state->offset &&
+                   cleaner_find_dirt(partition, state->repeated_offset, now_ms, dirt);
+    if (!repeats && !cleaner_find_dirt(partition, state->offset, now_ms, dirt))
         return -1;
-    double ratio = (double)dirt->dirty_bytes / (double)total;
-    return dirt->is_overdue || ratio > partition->config->min_cleanable_dirty_ratio ? ratio : -1;
+    double ratio = (double)dirt->dirty_bytes / (double)(dirt->clean_bytes + dirt->dirty_bytes);
+    return repeats || dirt->is_overdue || ratio > partition->config->min_cleanable_dirty_ratio ? ratio : -1;
 }
 
 /* A partition whose compaction fails stays the dirtiest, so each failure lets more of the others go first. */
@@ -167,9 +174,9 @@ static void tell_left_alone(struct partition *partition, const struct log_clean 
     if (clean->err == ERR_CORRUPT || clean->err == ERR_LIMIT)
         DIAG(io, DIAG_WARN, "marking a partition as uncleanable; it is not compacted until the next restart",
              "topic=%s partition=%d reason=\"%s\"", partition->topic, partition->index, err_text(clean->err));
-    if (clean->err != ERR_OK || clean->old_messages == 0 || partition->_cleaner.has_logged_old_format)
+    if (clean->err != ERR_OK || clean->old_messages == 0 || partition->_cleaner.has_met_old_format)
         return;
-    partition->_cleaner.has_logged_old_format = true;
+    partition->_cleaner.has_met_old_format = true;
     DIAG(io, DIAG_INFO, "compaction keeps the tombstones of a log that has messages of format versions 0 and 1",
          "topic=%s partition=%d messages=%lld", partition->topic, partition->index, (long long)clean->old_messages);
 }
@@ -184,6 +191,21 @@ static void cleaner_note_failure(struct partition *partition, enum err err)
         DIAG(partition->_context->io, DIAG_WARN, "the compaction of a partition keeps failing and will be retried",
              "topic=%s partition=%d failures=%d reason=\"%s\"", partition->topic, partition->index, (int)count,
              err_text(err));
+}
+
+/* Releases up to 0.4 advanced the checkpoint past tombstones without removing their keys' messages of the formats 0 and
+ * 1. No file shows which release has compacted a log, so one with such messages is compacted from its start once in
+ * each run. The checkpoint does not move back, because it also tells recovery where gaps are expected. */
+static void cleaner_advance(struct partition *partition, const struct log_clean *clean)
+{
+    struct partition_cleaner *state = &partition->_cleaner;
+    if (state->is_repeating && clean->end_offset < state->offset) {
+        state->repeated_offset = clean->end_offset;
+        return;
+    }
+    state->offset = clean->end_offset;
+    state->is_repeating = clean->old_messages > 0 && (state->is_repeating || !state->has_met_old_format) &&
+                          clean->first_dirty_offset > MAX(state->repeated_offset, partition_log_start(partition));
 }
 
 static void cleaner_end_turn(struct shard_data *data)
@@ -203,7 +225,7 @@ static void cleaned(struct log_clean *clean)
     if (compaction == data->cleaner.current)
         cleaner_end_turn(data);
     if (has_succeeded) {
-        partition->_cleaner.offset = clean->end_offset;
+        cleaner_advance(partition, clean);
         partition->_cleaner.failure_count = 0;
         metrics_add(data->context.metrics, METRIC_COMPACTIONS, 1);
     } else {

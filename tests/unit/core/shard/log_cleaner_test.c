@@ -3,6 +3,7 @@
 #include "tests/unit/core/partition/replicated.h"
 
 #include <sys/stat.h>
+#include <zlib.h>
 
 static void compacted(void)
 {
@@ -274,6 +275,53 @@ static void a_truncation_stops_a_compaction_and_waits_for_its_end(void **state)
     assert_int_equal(first()->_cleaner.offset, 0);
 }
 
+enum { OLD_TOMBSTONE_BYTES = 30 };
+
+/* Writes a segment of format 0 in which each key has a value and then a tombstone. */
+static void write_deleted_old_keys(const char *path, int key_count)
+{
+    FILE *file = fopen(path, "w");
+    assert_non_null(file);
+    for (int offset = 0; offset < 2 * key_count; offset++) {
+        uint8_t message[OLD_TOMBSTONE_BYTES + 1] = {0};
+        bool has_value = offset % 2 == 0;
+        unsigned size = OLD_TOMBSTONE_BYTES + has_value;
+        put_i64(message, offset);
+        put_u32(message + 8, size - 12);
+        put_i32(message + 18, 4);
+        put_i32(message + 22, offset / 2);
+        put_i32(message + 26, has_value ? 1 : -1);
+        put_u32(message + 12, (uint32_t)crc32(0, message + 16, size - 16));
+        assert_int_equal(fwrite(message, size, 1, file), 1);
+    }
+    fclose(file);
+}
+
+static void old_values_that_an_earlier_release_has_passed_are_removed(void **state)
+{
+    enum { KEYS = 2000 };
+    char path[300];
+    struct stat info;
+    close_all();
+    snprintf(path, sizeof(path), "%s/orders-0/00000000000000000000.log", directory);
+    write_deleted_old_keys(path, KEYS);
+    open_all();
+    apply(&image);
+    compacted();
+    topic.config.min_cleanable_dirty_ratio = 0.01;
+    broker.log_cleaner_io_buffer_load_factor = 0.02; /* the keys need several passes */
+    int64_t cleaned_offset = first()->_cleaner.offset = partition_log_end(first());
+    assert_int_equal(cleaned_offset, 2 * KEYS);
+    fill(30);
+    while (cleaned_offset == INT64_C(2) * KEYS || first()->_cleaner.is_repeating) {
+        machine_turn(machine, true);
+        assert_true(first()->_cleaner.offset >= cleaned_offset);
+        cleaned_offset = first()->_cleaner.offset;
+    }
+    assert_int_equal(stat(path, &info), 0);
+    assert_int_equal(info.st_size, KEYS * OLD_TOMBSTONE_BYTES);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -289,6 +337,7 @@ int main(void)
         ON_DISK(a_truncation_stops_a_compaction_and_waits_for_its_end),
         ON_DISK(a_damaged_log_is_tried_once),
         ON_DISK(a_partition_whose_compaction_fails_lets_the_others_go_first_and_is_retried),
+        ON_DISK(old_values_that_an_earlier_release_has_passed_are_removed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
