@@ -6,6 +6,7 @@
  */
 #include "core/log/log_internal.h"
 #include "core/log/segment_file.h"
+#include "io/reactor/diag.h"
 
 /* ---- the file ---------------------------------------------------------------------------------------------------- */
 
@@ -81,6 +82,43 @@ static void aborted_image_finish(struct log *log, struct segment *segment, struc
     aborted_trim(log, segment);
 }
 
+/* The file has at least this many entries, unless another program has changed it. */
+static int32_t aborted_expected_count(const struct segment *segment)
+{
+    if (!segment->aborted_loaded)
+        return segment->aborted_file_count;
+    if (segment->aborted_is_staged)
+        return 0;
+    return segment->aborted_first + (segment->aborted_needs_rewrite ? 0 : segment->aborted_saved_count);
+}
+
+/* A missing or shortened file would look valid to the next start. One byte in its place makes that start rebuild it. */
+static void aborted_mark_if_short(struct log *log, const struct segment *segment)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct fs_info info = {0};
+    int32_t expected_count = aborted_expected_count(segment);
+    bool may_change = log->retired || log->is_renamed || segment->swapping || log->aborted.saves > 0;
+    if (expected_count == 0 || may_change || log_is_stalled(log) ||
+        !segment_path(log->directory, segment->base_offset, ".txnindex", path))
+        return;
+    enum err err = fs_info(log_fs(log), path, &info);
+    if ((err != ERR_OK && err != ERR_NOT_FOUND) || info.size == 1 || info.size / LOG_ABORTED_BYTES >= expected_count)
+        return;
+    log->aborted.has_corrupt = true;
+    if (fs_write_file(io_fs(log->io), path, "", 1) == ERR_OK)
+        DIAG(log->io, DIAG_ERROR, "a transaction index was deleted or shortened; restart the broker to rebuild it",
+             "file=\"%s\" entries=%d expected=%d", path, (int)(info.size / LOG_ABORTED_BYTES), (int)expected_count);
+}
+
+static void aborted_note_read(struct log *log, const struct segment *segment, enum err err)
+{
+    if (err != ERR_CORRUPT)
+        return;
+    log->aborted.has_corrupt = true;
+    aborted_mark_if_short(log, segment);
+}
+
 /* ---- in memory --------------------------------------------------------------------------------------------------- */
 
 /* Changes nothing if it fails. */
@@ -99,9 +137,17 @@ static enum err aborted_take_tail(struct log *log, struct segment *segment, cons
 /* Notes the result of reading the whole file. */
 static void aborted_note_checked(struct log *log, struct segment *segment, enum err err)
 {
-    log->aborted.has_corrupt |= err == ERR_CORRUPT;
+    aborted_note_read(log, segment, err);
     if (err == ERR_OK || err == ERR_CORRUPT)
         segment->aborted_is_corrupt = err == ERR_CORRUPT;
+}
+
+static enum err aborted_finish_load(struct log *log, struct segment *segment, const struct txn_tail *tail, enum err err)
+{
+    if (err == ERR_OK && tail->first + tail->count < segment->aborted_file_count)
+        err = ERR_CORRUPT;
+    aborted_note_checked(log, segment, err);
+    return err == ERR_OK ? aborted_take_tail(log, segment, tail) : err;
 }
 
 enum err log_load_aborted(struct log *log, struct fs *fs, struct segment *segment)
@@ -113,9 +159,7 @@ enum err log_load_aborted(struct log *log, struct fs *fs, struct segment *segmen
     if (log_is_stalled(log))
         return ERR_AGAIN;
     struct txn_file index = txn_file_of(log->directory, segment);
-    enum err err = txn_file_load(fs, &index, &tail);
-    aborted_note_checked(log, segment, err);
-    return err == ERR_OK ? aborted_take_tail(log, segment, &tail) : err;
+    return aborted_finish_load(log, segment, &tail, txn_file_load(fs, &index, &tail));
 }
 
 enum err log_each_aborted(struct log *log, struct segment *segment, txn_visit visit, void *context)
@@ -133,6 +177,7 @@ enum err log_each_aborted(struct log *log, struct segment *segment, txn_visit vi
 
 void segment_drop_aborted(struct mem *mem, struct segment *segment)
 {
+    segment->aborted_file_count = aborted_expected_count(segment);
     mem_free(mem, segment->aborted, (size_t)segment->aborted_capacity * sizeof(*segment->aborted));
     segment->aborted = NULL;
     segment->aborted_first = segment->aborted_count = segment->aborted_capacity = segment->aborted_saved_count = 0;
@@ -232,7 +277,7 @@ static enum err aborted_cut_in_file(struct log *log, struct fs *fs, struct segme
     struct txn_tail tail;
     struct txn_file index = txn_file_of(log->directory, segment);
     enum err err = txn_file_tail_below(fs, &index, below_offset, &tail);
-    log->aborted.has_corrupt |= err == ERR_CORRUPT;
+    aborted_note_read(log, segment, err);
     if (err == ERR_OK)
         err = aborted_take_tail(log, segment, &tail);
     if (err == ERR_OK)
@@ -361,8 +406,10 @@ static enum err aborted_store_once(struct log *log, struct fs *fs, struct segmen
 
 enum err log_store_aborted(struct log *log, struct fs *fs, struct segment *segment)
 {
-    if (!segment->aborted_dirty && segment->aborted_saved_count == segment->aborted_count)
+    if (!segment->aborted_dirty && segment->aborted_saved_count == segment->aborted_count) {
+        aborted_mark_if_short(log, segment);
         return ERR_OK;
+    }
     enum err err = aborted_store_once(log, fs, segment);
     /* The file was removed or changed by another program, so it is replaced. */
     return err == ERR_NOT_FOUND || err == ERR_CORRUPT ? aborted_store_once(log, fs, segment) : err;
@@ -563,7 +610,7 @@ static bool aborted_search_continue(struct log_aborted_load *load, struct aborte
         else if (err == ERR_AGAIN && aborted_job_start(load, search))
             return false;
     }
-    log->aborted.has_corrupt |= err == ERR_CORRUPT;
+    aborted_note_read(log, search->segment, err);
     load->err = err;
     load->count = err == ERR_OK ? search->query.count : 0;
     return true;
@@ -583,9 +630,7 @@ static void aborted_job_done(struct io_job *io_job)
     if (job->index.count == 0 && segment->aborted_loaded) {
         err = ERR_OK;
     } else if (job->index.count == 0 && is_current) {
-        aborted_note_checked(log, segment, err);
-        if (err == ERR_OK)
-            err = aborted_take_tail(log, segment, &job->tail);
+        err = aborted_finish_load(log, segment, &job->tail, err);
     }
     search.query.offset = job->next_offset;
     MEM_DELETE(log->mem, job);
@@ -618,7 +663,7 @@ enum err log_read_aborted(struct log *log, const struct log_read *read, struct l
             search.query.offset = search.segment->aborted[0].last_offset;
         }
     }
-    log->aborted.has_corrupt |= err == ERR_CORRUPT;
+    aborted_note_read(log, search.segment, err);
     *count = search.query.count;
     return err;
 }

@@ -175,6 +175,9 @@ static enum err add_segment(struct log *log, struct fs *fs, int64_t base_offset)
     enum err err = fs_info(fs, path, &info);
     if (err == ERR_OK)
         segment->size = info.size;
+    if (log->aborted.has_files && segment_path(log->directory, base_offset, ".txnindex", path) &&
+        fs_info(fs, path, &info) == ERR_OK)
+        segment->aborted_file_count = (int32_t)(info.size / LOG_ABORTED_BYTES);
     return err;
 }
 

@@ -81,6 +81,7 @@ struct segment {
     int32_t aborted_count, aborted_capacity;
     int32_t aborted_saved_count; /* of them durable in .txnindex, or staged */
     int32_t aborted_first; /* entries before those in memory */
+    int32_t aborted_file_count; /* while they are not loaded: .txnindex is known to have had this many */
     int64_t aborted_staged_offset; /* of the first entry that is staged and not durable */
     bool aborted_is_staged; /* the saved entries are in the file that recovery has written (txn_file.h) */
     bool aborted_loaded, aborted_dirty;

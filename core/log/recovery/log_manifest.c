@@ -127,6 +127,15 @@ static enum err add_segment(struct log *log, const uint8_t *bytes)
     return ERR_OK;
 }
 
+static void manifest_note_txn_sizes(struct log *log, const uint8_t *sizes)
+{
+    log->aborted.has_files = true;
+    LIST_EACH_ENTRY (struct segment, segment, &log->segments, link) {
+        segment->aborted_file_count = (int32_t)(get_i64(sizes) / LOG_ABORTED_BYTES);
+        sizes += 8;
+    }
+}
+
 static enum err parse(struct log *log, struct slice from)
 {
     const uint8_t *bytes;
@@ -144,7 +153,8 @@ static enum err parse(struct log *log, struct slice from)
         err = ERR_CORRUPT;
     for (; err == ERR_OK && count > 0 && take(&from, SEGMENT_BYTES, &bytes); count--)
         err = add_segment(log, bytes);
-    log->aborted.has_files = take_txn_sizes(&from, log->segment_count, &bytes);
+    if (take_txn_sizes(&from, log->segment_count, &bytes))
+        manifest_note_txn_sizes(log, bytes);
     if (err == ERR_OK && (list_empty(&log->segments) || log_active(log)->end_offset != end_offset || from.length > 0))
         err = ERR_CORRUPT;
     return err;

@@ -3,6 +3,7 @@
  * Method: a log on a simulated disk in which every batch ends an aborted transaction. Before each disk operation of a
  *         save, images of a power cut are recovered and compared with the entries below the recovery point. */
 #include "core/log/log_internal.h"
+#include "io/base/duration.h"
 #include "tests/unit/core/log/room.h"
 
 #define INDEX_PATH "/log/00000000000000000000.txnindex"
@@ -300,7 +301,7 @@ static void reopen_with_replay(int64_t offset)
     struct log_observer observer = {.batch = replay_batch};
     struct log_options options = {.directory = "/log",
                                   .topic_id = {{1}},
-                                  .recovery_point = MANY,
+                                  .recovery_point = log_end_offset(the_log),
                                   .config = &config,
                                   .observer = &observer,
                                   .replay_from = offset};
@@ -337,6 +338,94 @@ static void a_large_file_that_was_removed_fails_reads_until_a_start_rebuilds_it(
     expect_all_saved();
 }
 
+/* With a negative count the file is deleted. */
+static void keep_entries(int count)
+{
+    struct fs *fs = sim_disk_fs(disk);
+    io_file file;
+    assert_int_equal(fs_open(fs, INDEX_PATH, FS_WRITE, &file), ERR_OK);
+    assert_int_equal(count < 0 ? fs_unlink(fs, INDEX_PATH) : fs_truncate(fs, file, (int64_t)count * LOG_ABORTED_BYTES),
+                     ERR_OK);
+    fs_close(fs, file);
+}
+
+static void expect_a_start_to_rebuild(void)
+{
+    assert_int_equal(log_recover_aborted(sim_disk_fs(disk), "/log", log_end_offset(the_log)), ERR_CORRUPT);
+    reopen_with_replay(0);
+    assert_int_equal(list_range(0, log_segment_of(the_log, 0)->end_offset, NULL), ERR_OK);
+    save();
+}
+
+static void lose_entries_before_a_read(void (*unload)(void))
+{
+    for (int count = -1; count < 10; count += 5) {
+        unload();
+        keep_entries(count);
+        assert_int_equal(list_range(0, 10, NULL), ERR_CORRUPT);
+        expect_a_start_to_rebuild();
+    }
+}
+
+static void leave_idle(void)
+{
+    log_segment_of(the_log, 0)->used_ns -= 3600 * NS_PER_SECOND;
+    log_tick(the_log, 0);
+}
+
+static void entries_that_an_idle_segment_loses_are_missed(void **state)
+{
+    assert_int_equal(log_roll(the_log), ERR_OK);
+    abort_transactions(1);
+    save();
+    lose_entries_before_a_read(leave_idle);
+}
+
+static void reopen(void)
+{
+    log_close(the_log);
+    the_log = open_on(node, 10, NULL);
+}
+
+static void reopen_from_manifest(void)
+{
+    struct buffer text;
+    struct log_options options = {
+        .directory = "/log", .topic_id = {{1}}, .recovery_point = 10, .clean = true, .config = &config};
+    reopen();
+    buffer_init(&text, test_mem(), 4096);
+    assert_int_equal(log_stop(the_log, io_fs(io)), ERR_OK);
+    assert_true(log_describe(the_log, &text));
+    options.description = slice_of(text.data, text.length);
+    log_close(the_log);
+    assert_int_equal(log_open(io, io_fs(io), &options, &the_log), ERR_OK);
+    buffer_fini(&text);
+}
+
+static void entries_that_are_lost_before_their_first_use_are_missed(void **state)
+{
+    lose_entries_before_a_read(reopen_from_manifest);
+    lose_entries_before_a_read(reopen);
+}
+
+static void a_loss_that_a_search_of_the_file_finds_is_known_after_a_crash(void **state)
+{
+    abort_transactions(2 * TXN_KEPT_ENTRIES);
+    save();
+    keep_entries(4);
+    assert_int_equal(list_range(0, 10, NULL), ERR_CORRUPT);
+    expect_a_start_to_rebuild();
+}
+
+static void a_stop_finds_a_loss_that_no_read_has_noticed(void **state)
+{
+    keep_entries(-1);
+    expect_all_listed();
+    assert_int_equal(log_stop(the_log, io_fs(io)), ERR_OK);
+    assert_false(log_describe(the_log, &(struct buffer){.failed = true}));
+    expect_a_start_to_rebuild();
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
@@ -352,6 +441,10 @@ int main(void)
         TEST(a_truncation_reaches_entries_that_are_only_in_the_file),
         TEST(a_long_replay_needs_little_memory_and_leaves_the_file_complete),
         TEST(a_large_file_that_was_removed_fails_reads_until_a_start_rebuilds_it),
+        TEST(entries_that_an_idle_segment_loses_are_missed),
+        TEST(entries_that_are_lost_before_their_first_use_are_missed),
+        TEST(a_loss_that_a_search_of_the_file_finds_is_known_after_a_crash),
+        TEST(a_stop_finds_a_loss_that_no_read_has_noticed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
