@@ -120,6 +120,20 @@ void bucket_end_round(struct bucket *bucket, enum err err, const char *why)
         bucket_begin_round_in(bucket, retries && bucket->retry_ms < interval_ms ? bucket->retry_ms : interval_ms);
 }
 
+/* An upload replaces no object, and the disks would fill without it. */
+static void bucket_accept_uploads(struct bucket *bucket)
+{
+    bucket_set_owner(bucket, TIERING_UPLOADS_ONLY);
+    bucket->backup.is_incomplete = bucket->last.leave == NULL;
+    if (bucket->heartbeat.doubt == BUCKET_DOUBT_CATALOG)
+        bucket_end_round(bucket, ERR_TIMEOUT,
+                         "a partition of " CATALOG_TOPIC
+                         " cannot be read; until then this broker uploads only what the "
+                         "others list, deletes nothing and saves no backup");
+    else
+        bucket_end_round(bucket, ERR_OK, "");
+}
+
 void bucket_accept(struct bucket *bucket)
 {
     if (bucket->is_due) { /* the owner object may name a __remote_log_metadata that has been deleted since */
@@ -127,6 +141,10 @@ void bucket_accept(struct bucket *bucket)
         return;
     }
     bucket->claim.waiting_since_ns = bucket->claim.unread_since_ns = 0;
+    if (bucket->heartbeat.doubt != BUCKET_DOUBT_NONE) {
+        bucket_accept_uploads(bucket);
+        return;
+    }
     bucket_set_owner(bucket, TIERING_UNBLOCKED);
     bucket_heartbeat_start(bucket);
     bucket_check_schedule(bucket);
@@ -157,6 +175,14 @@ void bucket_refuse_copy(struct bucket *bucket)
         key);
     bucket_set_owner(bucket, TIERING_FOREIGN_OWNER);
     bucket_end_round(bucket, ERR_WRONG_NODE, why);
+}
+
+void bucket_refuse_other_writer(struct bucket *bucket)
+{
+    bucket_set_owner(bucket, TIERING_FOREIGN_OWNER);
+    bucket_end_round(bucket, ERR_WRONG_NODE,
+                     "another process writes this broker's heartbeat, so nothing is uploaded or deleted. Give a copy "
+                     "of the cluster ringmain.tier.read.only=true, or stop that process and restart this broker");
 }
 
 void bucket_refuse_location(struct bucket *bucket, const char *finding)

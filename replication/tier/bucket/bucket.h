@@ -5,7 +5,7 @@
  *   location.c compares the brokers' buckets, prefixes and endpoints
  *   backup.c   then saves what a restore needs (core/tier/objects/backup.h), every ringmain.tier.backup.interval.ms
  *   schemas.c  reads _schemas for that backup
- *   heartbeat.c shows a restore that this broker is running, and a broker that its cluster is an old copy
+ *   heartbeat.c shows a restore that this broker is running, and a broker that its cluster is a copy
  *   check.c    lists the partitions that this broker leads and reports missing and unknown objects; it deletes nothing
  *
  * The owner object guards against mistakes. It is not a lock: a cluster notices a new owner only at its next backup.

@@ -1,6 +1,6 @@
 /* The heartbeat tells `ringmain tier restore` that this broker is running, which an idle cluster's backup does not. It
  * has its own timer, because a restore after a crash waits for two intervals. The rounds report a store that fails.
- * It also tells the broker's next process whether its cluster has been started from an old copy of its files. */
+ * It also tells the broker's next process whether its cluster has been started from a copy of its files. */
 #include "core/tier/catalog/record.h"
 #include "replication/tier/bucket/internal.h"
 
@@ -47,28 +47,53 @@ static void heartbeat_fire(struct io_timer *timer)
     MAYBE(err != ERR_OK); /* the next round starts it again */
 }
 
+/* True: the writer of the heartbeat may still be running. One of its requests may fail. A request of a process that has
+ * crashed may arrive late, so it takes two changes, and a time after the first read, to show that another one runs. */
+static bool heartbeat_watch(struct bucket *bucket, const struct backup_heartbeat *last)
+{
+    struct bucket_watch *watch = &bucket->heartbeat.watch;
+    int64_t now_ns = io_now_ns(bucket->node->io);
+    if (watch->changed_ns == 0)
+        *watch = (struct bucket_watch){
+            .began_ms = io_wall_ms(bucket->node->io), .changed_ns = now_ns, .time_ms = last->time_ms};
+    if (last->time_ms != watch->time_ms) {
+        watch->changed_ns = now_ns;
+        watch->time_ms = last->time_ms;
+        watch->has_other_writer = ++watch->change_count >= 2 && last->time_ms > watch->began_ms;
+    }
+    return !last->has_stopped && now_ns - watch->changed_ns < last->interval_ms * NS_PER_MS * 5 / 2;
+}
+
+static void heartbeat_conclude(struct bucket *bucket, enum bucket_doubt doubt)
+{
+    bucket->heartbeat.doubt = doubt;
+    bucket_claim_confirm(bucket);
+}
+
 /* A broker's epoch is the offset of its registration, which follows all that its previous process has applied. A copy's
- * metadata log can outgrow the original's, but its catalog cannot while it uploads and deletes nothing. */
+ * metadata log can outgrow the original's, but its catalog cannot while it uploads and deletes nothing. The heartbeat of an older release has neither number, so uploads wait for the watch too. */
 static void heartbeat_compare(struct bucket *bucket, const struct backup_heartbeat *last)
 {
     struct bucket_heartbeat *heartbeat = &bucket->heartbeat;
     int64_t record_count, now_ns = io_now_ns(bucket->node->io);
     bool is_loaded = tiering_count_catalog_records(bucket->tiering, &record_count);
-    bool is_behind = record_count < last->catalog_record_count;
+    bool is_behind =
+        record_count < last->catalog_record_count || (heartbeat->doubt == BUCKET_DOUBT_CATALOG && !is_loaded);
+    bool is_watched = heartbeat_watch(bucket, last);
     if (heartbeat->behind.since_ns == 0 || record_count != heartbeat->behind.record_count ||
         is_loaded != heartbeat->behind.is_loaded)
         heartbeat->behind = (struct bucket_behind){now_ns, record_count, is_loaded};
     bool is_stuck = is_behind && now_ns - heartbeat->behind.since_ns >= HEARTBEAT_CATCH_UP_NS;
-    if (last->metadata_offset > heartbeat->first_epoch || (is_stuck && is_loaded))
+    if (heartbeat->watch.has_other_writer)
+        bucket_refuse_other_writer(bucket);
+    else if (last->metadata_offset > heartbeat->first_epoch || (is_stuck && is_loaded))
         bucket_refuse_copy(bucket);
     else if (is_stuck)
-        bucket_end_round(bucket, ERR_TIMEOUT,
-                         "a partition of " CATALOG_TOPIC " cannot be read; after a start, a broker uploads nothing and "
-                         "saves no backup until it has read them all");
-    else if (is_behind)
+        heartbeat_conclude(bucket, BUCKET_DOUBT_CATALOG);
+    else if (is_behind || (is_watched && last->metadata_offset < 0))
         bucket_end_round(bucket, ERR_CANCELED, "");
     else
-        bucket_claim_confirm(bucket);
+        heartbeat_conclude(bucket, is_watched ? BUCKET_DOUBT_HEARTBEAT : BUCKET_DOUBT_NONE);
 }
 
 static void heartbeat_check_done(struct s3_request *request)
@@ -80,7 +105,7 @@ static void heartbeat_check_done(struct s3_request *request)
     else if (request->err == ERR_OK && backup_heartbeat_parse(slice_of(bucket->owner_text, request->length), &last))
         heartbeat_compare(bucket, &last);
     else
-        bucket_claim_confirm(bucket);
+        heartbeat_conclude(bucket, BUCKET_DOUBT_NONE);
 }
 
 void bucket_heartbeat_check(struct bucket *bucket)
@@ -95,7 +120,9 @@ void bucket_heartbeat_check(struct bucket *bucket)
         heartbeat->first_epoch = *bucket->broker_epoch;
     backup_key_format(bucket->prefix, bucket->id, BACKUP_HEARTBEAT, bucket->node->id, key);
     bucket->request.done = heartbeat_check_done;
-    if (heartbeat->first_epoch < 0)
+    if (heartbeat->watch.has_other_writer) /* the original's restart must not give the bucket to its copy */
+        bucket_refuse_other_writer(bucket);
+    else if (heartbeat->first_epoch < 0)
         bucket_end_round(bucket, ERR_CANCELED, "");
     else if (s3_get_whole(bucket->client, &bucket->request, key, bucket->owner_text, sizeof bucket->owner_text) !=
              ERR_OK)

@@ -69,6 +69,18 @@ struct bucket_behind {
     bool is_loaded;
 };
 
+/* The heartbeats under this broker's id, before this process writes any. */
+struct bucket_watch {
+    int64_t began_ms;   /* by the wall clock */
+    int64_t changed_ns; /* 0: none has been read */
+    int64_t time_ms;    /* in the last one */
+    int change_count;
+    bool has_other_writer;
+};
+
+/* Why the cluster may still turn out to be a copy. */
+enum bucket_doubt { BUCKET_DOUBT_NONE, BUCKET_DOUBT_HEARTBEAT, BUCKET_DOUBT_CATALOG };
+
 struct bucket_heartbeat {
     struct io_timer timer;
     struct s3_request request;
@@ -76,6 +88,8 @@ struct bucket_heartbeat {
     bool has_begun, has_stopped;
     int64_t first_epoch; /* of this process; -1: it has not registered yet */
     struct bucket_behind behind;
+    struct bucket_watch watch;
+    enum bucket_doubt doubt;
 };
 
 struct check_segment;
@@ -138,12 +152,13 @@ enum err bucket_timer_start(struct bucket *bucket, struct io_timer *timer, int64
 void bucket_call_start(struct bucket *bucket, int shard, struct io_call *call);
 bool bucket_call_end(struct bucket *bucket) MUST_CHECK;
 void bucket_end_round(struct bucket *bucket, enum err err, const char *why);
-/* These seven end the round. The finding continues a sentence about this broker's prefix. */
+/* These eight end the round. The finding continues a sentence about this broker's prefix. */
 void bucket_claim_start(struct bucket *bucket);     /* there is no owner object */
 void bucket_claim_confirm(struct bucket *bucket);   /* it names this cluster */
 void bucket_heartbeat_check(struct bucket *bucket); /* the same; it comes first */
 void bucket_accept(struct bucket *bucket);
 void bucket_refuse_copy(struct bucket *bucket);
+void bucket_refuse_other_writer(struct bucket *bucket);
 void bucket_put_owner(struct bucket *bucket);
 void bucket_refuse_location(struct bucket *bucket, const char *finding);
 /* `own` is this broker's location. */

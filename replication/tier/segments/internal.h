@@ -251,6 +251,11 @@ static inline enum tiering_block worker_block(const struct tier_worker *worker)
     return (enum tiering_block)atomic_load_explicit(&worker->tiering->block, memory_order_relaxed);
 }
 
+static inline bool tiering_permits_uploads(enum tiering_block block)
+{
+    return block == TIERING_UNBLOCKED || block == TIERING_UPLOADS_ONLY;
+}
+
 static inline bool worker_has_confirmed(const struct tier_worker *worker, const struct tier_proposal *proposal)
 {
     return proposal->made_ns > 0 && worker->metadata_ns >= proposal->made_ns;

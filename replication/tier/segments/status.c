@@ -50,7 +50,7 @@ bool tiering_status_of(const struct tiering *tiering, const struct partition *pa
         }
     const struct tier_worker *worker = tiering->workers[io_shard(partition_io(partition))];
     status->copy_state = status_copy_state(worker, partition, status);
-    status->is_blocked = worker_block(worker) != TIERING_UNBLOCKED && worker_block(worker) != TIERING_READ_ONLY;
+    status->is_blocked = !tiering_permits_uploads(worker_block(worker)) && worker_block(worker) != TIERING_READ_ONLY;
     return true;
 }
 

@@ -69,6 +69,7 @@ void tiering_close(struct tiering *tiering); /* when it is stopped or never ran,
  * the owner is only unknown, as during an outage of the store, and on a read-only broker. */
 enum tiering_block {
     TIERING_UNBLOCKED,
+    TIERING_UPLOADS_ONLY, /* the cluster is the owner, or a copy of it that has not been recognized yet */
     TIERING_OWNER_UNKNOWN,
     TIERING_FOREIGN_OWNER,
     TIERING_READ_ONLY,

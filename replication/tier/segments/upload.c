@@ -138,7 +138,7 @@ const char *upload_obstacle(const struct tier_worker *worker, const struct parti
     struct log_sealed segment;
     if (!partition->leads)
         return "follower";
-    if (block != TIERING_UNBLOCKED)
+    if (!tiering_permits_uploads(block))
         return blocks[block];
     if (partition->config->remote_log_copy_disable)
         return "remote.log.copy.disable is set";
@@ -518,7 +518,7 @@ static void upload_run_step(struct upload *upload)
     struct tier_partition *owner = upload->owner;
     const struct partition *partition = worker_led_partition(owner);
     if (partition == NULL || !partition->config->remote_storage_enable ||
-        worker_block(owner->worker) != TIERING_UNBLOCKED || upload_is_superseded(upload, partition)) {
+        !tiering_permits_uploads(worker_block(owner->worker)) || upload_is_superseded(upload, partition)) {
         upload_cancel_all(owner);
     } else if (upload->step == UPLOAD_PUTTING) {
         if (upload_put(upload) != ERR_OK)

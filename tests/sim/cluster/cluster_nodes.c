@@ -98,6 +98,7 @@ static void set_tiering(struct cluster *cluster, struct settings *settings)
     set(settings, "rlmm.config.remote.log.metadata.topic.num.partitions=%d", COORDINATOR_PARTITIONS);
     set(settings, "remote.log.manager.task.interval.ms=%d", cluster_between(cluster, 50, 1000));
     set(settings, "log.retention.check.interval.ms=%d", cluster_between(cluster, 500, 10000));
+    set(settings, "ringmain.tier.backup.interval.ms=1000"); /* after a crash, deletions wait for 2.5 heartbeats */
     set(settings, "ringmain.tier.abandoned.upload.ms=%d", cluster_between(cluster, 4000, 20000));
     set(settings, "follower.fetch.last.tiered.offset.enable=%s", cluster_one_in(cluster, 2) ? "true" : "false");
 }

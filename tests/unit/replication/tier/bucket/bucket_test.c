@@ -447,6 +447,85 @@ static void a_broker_that_cannot_read_the_catalog_before_it_owns_the_prefix_says
     assert_string_equal(problem(), "a partition of " CATALOG_TOPIC " cannot be read");
 }
 
+static void put_heartbeat(const struct backup_heartbeat *content)
+{
+    char key[OBJECT_KEY_SIZE], text[BACKUP_HEARTBEAT_BYTES];
+    backup_key_format("", catalog_topic().id, BACKUP_HEARTBEAT, 1, key);
+    sim_store_put(handler.host.sim, key, backup_heartbeat_format(content, text));
+}
+
+/* The test writes the original's heartbeats, until that stops cleanly. */
+static void expect_no_change_beside(struct backup_heartbeat original)
+{
+    const struct sim_store_stats before = *sim_store_stats(handler.host.sim);
+    pass(SETTLE_MS);
+    delete_topic();
+    for (int i = 0; i < 4; i++) {
+        original.time_ms = io_wall_ms(handler.client.io);
+        original.has_stopped = i == 3;
+        put_heartbeat(&original);
+        pass(BACKUP_HEARTBEAT_MAX_MS);
+    }
+    pass(MINUTE_MS);
+    assert_int_equal(sim_store_stats(handler.host.sim)->deletes, before.deletes);
+    assert_int_equal(sim_store_stats(handler.host.sim)->puts, before.puts);
+    assert_non_null(strstr(problem(), "another process"));
+}
+
+static void a_current_copy_changes_nothing_beside_its_running_original(void **state)
+{
+    create_with_remote_records(3);
+    cut_power();
+    expect_no_change_beside(heartbeat());
+}
+
+static void a_copy_uploads_nothing_beside_an_original_of_an_older_release(void **state)
+{
+    create_with_remote_records(3);
+    const struct backup_heartbeat older = {.interval_ms = BACKUP_HEARTBEAT_MAX_MS, .metadata_offset = -1};
+    put_heartbeat(&older);
+    cut_power();
+    produce(3);
+    expect_no_change_beside(older);
+}
+
+static void after_a_crash_uploads_do_not_wait_and_late_heartbeats_only_delay_deletions(void **state)
+{
+    create_with_remote_records(3);
+    struct backup_heartbeat late = heartbeat();
+    cut_power();
+    produce(3);
+    delete_records(&topic, 2);
+    for (int i = 0; i < 2; i++) {
+        pass(SETTLE_MS);
+        assert_true(status().local_start_offset == 6 && !status().is_blocked);
+        late.time_ms++;
+        put_heartbeat(&late);
+    }
+    pass(MINUTE_MS);
+    assert_null(problem());
+    assert_int_equal(object_count(), 4 * OBJECT_KIND_COUNT);
+}
+
+static void an_offline_partition_of_the_catalog_does_not_stop_the_uploads_that_another_lists(void **state)
+{
+    restart_with("rlmm.config.remote.log.metadata.topic.num.partitions=2");
+    for (int32_t wanted = 0; wanted < 2;) { /* first 0 gets records, then the topic is one that 1 lists */
+        create_with_remote_records(3);
+        wanted += catalog_partition_of(topic.id, 0, 2) == wanted;
+        if (wanted < 2)
+            delete_topic();
+    }
+    restart_without_catalog();
+    uint64_t deletes = sim_store_stats(handler.host.sim)->deletes;
+    produce(40);
+    delete_records(&topic, 2);
+    pass(2 * MINUTE_MS);
+    assert_int_equal(status().local_start_offset, 43);
+    assert_int_equal(sim_store_stats(handler.host.sim)->deletes, deletes);
+    assert_non_null(strstr(problem(), CATALOG_TOPIC " cannot be read"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -471,6 +550,10 @@ int main(void)
         TIERING_TEST(a_broker_that_cannot_read_the_catalog_after_a_start_says_so),
         TIERING_TEST(a_broker_that_cannot_read_the_catalog_before_it_owns_the_prefix_says_so),
         TIERING_TEST(an_undeleted_topic_is_in_the_backup_at_once),
+        TIERING_TEST(a_current_copy_changes_nothing_beside_its_running_original),
+        TIERING_TEST(a_copy_uploads_nothing_beside_an_original_of_an_older_release),
+        TIERING_TEST(after_a_crash_uploads_do_not_wait_and_late_heartbeats_only_delay_deletions),
+        TIERING_TEST(an_offline_partition_of_the_catalog_does_not_stop_the_uploads_that_another_lists),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 enum { OF_TOPIC = 2, OF_BROKER = 4, SETTLE_MS = 8000, SETTINGS_MAX = 8 };
+enum { WATCH_MS = 25000 }; /* after a crash, for which deletions wait */
 
 #define SETTINGS(...)      ((const char *const[]){__VA_ARGS__, NULL})
 #define TIERED             "remote.storage.enable=true"

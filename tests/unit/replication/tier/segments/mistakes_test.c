@@ -122,7 +122,7 @@ static void the_log_start_passes_records_only_when_the_bucket_shows_that_they_ar
     lose_the_catalog();
     assert_int_equal(log_start(), 0);
     set_store_down(false);
-    pass(GAP_MS);
+    pass(WATCH_MS + GAP_MS); /* the store has missed the last heartbeat */
     assert_int_equal(log_start(), 4);
 }
 

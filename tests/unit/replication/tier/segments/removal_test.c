@@ -28,7 +28,7 @@ static void retention_bytes_counts_each_offset_once(void **state)
     expect_the_start_to_move_before_objects_go();
     alter(SETTINGS(arena_printf(&handler.arena, "retention.bytes=%lld", (long long)each * 7)));
     cut_power();
-    pass(SETTLE_MS);
+    pass(WATCH_MS + SETTLE_MS);
     assert_true(log_start() == 3 && object_count() == 18);
     assert_int_equal(handler_fetch(&topic, 0, 2, 0)->error_code, KAFKA_ERROR_OFFSET_OUT_OF_RANGE);
     expect_readable(3, 10);
@@ -61,7 +61,7 @@ static void delete_records_inside_a_remote_segment_survives_a_power_cut(void **s
     delete_records(&topic, 4);
     cut_power();
     assert_int_equal(handler_fetch(&topic, 0, 3, 0)->error_code, KAFKA_ERROR_OFFSET_OUT_OF_RANGE);
-    pass(SETTLE_MS);
+    pass(WATCH_MS + SETTLE_MS);
     assert_int_equal(object_count(), 6);
     expect_readable(4, 10);
 }
