@@ -1,5 +1,7 @@
 #include "core/partition/remote_log.h"
 
+#include "core/log/log_tiered.h"
+#include "core/partition/follower/follow.h"
 #include "core/partition/internal.h"
 
 struct remote_lineage {
@@ -38,6 +40,30 @@ bool remote_log_is_current(const struct partition *partition, int64_t since_ns)
     const struct catalog_position *position =
         remote_shard_position(partition->_context->remote, partition->topic_id, partition->index);
     return position != NULL && position->current_ns >= since_ns;
+}
+
+bool remote_log_complete_epochs(const struct partition *partition)
+{
+    for (int64_t start = log_start_offset(partition->log);;) {
+        int32_t count;
+        const struct log_epoch *known = log_epochs(partition->log, &count);
+        if (count == 0 || known->start_offset <= start)
+            return true;
+        if (!remote_log_is_current(partition, 0))
+            return false;
+        const struct catalog_segment *segment =
+            catalog_segment_before(remote_log_of(partition), known->start_offset, known->epoch);
+        int32_t at = segment == NULL ? -1 : segment->epoch_count - 1;
+        while (at >= 0 && segment->epochs[at].start_offset >= known->start_offset)
+            at--;
+        if (at < 0)
+            return true;
+        if (partition_follow_is_busy(partition)) /* its append may have reserved room for epochs */
+            return false;
+        int64_t first = MAX(segment->epochs[at].start_offset, start);
+        if (log_prepend_epoch(partition->log, segment->epochs[at].epoch, first) != ERR_OK)
+            return false;
+    }
 }
 
 struct catalog_span remote_log_span_from(const struct partition *partition, int64_t offset)

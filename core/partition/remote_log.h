@@ -54,6 +54,9 @@ const struct catalog_position *remote_shard_position(const struct remote_shard *
 const struct catalog_log *remote_log_of(const struct partition *partition);
 /* Whether the catalog has all that was committed to it at that time of io_now_ns(). With 0: whether it is loaded. */
 bool remote_log_is_current(const struct partition *partition, int64_t since_ns);
+/* Extends leader epochs that were rebuilt from the local segments back to the log start, as far as the remote segments
+ * have them. False: not yet, so a lost branch may count as part of the log. */
+bool remote_log_complete_epochs(const struct partition *partition) MUST_CHECK;
 /* The segment of this log's lineage that holds the offset, or else the next one above it. Records and aborted
  * transactions of the segment at or above span.end_offset belong to another branch of the log and must be ignored. */
 struct catalog_span remote_log_span_from(const struct partition *partition, int64_t offset);

@@ -162,6 +162,25 @@ const struct catalog_segment *catalog_segment_by_epoch(const struct catalog_log 
     return best;
 }
 
+const struct catalog_segment *catalog_segment_before(const struct catalog_log *log, int64_t offset, int32_t epoch)
+{
+    const struct catalog_segment *best = NULL;
+    int32_t best_epoch = -1;
+    for (int32_t i = catalog_count_up_to(log, offset - 1) - 1; catalog_may_reach(log, i, offset - 1); i--) {
+        const struct catalog_segment *segment = log->segments[i];
+        int32_t found = catalog_epoch_at(segment, offset - 1);
+        if (segment->state != CATALOG_COPY_FINISHED || segment->end_offset < offset - 1 || found > epoch)
+            continue;
+        if (segment->end_offset >= offset && catalog_epoch_at(segment, offset) == epoch)
+            return segment;
+        if (found > best_epoch) {
+            best = segment;
+            best_epoch = found;
+        }
+    }
+    return best;
+}
+
 /* Two logs that have the same offset in the same epoch are equal up to there (KIP-101). */
 static struct catalog_span catalog_span_of(const struct catalog_segment *segment, const struct catalog_lineage *lineage)
 {

@@ -116,7 +116,10 @@ static void remote_reader_run(struct io_hook *hook)
 enum err remote_reader_span(struct remote_reader *reader, const struct partition *partition, int64_t offset,
                             struct catalog_span *span)
 {
+    bool has_epochs = remote_log_complete_epochs(partition);
     *span = remote_log_span_from(partition, offset);
+    if (!has_epochs)
+        return remote_reader_sleep(reader);
     if (span->segment != NULL && span->segment->start_offset <= offset)
         return ERR_OK;
     return remote_log_is_current(partition, 0) ? ERR_NOT_FOUND : remote_reader_sleep(reader);

@@ -253,31 +253,10 @@ static void upload_check_oldest(struct upload *upload, const struct partition *p
         upload_cancel_all(owner);
 }
 
-/* Epochs that were rebuilt from the local segments begin at the local start, but a new follower needs the one before.
- * The remote segments have them. */
-static void upload_complete_epochs(struct partition *partition)
-{
-    int32_t count;
-    for (int64_t start = partition_log_start(partition);;) {
-        const struct log_epoch *epochs = log_epochs(partition->log, &count);
-        if (count == 0 || epochs[0].start_offset <= start)
-            return;
-        int64_t offset = epochs[0].start_offset - 1;
-        const struct catalog_segment *segment = remote_log_span_from(partition, offset).segment;
-        if (segment == NULL || segment->start_offset > offset)
-            return;
-        int32_t at = segment->epoch_count - 1;
-        while (at > 0 && segment->epochs[at].start_offset > offset)
-            at--;
-        int64_t first = MAX(segment->epochs[at].start_offset, start);
-        if (first > offset || log_prepend_epoch(partition->log, segment->epochs[at].epoch, first) != ERR_OK)
-            return;
-    }
-}
-
 void upload_visit(struct tier_partition *owner, struct partition *partition)
 {
-    upload_complete_epochs(partition);
+    bool has_epochs = remote_log_complete_epochs(partition); /* a new follower needs the one before the local start */
+    MAYBE(!has_epochs);
     if (!list_empty(upload_list(owner)))
         upload_check_oldest(UPLOAD_OF(upload_list(owner)->next), partition);
     int64_t offset = partition->config->remote_storage_enable ? upload_next_offset(owner, partition) : -1;

@@ -1,7 +1,9 @@
 /* Goal:   a former leader does not finish a segment inside one that its successor has finished. Apache Kafka looks an
  *         offset up in the last finished segment that starts at or below it, and would miss the rest of the longer one.
- *         Nor does it delete what its successor has written.
+ *         Nor does it delete what its successor has written, or serve a segment that an election has lost.
  * Method: a simulated broker that does not learn of its successor, whose records the test writes; see fixture.h. */
+#include "core/log/follower/log_follow.h"
+#include "core/log/log_internal.h"
 #include "tests/unit/replication/tier/segments/fixture.h"
 
 enum { SUCCESSOR = 2, PAUSE_MS = 2000 };
@@ -97,12 +99,30 @@ static void a_segment_that_follows_an_unclean_election_is_not_deleted_by_the_for
     assert_int_equal(remote_log_of(replica_of(topic.id))->finished_count, 2);
 }
 
+/* The segment of the lost branch ends last, and has no objects. The log's epoch 3 began at offset 1. */
+static void a_log_whose_epochs_were_rebuilt_does_not_read_a_lost_branch(void **state)
+{
+    create(SETTINGS(TIERED, SMALL, "local.retention.ms=1", "retention.ms=-1"));
+    struct log *log = replica_of(topic.id)->log;
+    produce(1);
+    assert_int_equal(log_begin_epoch(log, 3), ERR_OK);
+    produce(3);
+    pass(SETTLE_MS);
+    finish_successors_segment(5, 0);
+    pass(SETTLE_MS);
+    log_cut_epochs(log, 0);
+    assert_int_equal(log_begin_epoch(log, 5), ERR_OK);
+    expect_readable(1, 4);
+    assert_true(log_epoch_of(log, 0) == 0 && log_epoch_of(log, 1) == 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TIERING_TEST(a_slow_upload_is_not_finished_inside_the_successors_segment),
         TIERING_TEST(a_leader_that_is_paused_after_its_last_put_reads_the_catalog_before_it_finishes),
         TIERING_TEST(a_segment_that_follows_an_unclean_election_is_not_deleted_by_the_former_log_start),
+        TIERING_TEST(a_log_whose_epochs_were_rebuilt_does_not_read_a_lost_branch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
