@@ -139,6 +139,12 @@ static bool remote_span_reaches_end(struct catalog_span span, int64_t below)
     return span.segment->end_offset < span.end_offset && span.segment->end_offset < below;
 }
 
+/* A segment without timestamps is listed with the time of its upload. Its time index is empty. */
+static bool remote_span_may_lack_timestamps(struct catalog_span span)
+{
+    return span.segment->max_timestamp_ms == span.segment->started_ms;
+}
+
 /* Moves _next_offset on, or starts the job and sets _range. */
 static enum err remote_find_in_segment(struct remote_find *find, struct partition *partition, int64_t below)
 {
@@ -156,7 +162,9 @@ static enum err remote_find_in_segment(struct remote_find *find, struct partitio
             bool wants_largest = find->at == LOG_AT_MAX && remote_span_reaches_end(span, below);
             int64_t floor = remote_time_floor(item->bytes, &segment->extent,
                                               wants_largest ? span.segment->max_timestamp_ms : find->_wanted_ms);
-            floor = MIN(floor, span.end_offset);
+            if (floor > span.end_offset ||
+                (item->bytes.length == 0 && remote_span_may_lack_timestamps(span) && find->at == LOG_AT_MAX))
+                floor = span.end_offset;
             find->_next_offset = MAX(floor, find->_next_offset);
             find->_indexed_offset = span.end_offset;
             item->is_used = true;
@@ -193,7 +201,8 @@ static enum err remote_find_largest(struct remote_find *find, const struct parti
         if (err != ERR_OK)
             return err;
         if (span.segment != NULL && span.segment->max_timestamp_ms > largest &&
-            span.segment->start_offset >= find->_next_offset && remote_span_reaches_end(span, below))
+            !remote_span_may_lack_timestamps(span) && span.segment->start_offset >= find->_next_offset &&
+            remote_span_reaches_end(span, below))
             largest = span.segment->max_timestamp_ms;
     }
     find->_wanted_ms = largest;

@@ -375,7 +375,7 @@ static bool upload_describe(struct upload *upload, const struct partition *parti
                                             .broker_id = owner->worker->context->broker_id,
                                             .is_txn_index_empty = export->txn_index.length == 0}};
     if (export->max_timestamp < 0) /* Apache Kafka would expire it at once */
-        upload->record.segment.max_timestamp_ms = io_wall_ms(io);
+        upload->record.segment.max_timestamp_ms = upload->record.segment.event_timestamp_ms;
     int32_t count;
     const struct log_epoch *history = log_epochs(partition->log, &count);
     while (count > 0 && history[count - 1].start_offset >= upload->segment.end_offset)

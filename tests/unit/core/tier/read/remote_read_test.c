@@ -547,6 +547,23 @@ static void unlist_segment(int index)
     assert_int_equal(catalog_apply(&remote.catalog, &record, 1000), ERR_OK);
 }
 
+/* A topic that was compacted earlier has such segments. */
+static void the_upload_time_of_a_segment_without_timestamps_is_not_the_largest_timestamp(void **state)
+{
+    fixture_open(15);
+    for (int i = 0; i < 3; i++) {
+        write_batch(100, i == 1 ? -3 : 1000 + i, -1);
+        upload();
+    }
+    write_batch(100, 500, -1);
+    follow();
+    struct catalog_segment *listed = catalog_find(&remote.catalog, topic.id, 0)->segments[1];
+    listed->max_timestamp_ms = listed->started_ms = 9000;
+    sim_store_delete(sim, key_of(1, OBJECT_LOG)); /* it is not downloaded */
+    expect_largest(written.next_offset);
+    fixture_close();
+}
+
 static void searches_pass_over_a_gap_in_the_catalog(void **state)
 {
     fixture_open(12);
@@ -620,6 +637,7 @@ int main(void)
         cmocka_unit_test(local_segments_go_only_when_a_truncation_cannot_lose_their_producers),
         cmocka_unit_test(a_search_by_timestamp_covers_both_tiers),
         cmocka_unit_test(the_largest_timestamp_is_that_of_a_record_that_was_not_deleted),
+        cmocka_unit_test(the_upload_time_of_a_segment_without_timestamps_is_not_the_largest_timestamp),
         cmocka_unit_test(searches_pass_over_a_gap_in_the_catalog),
         cmocka_unit_test(a_gap_in_the_catalog_fails_only_the_transactions_that_were_open_there),
         cmocka_unit_test(the_fetch_quota_holds_within_a_tenth),
