@@ -175,6 +175,24 @@ def a_bucket_that_only_apache_kafka_has_written_is_restored(cluster: Cluster) ->
         })  # fmt: skip
 
 
+@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+def a_restore_names_a_topic_that_has_grown_since_the_backup(cluster: Cluster) -> list[str]:
+    node = cluster.node(1)
+    with Minio(cluster.folder) as store:
+        store.configure(cluster)
+        cluster.start()
+        cluster.create(TOPIC, *TIERED, replicas=1)
+        wait_for_backup(store, TOPIC.encode())
+        key = next(key for key in store.keys("ringmain/") if key.endswith("/metadata"))
+        earlier = store.get(key)
+        must(cluster, "topic", "alter", TOPIC, "--partitions", "3")
+        fill(cluster, TOPIC, range(2), 1)
+        wait_for_offset(node, TOPIC, LATEST_TIERED, 0, 1)
+        node.stop()
+        store.put(key, earlier)
+        return differences({"the note": (True, "2 partitions, but it may have had more" in lose_all_and_restore(cluster))})
+
+
 def retention_of(cluster: Cluster) -> list[str]:
     text = must(cluster, "config", "describe", "topic", TOPIC)
     return re.findall(r"(?m)^(?:local\.)?retention\.ms +(-?\d+)", text)

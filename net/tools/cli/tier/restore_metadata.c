@@ -356,6 +356,11 @@ static bool restore_adopt_topics(struct restore_changes *changes)
             restore_add_topic(changes, topic);
         else
             restore_add_partitions(changes, topic->id, known->partition_count, topic->partition_count);
+        if (is_tiered && known != NULL && topic->partition_count > known->partition_count)
+            restore_remark(restore,
+                           "Partitions were added to %s after the backup. The objects show %d partitions, but it may "
+                           "have had more.",
+                           known->name, topic->partition_count);
         if (is_tiered)
             continue;
         ARRAY_APPEND(&restore->cli.arena, restore->adopted, restore->adopted_count, &topic->id);
