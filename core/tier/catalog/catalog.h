@@ -88,8 +88,8 @@ struct object_name catalog_purge_marker_name(const struct catalog_log *log);
 const struct catalog_segment *catalog_segment_by_id(const struct catalog_log *log, struct uuid id);
 /* The finished segment that has this offset in this leader epoch and ends last, whatever the lineage; NULL: none. */
 const struct catalog_segment *catalog_segment_by_epoch(const struct catalog_log *log, int64_t offset, int32_t epoch);
-/* For a log that has this offset in this epoch and does not know its earlier epochs: the finished segment with the offset
- * before. One that also has this offset in this epoch is certain; otherwise the latest epoch counts. NULL: none. */
+/* For a log whose known epochs begin with this one, at this offset: the finished segment with the offset before. One
+ * that also has this offset in this epoch is certain; otherwise the latest epoch counts. NULL: none. */
 const struct catalog_segment *catalog_segment_before(const struct catalog_log *log, int64_t offset, int32_t epoch);
 
 /* A log's leader epochs, as OffsetForLeaderEpoch reports them: where the epoch ends; -1 if the log does not have it. */

@@ -71,7 +71,8 @@ static void heartbeat_conclude(struct bucket *bucket, enum bucket_doubt doubt)
 }
 
 /* A broker's epoch is the offset of its registration, which follows all that its previous process has applied. A copy's
- * metadata log can outgrow the original's, but its catalog cannot while it uploads and deletes nothing. The heartbeat of an older release has neither number, so uploads wait for the watch too. */
+ * metadata log can outgrow the original's, but its catalog cannot while it uploads and deletes nothing. The heartbeat
+ * of an older release has neither number, so uploads wait for the watch too. */
 static void heartbeat_compare(struct bucket *bucket, const struct backup_heartbeat *last)
 {
     struct bucket_heartbeat *heartbeat = &bucket->heartbeat;
