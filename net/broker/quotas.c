@@ -181,14 +181,17 @@ void quotas_exempt_follower(struct request *request)
     quotas_cache_of(request->shard)->is_timing = false;
 }
 
+/* Kafka allows a whole window's worth, which never fits while another consumer of the account uses a part of it. The
+ * minimum makes a consumer that has used up its quota pause, instead of fetching single batches. */
 int32_t quotas_fetch_max_bytes(struct request *request, int32_t max_bytes)
 {
     const struct broker_config *config = request->shard->image->config;
-    const struct quota_rule *rule = quota_rule_for(image_quotas(request->shard->image), QUOTA_FETCH,
-                                                   request->session->principal.name, request->header.client_id);
-    if (rule == NULL)
+    struct quota_use use;
+    if (!quotas_find(request->shard, request, QUOTA_FETCH, &use))
         return max_bytes;
-    double most = rule->limits[QUOTA_FETCH] * (config->quota_window_num - 1) * config->quota_window_size_seconds;
+    double window_bytes = use.limit * (config->quota_window_num - 1) * config->quota_window_size_seconds;
+    double unused_bytes = window_bytes - (double)quota_rate_sum(&use.handle->account->rate, use.now_ns);
+    double most = MAX(unused_bytes, window_bytes / 10);
     return most >= 0 && most < max_bytes ? (int32_t)most : max_bytes;
 }
 

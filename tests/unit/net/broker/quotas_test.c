@@ -274,6 +274,25 @@ static void an_idle_consumer_does_not_hold_back_a_large_batch_of_its_user(void *
     assert_int_equal(response->responses.count, 0);
 }
 
+static void a_consumer_with_a_backlog_gets_what_the_others_of_its_user_leave(void **state)
+{
+    enum { RATE = 10000, BYTES = 2000, COUNT = 60, SECONDS = 55 };
+    struct fetch_request steady, behind;
+    size_t total = 0;
+    for (int i = 0; i < COUNT; i++)
+        handler_produce(&topics[0], 0, batch_of(BYTES), -1);
+    set(DEFAULT, NULL, QUOTA_FETCH, RATE);
+    handler_fetch_request(&topics[0], 0, COUNT - 1, 0, &steady);
+    handler_fetch_request(&topics[0], 0, 0, 0, &behind);
+    for (int second = -10; second < SECONDS; second++, fixture_wait_ms(1000)) {
+        call_as(0, "alice", "steady", API_FETCH, &steady);
+        struct fetch_response *response = second < 0 ? NULL : call_as(0, "alice", "behind", API_FETCH, &behind);
+        if (response != NULL && response->responses.count > 0)
+            total += response->responses.items[0].partitions.items[0].records.data.length;
+    }
+    assert_in_range(total / SECONDS, RATE * 6 / 10, RATE);
+}
+
 static void a_follower_is_not_throttled(void **state)
 {
     struct fetch_request request;
@@ -461,6 +480,7 @@ int main(void)
         PIPELINE_TEST(a_throttled_consumer_gets_empty_responses_and_its_rate),
         PIPELINE_TEST(a_batch_larger_than_the_window_is_still_delivered),
         PIPELINE_TEST(an_idle_consumer_does_not_hold_back_a_large_batch_of_its_user),
+        PIPELINE_TEST(a_consumer_with_a_backlog_gets_what_the_others_of_its_user_leave),
         PIPELINE_TEST(a_follower_is_not_throttled),
         PIPELINE_TEST(the_query_of_a_leader_recovery_passes_an_exhausted_quota),
         PIPELINE_TEST(the_console_and_the_registry_of_a_node_are_not_throttled),
