@@ -45,7 +45,7 @@ static bool tls_peer_verify(struct tls_stream *tls, SSL_CTX *ssl_ctx)
     if (is_trusted) {
         X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check), SSL_CTX_get_security_level(ssl_ctx));
         X509_STORE_CTX_set_verify_cb(check, SSL_CTX_get_verify_callback(ssl_ctx));
-        is_trusted = X509_verify_cert(check) == 1;
+        is_trusted = tls_trust_verify_path(check, NULL) == 1;
     }
     if (is_trusted)
         tls->peer_end_ms = tls_dates_next_end_ms(X509_STORE_CTX_get0_chain(check));

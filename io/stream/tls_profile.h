@@ -63,6 +63,7 @@ enum err tls_algorithms_set(SSL_CTX *ssl_ctx, const struct tls_settings *setting
 /* tls_trust.c: which peers are accepted. An empty store stands for the authorities of the operating system. */
 enum err tls_trust_set(SSL_CTX *ssl_ctx, enum tls_role role, const struct tls_settings *settings,
                        const struct key_store *store, char why[WHY_SIZE]) MUST_CHECK;
+int tls_trust_verify_path(X509_STORE_CTX *check, void *unused); /* in place of X509_verify_cert */
 /* How many certificates of its own chain a peer with that trust store uses: those below a root, or else all. */
 int tls_trust_count_needed(const struct key_store *store, STACK_OF(X509) * chain);
 bool tls_trust_is_weak(X509 *certificate); /* its key or its signature */

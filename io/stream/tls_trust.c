@@ -160,6 +160,40 @@ static int tls_trust_verify(int is_accepted, X509_STORE_CTX *check)
     return 0;
 }
 
+/* Repeats a check that has failed, with the peer's certificates in reverse order. */
+static bool tls_trust_verify_reversed(X509_STORE_CTX *check)
+{
+    STACK_OF(X509) *sent = X509_STORE_CTX_get0_untrusted(check), *reversed = sk_X509_dup(sent), *path = NULL;
+    X509_STORE_CTX *again = reversed != NULL ? X509_STORE_CTX_new() : NULL;
+    for (int i = 0; i < sk_X509_num(reversed); i++)
+        sk_X509_set(reversed, i, sk_X509_value(sent, sk_X509_num(sent) - 1 - i));
+    if (again != NULL &&
+        X509_STORE_CTX_init(again, X509_STORE_CTX_get0_store(check), X509_STORE_CTX_get0_cert(check), reversed) == 1 &&
+        X509_VERIFY_PARAM_set1(X509_STORE_CTX_get0_param(again), X509_STORE_CTX_get0_param(check)) == 1) {
+        X509_STORE_CTX_set_verify_cb(again, tls_trust_verify);
+        path = X509_verify_cert(again) == 1 ? X509_STORE_CTX_get1_chain(again) : NULL;
+    }
+    X509_STORE_CTX_free(again);
+    sk_X509_free(reversed);
+    if (path == NULL)
+        return false;
+    X509_STORE_CTX_set0_verified_chain(check, path);
+    X509_STORE_CTX_set_error(check, X509_V_OK);
+    ERR_clear_error();
+    return true;
+}
+
+/* A cross-signed issuer has a certificate from each of two roots. OpenSSL follows only the first, and Java both. */
+int tls_trust_verify_path(X509_STORE_CTX *check, void *unused)
+{
+    if (X509_verify_cert(check) == 1)
+        return 1;
+    int count = sk_X509_num(X509_STORE_CTX_get0_untrusted(check)), error = X509_STORE_CTX_get_error(check);
+    bool lacks_anchor =
+        error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY || error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN;
+    return lacks_anchor && count > 1 && count <= TLS_SEARCHED_CHAIN_MAX && tls_trust_verify_reversed(check);
+}
+
 /* Each resumption yields a new ticket, which would let a client stay logged in after its certificate has expired. */
 static SSL_TICKET_RETURN tls_trust_check_ticket(SSL *ssl, SSL_SESSION *session, const unsigned char *key_name,
                                                 size_t key_name_length, SSL_TICKET_STATUS status, void *unused)
@@ -240,6 +274,7 @@ enum err tls_trust_set(SSL_CTX *ssl_ctx, enum tls_role role, const struct tls_se
 {
     int mode = tls_trust_mode(role, settings->client_auth.value);
     SSL_CTX_set_verify(ssl_ctx, mode, tls_trust_verify);
+    SSL_CTX_set_cert_verify_callback(ssl_ctx, tls_trust_verify_path, NULL);
     if (mode == SSL_VERIFY_NONE)
         return ERR_OK;
     if (role == TLS_SERVER && store->trusted == NULL && tls_trust_check_absence(settings, why) != ERR_OK)

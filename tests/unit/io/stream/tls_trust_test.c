@@ -138,11 +138,15 @@ static void the_expiry_is_that_of_the_first_certificate_that_matters(void **stat
     expect_first_to_expire(ISSUE("a", &middle, "DNS:a"), followed_by(middle, old), "CN=old");
 }
 
-static bool connects(const char *host, struct test_identity own)
+/* The server sends `issuers` as they are, unlike those of a key store. */
+static bool connects_with(const char *host, struct test_identity own, const char *issuers)
 {
     struct tls_context *server = open_context(TLS_SERVER, own, root), *client = open_context(TLS_CLIENT, broker, root);
     SSL *accepting = tls_context_new_ssl(server, NULL), *connecting = tls_context_new_ssl(client, host);
-    BIO *near, *far;
+    BIO *near, *far, *text = BIO_new_mem_buf(issuers, -1);
+    for (X509 *issuer; !BIO_eof(text) && (issuer = PEM_read_bio_X509(text, NULL, NULL, NULL)) != NULL;)
+        assert_int_equal(SSL_add0_chain_cert(accepting, issuer), 1);
+    BIO_free(text);
     assert_int_equal(BIO_new_bio_pair(&near, 0, &far, 0), 1);
     SSL_set_bio(accepting, near, near);
     SSL_set_bio(connecting, far, far);
@@ -154,6 +158,29 @@ static bool connects(const char *host, struct test_identity own)
     tls_context_close(server);
     tls_context_close(client);
     return is_connected;
+}
+
+static bool connects(const char *host, struct test_identity own)
+{
+    return connects_with(host, own, "");
+}
+
+static void either_certificate_of_a_cross_signed_issuer_may_come_first(void **state)
+{
+    struct test_identity other = ISSUE("other"), ours = ISSUE("middle", &root), own = ISSUE("a", &ours, "DNS:a");
+    struct test_identity theirs = ISSUE("middle", &other, .key = ours.key);
+    struct test_identity expired = ISSUE("middle", &root, .key = ours.key, .has_expired = true);
+    const char *both = followed_by(theirs, ours).certificate;
+    assert_true(connects_with("a", own, followed_by(ours, theirs).certificate));
+    assert_true(connects_with("a", own, both));
+    assert_true(connects_with("a", own, followed_by(followed_by(theirs, other), ours).certificate));
+    assert_false(connects_with("b", own, both));
+    assert_false(connects_with("10.0.0.1", own, both));
+    assert_false(connects_with("a", ISSUE("a", &ours, "DNS:a", .usage = "clientAuth"), both));
+    assert_false(connects_with("a", ISSUE("a", &ours, "DNS:a", .has_expired = true), both));
+    assert_false(connects_with("a", own, followed_by(theirs, expired).certificate));
+    assert_false(connects_with("a", own, followed_by(theirs, other).certificate));
+    assert_false(connects_with("a", own, followed_by(theirs, ISSUE("middle", &root)).certificate));
 }
 
 static void host_names_match_as_in_java(void **state)
@@ -230,6 +257,7 @@ int main(void)
         cmocka_unit_test(the_expiry_is_that_of_the_first_certificate_that_matters),
         cmocka_unit_test(an_expired_certificate_beyond_the_trusted_root_is_no_problem),
         cmocka_unit_test(host_names_match_as_in_java),
+        cmocka_unit_test(either_certificate_of_a_cross_signed_issuer_may_come_first),
         cmocka_unit_test(a_trust_store_stays_while_clients_are_checked_against_it),
         cmocka_unit_test(the_systems_authorities_admit_no_clients_in_place_of_a_missing_store),
     };
