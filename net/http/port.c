@@ -253,6 +253,7 @@ enum err http_port_open(struct http_port *port, struct io_listen_options options
                                            .large_input_bytes = io_mem(port->io)->limit / HTTP_LARGE_INPUT_SHARE,
                                            .idle_seconds = HTTP_IDLE_SECONDS,
                                            .stream_idle_seconds = HTTP_IDLE_SECONDS,
+                                           .exchanges = port->exchanges_max,
                                            .full_wait_seconds = port->full_wait_seconds};
     port->is_open = http1_server_start(server, port->io, &port->address, options) == ERR_OK;
     if (port->is_open)

@@ -56,10 +56,10 @@ struct http_port {
     struct io *io;
     const struct broker_config *config;
     const struct http_handler *handler;
-    struct io_address address; /* a port of 0 is replaced when it is bound */
-    int listener;              /* whose TLS and logins apply; -1: none */
-    int connections_max;       /* further clients wait in the backlog; little memory lowers it */
-    int full_wait_seconds;     /* as in http1_limits */
+    struct io_address address;            /* a port of 0 is replaced when it is bound */
+    int listener;                         /* whose TLS and logins apply; -1: none */
+    int connections_max;                  /* further clients wait in the backlog; little memory lowers it */
+    int exchanges_max, full_wait_seconds; /* as in http1_limits */
     bool is_starting;
 
     struct shard *shard; /* from http_port_attach */

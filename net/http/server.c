@@ -211,7 +211,18 @@ static void http_request_close(struct http_exchange *exchange)
         api_fini(request->query);
 }
 
-enum err http_open(struct io *io, const struct broker_config *config, struct http **opened)
+/* Returns the limit of connections. */
+static int http_take_descriptors(int64_t *descriptors)
+{
+    if (*descriptors == 0)
+        return HTTP_CONNECTIONS;
+    if (*descriptors / 16 < HTTP_CONNECTIONS)
+        return HTTP_EXCHANGES;
+    *descriptors -= HTTP_CONNECTIONS;
+    return HTTP_CONNECTIONS;
+}
+
+enum err http_open(struct io *io, const struct broker_config *config, int64_t *descriptors, struct http **opened)
 {
     static const struct http_handler handler = {.request_bytes = sizeof(struct http_request),
                                                 .respond_early = http_respond_early,
@@ -229,7 +240,8 @@ enum err http_open(struct io *io, const struct broker_config *config, struct htt
                                     .handler = &handler,
                                     .address = address,
                                     .listener = config_listener_index(config, config->ringmain_http_listener_name),
-                                    .connections_max = HTTP_CONNECTIONS,
+                                    .connections_max = http_take_descriptors(descriptors),
+.exchanges_max = HTTP_EXCHANGES,
                                     .full_wait_seconds = 2 /* silent clients must not fail a liveness probe */};
     http->node.config = config;
     err = http_port_open(&http->port, (struct io_listen_options){0});

@@ -13,7 +13,7 @@
  * With ringmain.http.listener.name the port has that listener's TLS, and all routes but the health checks have its
  * login (http_login.h).
  *
- * Bounds: HTTP_CONNECTIONS connections; further clients wait.
+ * Bounds: HTTP_EXCHANGES requests at a time, on HTTP_CONNECTIONS connections; further clients wait.
  * Threads: http_open and http_attach before the loops run, http_close after they have ended; the rest on the control
  * shard. Memory: io_mem of the control shard. Errors: a broker runs without the port.
  */
@@ -22,12 +22,14 @@
 
 #include "net/http/status/monitor.h"
 
-enum { HTTP_CONNECTIONS = 64 };
+enum { HTTP_EXCHANGES = 64, HTTP_CONNECTIONS = 512 };
 
 struct http;
 
-/* io: the control shard's. A port that is in use is no error yet; http_set_monitor tries it again. */
-enum err http_open(struct io *io, const struct broker_config *config, struct http **http) MUST_CHECK;
+/* io: the control shard's. A port that is in use is no error yet; http_set_monitor tries it again.
+ * descriptors: as for registry_port_open. With few of them, the port has only HTTP_EXCHANGES connections. */
+enum err http_open(struct io *io, const struct broker_config *config, int64_t *descriptors,
+                   struct http **http) MUST_CHECK;
 struct http_port *http_get_port(struct http *http); /* NULL for NULL */
 void http_attach(struct http *http, struct control *control);
 /* ERR_BUSY: the port is not open. */

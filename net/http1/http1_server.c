@@ -8,6 +8,7 @@ enum {
     HTTP1_PIPELINE_BYTES = 16 * 1024, /* no request begins while more than this is unsent */
     HTTP1_ESSENTIAL_BODY_BYTES = 128 * 1024,
     HTTP1_REFUSED_CONNECTIONS = 256, /* so many beyond the limit still get an error response */
+    HTTP1_RECENT_CONNECTIONS = 256,  /* are not replaced, because their requests may be about to arrive */
     HTTP1_ARENA_BYTES = 1 << 30,
     HTTP1_BACKLOG = 4096,
 };
@@ -67,6 +68,11 @@ static bool http1_is_full(struct io_listener *listener)
 {
     struct http1_server *server = CONTAINER_OF(listener, struct http1_server, listener);
     return server->_connection_count + server->_lost_count >= server->limits.connections;
+}
+
+static bool http1_is_busy(const struct http1_server *server)
+{
+    return server->limits.exchanges > 0 && server->_exchange_count >= server->limits.exchanges;
 }
 
 static void http1_resume_accepting(struct http1_server *server)
@@ -181,6 +187,9 @@ void http1_end(struct http1_exchange *exchange)
 {
     struct http1_connection *connection = exchange->_connection;
     struct mem *mem = io_mem(exchange->server->_io);
+    exchange->server->_exchange_count--;
+    if (!list_empty(&exchange->server->_deferred))
+        io_at_turn_end(exchange->server->_io, &exchange->server->_batch_end);
     if (connection != NULL) {
         if (exchange->_is_chunked_response)
             http1_put(connection, "0\r\n\r\n");
@@ -335,7 +344,8 @@ static bool http1_review_login(struct http1_connection *connection)
 static bool http1_is_crowded(const struct http1_server *server)
 {
     int kept_max = server->limits.connections - server->limits.connections / 8;
-    return server->limits.too_many_connections == NULL && server->_connection_count > kept_max;
+    return server->limits.too_many_connections == NULL &&
+           (server->_connection_count > kept_max || http1_is_busy(server));
 }
 
 static void http1_begin_exchange(struct http1_connection *connection, struct slice head, struct http1_problem problem)
@@ -346,6 +356,7 @@ static void http1_begin_exchange(struct http1_connection *connection, struct sli
         http1_close_after_discarding(connection);
         return;
     }
+    server->_exchange_count++;
     exchange->server = server;
     exchange->_connection = connection;
     exchange->body = SLICE_LITERAL("");
@@ -395,12 +406,12 @@ static struct http1_problem http1_check_input(const uint8_t *input, size_t lengt
                                   "The request line and the headers are larger than 32 KiB."};
 }
 
-/* False: the batch is full, and http1_batch_end comes back to this connection. */
+/* False: the batch is full or the server is busy, and http1_batch_end comes back to this connection. */
 static bool http1_join_batch(struct http1_connection *connection)
 {
     struct http1_server *server = connection->server;
     io_at_turn_end(server->_io, &server->_batch_end);
-    if (server->_batch_count < HTTP1_BATCH_MAX) {
+    if (server->_batch_count < HTTP1_BATCH_MAX && !http1_is_busy(server)) {
         server->_batch_count++;
         return true;
     }
@@ -495,7 +506,7 @@ static void http1_batch_end(struct io_hook *hook)
 {
     struct http1_server *server = CONTAINER_OF(hook, struct http1_server, _batch_end);
     server->_batch_count = 0;
-    while (server->_batch_count < HTTP1_BATCH_MAX && !list_empty(&server->_deferred))
+    while (server->_batch_count < HTTP1_BATCH_MAX && !http1_is_busy(server) && !list_empty(&server->_deferred))
         http1_advance(CONTAINER_OF(list_pop_front(&server->_deferred), struct http1_connection, deferred_link));
 }
 
@@ -573,7 +584,7 @@ static void http1_sweep(struct io_timer *timer)
     if (io_timer_start(server->_io, timer, now_ns + NS_PER_SECOND) != ERR_OK)
         UNREACHABLE(); /* it has just left its place in the heap */
     LIST_EACH_ENTRY (struct http1_connection, connection, &server->_connections, link) {
-        if (server->limits.full_wait_seconds > 0 && http1_is_full(&server->listener))
+        if (server->limits.full_wait_seconds > 0 && (http1_is_full(&server->listener) || http1_is_busy(server)))
             http1_shorten_deadlines(connection, server->limits.full_wait_seconds);
         http1_check_deadlines(connection, now_ns);
     }
@@ -588,6 +599,20 @@ static struct http1_connection *http1_connection_new(struct http1_server *server
         io_timer_start(io, &server->_sweep, io_now_ns(io) + NS_PER_SECOND) != ERR_OK)
         return NULL;
     return MEM_NEW(io_mem(io), struct http1_connection);
+}
+
+static void http1_close_oldest_idle(struct http1_server *server)
+{
+    int old_count = server->_connection_count - HTTP1_RECENT_CONNECTIONS;
+    LIST_EACH_ENTRY (struct http1_connection, connection, &server->_connections, link) {
+        if (old_count-- <= 0)
+            return;
+        if (connection->exchange == NULL && !connection->is_sending && !connection->is_closing &&
+            list_empty(&connection->deferred_link)) {
+            http1_close(connection);
+            return;
+        }
+    }
 }
 
 static void http1_accepted(struct io_listener *listener, io_socket socket, const struct io_address *peer)
@@ -612,6 +637,8 @@ static void http1_accepted(struct io_listener *listener, io_socket socket, const
     list_init(&connection->deferred_link);
     list_init(&connection->long_head_link);
     list_push_back(&server->_connections, &connection->link);
+    if (server->limits.full_wait_seconds > 0 && http1_is_full(listener))
+        http1_close_oldest_idle(server);
     stream_open(&connection->stream, server->_io, socket);
     struct stream_tls_options tls = {.context = server->tls,
                                      .queue = &server->_handshakes,

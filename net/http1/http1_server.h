@@ -55,7 +55,10 @@ struct http1_limits {
      * long heads wait. Beyond half of it, bodies arrive in small pieces. */
     size_t large_input_bytes;
     int idle_seconds, stream_idle_seconds; /* between two requests, and between two pieces of a streamed body */
-    int full_wait_seconds; /* while all connections are in use, none waits longer for its client; 0: no such limit */
+    int exchanges;                         /* further requests wait; 0: one for each connection */
+    /* While all connections or exchanges are in use, none waits longer for its client, and a new connection replaces an
+     * old one that has no request. 0: neither happens. */
+    int full_wait_seconds;
 };
 
 struct http1_server {
@@ -74,11 +77,12 @@ struct http1_server {
     struct io *_io;
     struct list _connections;
     int _connection_count, _lost_count; /* the second of exchanges that have outlived their connection */
+    int _exchange_count;
     bool _is_listening;
     size_t _large_input_bytes;
     struct list _long_heads; /* connections that wait for a large buffer */
     int _batch_count;
-    struct list _deferred; /* connections whose request waits for the next batch */
+    struct list _deferred; /* connections whose request waits for the next batch, or for an exchange to end */
     struct io_hook _batch_end;
     struct io_timer _sweep; /* runs while there are connections */
     struct stream_tls_queue _handshakes;

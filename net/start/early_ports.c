@@ -30,6 +30,8 @@ static void early_ports_open(struct http_port *early, struct io *io, const struc
                                 .handler = port->handler,
                                 .listener = port->listener,
                                 .connections_max = port->connections_max,
+                                .exchanges_max = port->exchanges_max,
+                                .full_wait_seconds = port->full_wait_seconds,
                                 .is_starting = true};
     enum err err = http_port_uses_tls(early) ? early_ports_open_tls(early, settings) : ERR_OK;
     if (err == ERR_OK)

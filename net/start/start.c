@@ -184,7 +184,7 @@ static bool start_open_http(struct process *process, struct io *io, int64_t *des
     if (config->registry.host != NULL)
         err = registry_port_open(io, config, descriptors, &process->registry_port);
     if (err == ERR_OK && config->ringmain_metrics_enable)
-        process->http_err = http_open(io, config, &process->http);
+        process->http_err = http_open(io, config, descriptors, &process->http);
     if (err != ERR_OK)
         fprintf(stderr, "level=error msg=\"cannot listen on %s: %s; check ringmain.registry.listener\"\n",
                 config->ringmain_registry_listener,

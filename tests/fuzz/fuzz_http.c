@@ -51,7 +51,7 @@ static void fuzz_start_broker(void)
     struct shard *control = broker_control(host.broker);
     ASSERT(monitor_open(control->control, &monitor) == ERR_OK);
     advice_stop(&monitor->advice); /* it would read the real machine */
-    ASSERT(http_open(control->io, host.config, &http) == ERR_OK);
+    ASSERT(http_open(control->io, host.config, &descriptors, &http) == ERR_OK);
     ASSERT(registry_port_open(control->io, host.config, &descriptors, &registry) == ERR_OK);
     http_attach(http, control->control);
     http_port_attach(registry_port_base(registry), control);

@@ -46,7 +46,7 @@ static int set_up(void **state)
     struct shard *control = broker_control(host.broker);
     assert_int_equal(monitor_open(control->control, &monitor), ERR_OK);
     advice_stop(&monitor->advice); /* it would read the real machine */
-    assert_int_equal(http_open(control->io, host.config, &http), ERR_OK);
+    assert_int_equal(http_open(control->io, host.config, &descriptors, &http), ERR_OK);
     assert_int_equal(registry_port_open(control->io, host.config, &descriptors, &registry), ERR_OK);
     http_attach(http, control->control);
     http_port_attach(registry_port_base(registry), control);
@@ -232,11 +232,22 @@ static void every_wait_for_a_client_ends(void **state)
     expect_after(LIVE "Content-Length: 2\r\n\r\na", "408", HTTP_IDLE_SECONDS + 5);
 }
 
+static void connections_without_a_request_do_not_delay_a_health_check(void **state)
+{
+    static const char *const texts[] = {"\r\n", LIVE "Ho", "?"};
+    for (int i = 0; i < 900; i++)
+        send_text(METRICS, texts[i % 3]);
+    int64_t began_ns = sim_now_ns(host.sim);
+    expect(METRICS, LIVE LAST, "200");
+    assert_in_range(sim_now_ns(host.sim) - began_ns, 0, 100 * NS_PER_MS);
+    assert_in_range(http_get_port(http)->server._connection_count, 1, HTTP_CONNECTIONS);
+}
+
 static void silent_clients_that_fill_the_port_delay_a_health_check_only_briefly(void **state)
 {
     int64_t began_ns = sim_now_ns(host.sim);
-    for (int i = 0; i < HTTP_CONNECTIONS; i++)
-        send_text(METRICS, "\r\n");
+    for (int i = 0; i < HTTP_EXCHANGES; i++)
+        send_text(METRICS, LIVE "Content-Length: 1\r\n\r\n");
     expect(METRICS, LIVE LAST, "200");
     assert_in_range(sim_now_ns(host.sim) - began_ns, 2 * NS_PER_SECOND, 4 * NS_PER_SECOND);
 }
@@ -330,7 +341,7 @@ static void pipelined_requests_are_spread_over_iterations(void **state)
     assert_in_range(begun_count_max, HTTP1_BATCH_MAX, 2 * HTTP1_BATCH_MAX);
 }
 
-static struct http1_exchange *held[HTTP_CONNECTIONS + 1];
+static struct http1_exchange *held[HTTP_EXCHANGES + 1];
 static int held_count;
 
 static void hold_request(struct http1_exchange *exchange)
@@ -342,7 +353,7 @@ static void hold_request(struct http1_exchange *exchange)
 static void requests_whose_clients_have_left_count_as_connections(void **state)
 {
     http_get_port(http)->server.on_request = hold_request;
-    for (int i = 0; i <= HTTP_CONNECTIONS; i++)
+    for (int i = 0; i <= HTTP_EXCHANGES; i++)
         io_close_socket(sim_broker_other_io(&host), send_text(METRICS, LIVE "\r\n"));
     for (int round = 0; round < 2; round++) {
         sim_run_for(host.sim, NS_PER_SECOND);
@@ -351,11 +362,11 @@ static void requests_whose_clients_have_left_count_as_connections(void **state)
         sim_node_wake(host.node);
     }
     sim_run_for(host.sim, NS_PER_SECOND);
-    assert_int_equal(held_count, HTTP_CONNECTIONS);
+    assert_int_equal(held_count, HTTP_EXCHANGES);
     assert_true(held[0]->is_lost);
     http1_end(held[0]);
     sim_run_for(host.sim, NS_PER_SECOND);
-    assert_int_equal(held_count, HTTP_CONNECTIONS + 1);
+    assert_int_equal(held_count, HTTP_EXCHANGES + 1);
     for (int i = 1; i < held_count; i++)
         http1_end(held[i]);
 }
@@ -412,6 +423,7 @@ int main(void)
         cmocka_unit_test(an_absolute_target_replaces_the_host_header),
         PORT_TEST(a_response_of_many_pieces_arrives_whole),
         PORT_TEST(every_wait_for_a_client_ends),
+        PORT_TEST(connections_without_a_request_do_not_delay_a_health_check),
         PORT_TEST(silent_clients_that_fill_the_port_delay_a_health_check_only_briefly),
         PORT_TEST(clients_that_keep_their_connections_do_not_delay_a_health_check),
         PORT_TEST(connections_and_waiting_requests_take_only_shares_of_the_memory),
