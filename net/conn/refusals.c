@@ -28,6 +28,9 @@ static enum diag_level refusal_level(const struct request *request, const struct
         return request->header.api_key == API_VERSIONS ? DIAG_DEBUG : DIAG_WARN;
     case KAFKA_ERROR_SECURITY_DISABLED: /* how `ringmain cluster describe` learns that there is no authorizer */
         return request->header.api_key == API_DESCRIBE_ACLS ? DIAG_DEBUG : DIAG_INFO;
+    case KAFKA_ERROR_DELEGATION_TOKEN_AUTH_DISABLED: /* `ringmain user delete` looks for the user's tokens */
+    case KAFKA_ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED:
+        return request->header.api_key == API_DESCRIBE_DELEGATION_TOKEN ? DIAG_DEBUG : DIAG_WARN;
     case KAFKA_ERROR_MEMBER_ID_REQUIRED:
     case KAFKA_ERROR_REBALANCE_IN_PROGRESS:
     case KAFKA_ERROR_CONCURRENT_TRANSACTIONS:

@@ -165,6 +165,22 @@ static bool user_set(struct cli *cli, const struct user_options *options)
     return ok;
 }
 
+/* As in Kafka, the tokens stay: their owner may also log in with Kerberos or a certificate, and have running jobs. */
+static void user_warn_of_tokens(struct cli *cli, struct slice name)
+{
+    struct describe_delegation_token_request_owner owner = {.principal_type = SLICE_LITERAL("User"),
+                                                            .principal_name = name};
+    const struct describe_delegation_token_request request = {.owners = {&owner, 1}};
+    struct describe_delegation_token_response response;
+    if (client_call(&cli->client, CLIENT_ANY_BROKER, API_DESCRIBE_DELEGATION_TOKEN, &request, &response, &cli->arena) !=
+        ERR_OK)
+        return;
+    for (int32_t i = 0; i < response.tokens.count; i++)
+        if (response.tokens.items[i].expiry_timestamp > io_wall_ms(cli->client.io))
+            cli_error("Warning: User %s can still log in with a delegation token. Run `ringmain token expire %s`.",
+                      cli->words[1], cli_table_text(&cli->arena, response.tokens.items[i].token_id));
+}
+
 static bool user_delete(struct cli *cli, const struct user_options *options)
 {
     struct slice name = slice_from_string(cli->words[1]);
@@ -183,6 +199,8 @@ static bool user_delete(struct cli *cli, const struct user_options *options)
             ok = cli_refused("Cannot delete user", name, result->error_code, result->error_message);
     }
     user_report(cli, "Deleted", done, SLICE_NULL);
+    if (ok)
+        user_warn_of_tokens(cli, name);
     return ok;
 }
 
@@ -225,7 +243,8 @@ int user_command(int argc, char **argv)
     };
     struct cli cli = {.usage = "ringmain user list|set|delete [NAME]... [OPTION]...\n\n"
                                "Manages SCRAM users. set creates a user or changes its password, and needs\n"
-                               "--password-file or --generate-password. delete keeps the user's ACLs and quotas.",
+                               "--password-file or --generate-password. delete keeps the user's ACLs, quotas and\n"
+                               "delegation tokens.",
                       .examples = "  ringmain user set alice --generate-password\n"
                                   "  ringmain user set bob --password-file bob.txt --mechanism SCRAM-SHA-512\n"
                                   "  ringmain user list --json\n"
