@@ -101,6 +101,8 @@ struct service {
     struct io_timer timer;
     int task_count;
     struct list job_tasks;
+    struct service_query membership; /* whether the leader lists this broker as unfenced */
+    int64_t unfenced_until_ns;
     struct registry_job job;
     struct registry_follower follower;
     struct registry_writer writer;

@@ -1,3 +1,4 @@
+#include "core/config/listener_keys.h"
 #include "core/controller/registry_topic.h"
 #include "net/registry/internal.h"
 
@@ -43,7 +44,7 @@ static void service_advance(struct io_hook *hook)
 
 /* ---- requests to the leader ---- */
 
-bool service_query_start(struct service *service, struct service_query *query, struct node_query request)
+static bool service_query_send(struct service *service, struct service_query *query, struct node_query request)
 {
     query->query = request;
     query->query.node_id = service->leader;
@@ -63,11 +64,56 @@ void service_query_close(struct service_query *query)
     query->is_open = false;
 }
 
+static void service_membership_done(struct node_query *query)
+{
+    struct service *service = SERVICE_OF(query, membership.query);
+    const struct describe_cluster_response *response = query->response;
+    int64_t next_ns = io_now_ns(service->io) + NS_PER_SECOND;
+    if (query->err == ERR_OK && response->error_code == KAFKA_ERROR_NONE) {
+        for (int32_t i = 0; i < response->brokers.count; i++)
+            if (response->brokers.items[i].broker_id == service->image->node_id)
+                service->unfenced_until_ns = next_ns;
+        if (service->unfenced_until_ns != next_ns)
+            service->follower.failure =
+                "This node is fenced or has no active controller, so it cannot check your current rights.";
+    }
+    service->membership.retry_ns = next_ns;
+    service_query_close(&service->membership);
+}
+
+static bool service_may_have_stale_rights(const struct service *service)
+{
+    const struct broker_config *config = service->image->config;
+    const struct lifecycle *lifecycle = &service->control->member.lifecycle;
+    if (!config->has_authorizer && !config_has_secured_listener(config))
+        return false;
+    return config->is_broker ? lifecycle->state == LIFECYCLE_SERVING && lifecycle_is_fenced(lifecycle)
+                             : quorum_leader(metadata_quorum(service->control->metadata)) < 0;
+}
+
+/* The requests have the node's own rights, and a node without a controller does not learn of a deleted user or ACL.
+ * But a controller that could delete them would also fence this broker, so it continues while the leader lists it. */
+bool service_query_start(struct service *service, struct service_query *query, struct node_query request)
+{
+    static const struct describe_cluster_request unfenced_brokers = {.endpoint_type = 1};
+    const struct node_query check = {
+        .done = service_membership_done, .api_key = API_DESCRIBE_CLUSTER, .request = &unfenced_brokers};
+    int64_t now_ns = io_now_ns(service->io);
+    if (service->leader != service->image->node_id && service_may_have_stale_rights(service) &&
+        service->unfenced_until_ns <= now_ns) {
+        if (!service->membership.is_open && service->membership.retry_ns <= now_ns)
+            service_query_send(service, &service->membership, check);
+        request.request = NULL; /* which pauses the query */
+    }
+    return service_query_send(service, query, request);
+}
+
 static void service_each_client(struct service *service, void (*call)(struct node_client *client))
 {
     call(&service->follower.fetch.client);
     call(&service->follower.end.client);
     call(&service->writer.forward.client);
+    call(&service->membership.client);
 }
 
 /* ---- images ---- */
@@ -147,7 +193,8 @@ enum err registry_open(struct control *control, struct shard_data *const *datas)
     service->timer.fire = service_tick;
     list_init(&service->base.watchers);
     list_init(&service->job_tasks);
-    struct service_query *queries[] = {&service->follower.fetch, &service->follower.end, &service->writer.forward};
+    struct service_query *queries[] = {&service->follower.fetch, &service->follower.end, &service->writer.forward,
+                                       &service->membership};
     for (size_t i = 0; i < COUNT_OF(queries); i++) {
         node_client_init(&queries[i]->client, control);
         queries[i]->client.client_id = REGISTRY_CLIENT_ID;
@@ -193,7 +240,8 @@ bool registry_is_idle(const struct registry *registry)
     const struct service *service = CONTAINER_OF(registry, const struct service, base);
     return service->task_count == 0 && !registry_reads_logs(registry) && list_empty(&service->follower.new_waits) &&
            node_client_is_idle(&service->follower.fetch.client) && node_client_is_idle(&service->follower.end.client) &&
-           node_client_is_idle(&service->writer.forward.client) && coordinator_is_idle(service->writer.coordinator);
+           node_client_is_idle(&service->writer.forward.client) && node_client_is_idle(&service->membership.client) &&
+           coordinator_is_idle(service->writer.coordinator);
 }
 
 void registry_close(struct registry *registry)
@@ -207,6 +255,7 @@ void registry_close(struct registry *registry)
     arena_fini(&service->follower.fetch.arena);
     arena_fini(&service->follower.end.arena);
     arena_fini(&service->writer.forward.arena);
+    arena_fini(&service->membership.arena);
     registry_store_fini(&service->follower.store);
     io_hook_stop(&service->hook);
     io_timer_stop(service->io, &service->timer);

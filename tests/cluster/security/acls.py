@@ -8,7 +8,8 @@ import subprocess
 from typing import Any
 
 from tests.harness.monitoring import get, open_metrics_ports
-from tests.harness.nodes import Cluster, wait_for
+from tests.harness.nodes import LATE_FENCING, Cluster, wait_for
+from tests.harness.registry import avro_record, start_registries
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.secure import AUTHORIZER, MODULES, Security, secure
 
@@ -104,6 +105,8 @@ def a_super_user_expires_the_token_of_another_user(cluster: Cluster) -> list[str
     cluster.start()
     token = json.loads(output(security.run(security.client("alice"), "token", "create", "--json")))
     wait_on_every_broker(cluster, 1, "token", "list")
+    deleted = cluster.run("user", "delete", "alice")
+    assert deleted.returncode == 0 and f"ringmain token expire {token['id']}" in deleted.stderr, deleted
     assert "OWNER_MISMATCH" in cluster.run("token", "expire", token["id"], "--period", "3600000").stderr
     document(cluster, "token", "expire", token["id"])
     wait_on_every_broker(cluster, 0, "token", "list")
@@ -144,6 +147,41 @@ def the_console_of_a_fenced_broker_reads_nothing_from_other_brokers(cluster: Clu
     cluster.node(1).resume()
     assert wait_for(lambda: statuses() == [200, 200], PATIENCE_SECONDS), statuses()
     return []
+
+
+@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings=LATE_FENCING, proxies=True, start=False)
+def the_registry_of_a_cut_off_broker_gives_a_deleted_user_nothing_new(cluster: Cluster) -> list[str]:
+    """But it keeps working while the whole cluster has no controller, because nobody can be deleted then."""
+    security = secure(cluster, brokers="SASL_PLAINTEXT/SCRAM-SHA-256", controllers="PLAINTEXT")
+    controller, leader, other = cluster.nodes
+    controller.settings["advertised.listeners"] = f"CONTROLLER://{controller.host}:{controller.advertised_port}"
+    open_metrics_ports(cluster)
+    first, second = start_registries(cluster, security)
+    alice = second.as_user("alice")
+    cluster.assign("_schemas", [leader.id], "--config", "cleanup.policy=compact")
+    document(cluster, "acl", "add", "--allow-principal", "User:alice", "--operation", "All", "--subject", "*")
+    wait_on_every_broker(cluster, 1, "acl", "list")
+    old = alice.register("old", avro_record("Old"))
+    second.get(f"/schemas/ids/{old}")
+
+    cluster.cut_off(other)
+    cluster.excluded = [other]
+    assert wait_for(lambda: get(other, "/ready")[0] == 503 and cluster.alive() == [leader.id], PATIENCE_SECONDS)
+    document(cluster, "user", "delete", "alice")
+    assert wait_for(lambda: "is fenced" in alice.attempt("GET", "/subjects").text, PATIENCE_SECONDS, 0.5), "alice is still served"
+    new = first.register("new", avro_record("New"))
+    assert alice.attempt("GET", f"/schemas/ids/{new}").status == 503
+    assert alice.attempt("DELETE", "/subjects/old").status == 503
+    second.get(f"/schemas/ids/{old}")
+    cluster.heal(other)
+    assert second.get("/subjects") == ["new", "old"]
+    assert cluster.wait_on_every_broker(lambda: len(cluster.alive()) == 2)
+    assert alice.call("GET", "/subjects").status == 401
+
+    controller.pause()
+    assert wait_for(lambda: get(other, "/ready")[0] == 503, PATIENCE_SECONDS)
+    second.get(f"/schemas/ids/{second.register('later', avro_record('Later'))}")
+    return [] if other.stop() else ["the broker does not stop"]
 
 
 @scenario(Tier.ALL, needs=[Need.KAFKA], nodes="Rc,Ab", settings=TOKENS, start=False)
