@@ -317,8 +317,10 @@ static int64_t lifecycle_take_response(struct lifecycle *lifecycle, const struct
             lifecycle_enter_state(lifecycle, LIFECYCLE_SERVING);
         return lifecycle->state == LIFECYCLE_LOADING && lifecycle->_wants_to_serve ? LIFECYCLE_UNFENCE_MS : interval_ms;
     case LIFECYCLE_LEAVING:
-        if (response->should_shut_down)
+        if (response->should_shut_down) {
+            liveness_stop(lifecycle->liveness); /* no heartbeats follow, and no broker lists this one any more */
             lifecycle_enter_state(lifecycle, LIFECYCLE_LEFT);
+        }
         return LIFECYCLE_UNFENCE_MS;
     default:
         return interval_ms;

@@ -234,6 +234,17 @@ static void a_broker_with_a_stale_epoch_does_not_wait_for_a_controlled_shutdown(
     assert_int_equal(lifecycle->state, LIFECYCLE_LEFT);
 }
 
+static void a_broker_is_not_isolated_by_its_controlled_shutdown(void **state)
+{
+    struct cluster_member *member = &control()->member;
+    register_far();
+    replicate("t", FAR);
+    assert_true(lifecycle_leave(&member->lifecycle, NULL));
+    client_pause(&handler.client, 1000);
+    assert_int_equal(member->lifecycle.state, LIFECYCLE_LEFT);
+    assert_false(liveness_is_isolated(&member->liveness));
+}
+
 static const struct controller_api *find_no_api(int16_t api_key)
 {
     return NULL;
@@ -267,6 +278,7 @@ int main(void)
         TEST(a_refused_directory_assignment_is_repeated_without_a_metadata_change),
         TEST(a_broker_notices_that_another_process_has_its_node_id),
         TEST(a_broker_with_a_stale_epoch_does_not_wait_for_a_controlled_shutdown),
+        TEST(a_broker_is_not_isolated_by_its_controlled_shutdown),
         TEST(a_failed_controller_registration_is_repeated_without_a_metadata_change),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
