@@ -175,8 +175,26 @@ static size_t block_size(const struct conn *conn)
     return MAX(1, bytes / (frame + sizeof(conn->head))) * (frame + sizeof(conn->head));
 }
 
-/* Makes room for at least `need` bytes of the frame. False: not now. */
-static bool make_room(struct conn *conn, size_t need)
+/* How much of the reserve the frame may use (frame_budget.h). Before its API key has arrived, the connection's earlier
+ * requests decide. */
+static size_t conn_reserve_limit(const struct conn *conn, struct slice arrived)
+{
+    size_t reserve_bytes = conn->server->_gate->frames.reserve_bytes;
+    if (UNLIKELY(conn->awaits_login))
+        return conn->frame_size <= CONN_LOGIN_BYTES ? reserve_bytes / 2 : 0;
+    if (frame_length(conn) > 0)
+        arrived = slice_of(conn->block->data + conn->frame_begin, frame_length(conn));
+    bool has_key = arrived.length >= sizeof(int16_t);
+    if (has_key ? get_i16(arrived.data) == API_PRODUCE : conn->has_produced)
+        return 0;
+    if (conn->unsent.is_exempt)
+        return reserve_bytes;
+    bool is_fetch = has_key && get_i16(arrived.data) == API_FETCH; /* a follower's first one lists all partitions */
+    return conn->frame_size <= (is_fetch ? CONN_FRAME_STEP : (size_t)FRAME_SMALL_BYTES) ? reserve_bytes / 2 : 0;
+}
+
+/* Makes room for at least `need` bytes of the frame; `arrived` are about to be added to it. False: not now. */
+static bool make_room(struct conn *conn, size_t need, struct slice arrived)
 {
     struct conn_server *server = conn->server;
     if (conn->block != NULL && need <= conn->block_wanted - conn->frame_begin)
@@ -190,6 +208,8 @@ static bool make_room(struct conn *conn, size_t need)
         wanted = conn->frame_size;
         block = conn_block_take(server, wanted);
     }
+    if (block == NULL)
+        block = conn_block_take_reserve(server, wanted, conn_reserve_limit(conn, arrived));
     if (block == NULL && !conn->awaits_login && (frame_length(conn) > 0 || conn_block_is_too_large(server, wanted))) {
         wanted = conn->frame_size;
         block = conn_block_overdraw(server, wanted);
@@ -244,7 +264,7 @@ static bool conn_begin_bare_frame(struct conn *conn, size_t size)
 {
     conn->frame_size = sizeof(conn->head) + size;
     conn->frame_ns = io_recent_ns(conn->server->io);
-    if (!make_room(conn, sizeof(conn->head))) {
+    if (!make_room(conn, sizeof(conn->head), SLICE_NULL)) {
         conn_complain(conn, CONN_NO_MEMORY, "out of memory for receiving a request");
         return false;
     }
@@ -317,7 +337,7 @@ static bool conn_consume(struct conn *conn, const uint8_t *data, size_t length)
             if (!conn_take_head(conn, data, take))
                 return false;
         } else {
-            if (!make_room(conn, frame_length(conn) + take))
+            if (!make_room(conn, frame_length(conn) + take, slice_of(data, take)))
                 return conn_starve(conn, data, length);
             memcpy(conn->block->data + conn->block_filled, data, take);
             conn->block_filled += take;
@@ -359,7 +379,8 @@ static bool conn_cut(struct conn *conn)
 static bool conn_wants_bulk(const struct conn *conn)
 {
     return conn->frame_size > 0 && conn->stash_size == 0 &&
-           (conn->bulk_left > 0 || conn->awaits_login || conn->frame_size - frame_length(conn) >= CONN_BULK_BYTES);
+           (conn->bulk_left > 0 || conn->awaits_login || conn_is_muted(conn) ||
+            conn->frame_size - frame_length(conn) >= CONN_BULK_BYTES);
 }
 
 static bool conn_is_full(const struct conn *conn)
@@ -369,8 +390,9 @@ static bool conn_is_full(const struct conn *conn)
 
 bool conn_must_pause(const struct conn *conn)
 {
-    return !list_empty(&conn->starved) || conn_is_full(conn) || conn->server->_stopping || conn_is_muted(conn) ||
-           conn->is_draining || (UNLIKELY(conn->awaits_login) && conn->request_count > 0);
+    return !list_empty(&conn->starved) || conn_is_full(conn) || conn->server->_stopping || conn->is_draining ||
+           (conn_is_muted(conn) && (conn->block == NULL || !conn_must_free_frames(conn))) ||
+           (UNLIKELY(conn->awaits_login) && conn->request_count > 0);
 }
 
 /* Chooses how to go on reading when nothing is being received. */
@@ -385,15 +407,17 @@ void conn_read_on(struct conn *conn)
         return;
     if (conn_wants_bulk(conn)) {
         size_t step = conn->awaits_login ? CONN_LOGIN_STEP : CONN_FRAME_STEP;
-        if (!make_room(conn, MIN(conn->frame_size, MAX(frame_length(conn) + 1, step)))) {
+        if (!make_room(conn, MIN(conn->frame_size, MAX(frame_length(conn) + 1, step)), SLICE_NULL)) {
             if (!conn_starve(conn, NULL, 0))
                 conn_close(conn);
             return;
         }
         conn->reading = CONN_BULK;
         conn->bulk.done = on_bulk;
-        stream_receive_into(&conn->stream, &conn->bulk, conn->block->data + conn->block_filled,
-                            conn->block_wanted - conn->block_filled);
+        size_t length = conn->block_wanted - conn->block_filled;
+        if (conn_is_muted(conn)) /* it must not begin the next frame */
+            length = MIN(length, conn->frame_size - frame_length(conn));
+        stream_receive_into(&conn->stream, &conn->bulk, conn->block->data + conn->block_filled, length);
         return;
     }
     if (conn->frame_size == 0 && (conn->bulk_left > 0 || conn->awaits_login) && conn->stash_size == 0) {

@@ -63,7 +63,7 @@ enum {
  * complete, each of its requests until the request has ended. */
 struct conn_block {
     uint32_t refs;
-    bool is_overdraft; /* see frame_budget.h */
+    bool is_overdraft, is_reserve; /* see frame_budget.h */
     size_t capacity;
     struct conn_block *next; /* among the spare ones */
     uint8_t data[];
@@ -108,6 +108,7 @@ struct conn {
     uint8_t block_scale, block_misses; /* a power of two; grows while receives fill their blocks */
     bool closing;
     bool is_draining;  /* the client has closed; the connection follows when its requests are complete */
+    bool has_produced; /* it has sent a Produce request */
     bool awaits_login; /* SASL: frames are read one at a time, in the large modes, and never beyond their end */
     bool in_run; /* conn_run_requests is at work: what handlers conclude meanwhile waits for its end */
     /* The frame that is being received is block->data[frame_begin ..]; it has come up to block_filled. */
@@ -167,6 +168,13 @@ static inline bool conn_is_muted(const struct conn *conn)
     return UNLIKELY(conn->muted_until_ns != 0);
 }
 
+/* While others wait for memory, a muted connection completes the requests that it has begun to receive. They count
+ * against its quota. Kafka does not read ahead, so its muted connections hold none. */
+static inline bool conn_must_free_frames(const struct conn *conn)
+{
+    return atomic_load(&conn->server->_gate->frames.starved_count) > 0;
+}
+
 /* server.c */
 void conn_server_leave(struct conn_visitor *visitor); /* its connection has ended; it is freed when the gate knows */
 /* The broker has just sent a heartbeat over this connection. */
@@ -178,6 +186,7 @@ void conn_server_forget(struct conn_server *server, struct conn *conn); /* befor
 struct conn_block *conn_block_take(struct conn_server *server, size_t capacity); /* at least; NULL: not now */
 bool conn_block_is_too_large(const struct conn_server *server, size_t capacity); /* ever to be taken like that */
 struct conn_block *conn_block_overdraw(struct conn_server *server, size_t capacity); /* see frame_budget.h */
+struct conn_block *conn_block_take_reserve(struct conn_server *server, size_t capacity, size_t limit_bytes);
 void conn_block_release(struct conn_server *server, struct conn_block *block);   /* one holder less; may be NULL */
 struct request *conn_request_take(struct conn_server *server); /* arena and out are set up, the rest is 0; or NULL */
 void conn_request_give(struct conn_server *server, struct request *request);

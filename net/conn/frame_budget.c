@@ -1,6 +1,6 @@
 #include "net/conn/frame_budget.h"
 
-enum { FRAME_SMALL_BYTES = 32 << 10, FRAME_SPARE_MAX_BYTES = 4 << 20 };
+enum { FRAME_SPARE_MAX_BYTES = 4 << 20 };
 
 void frame_budget_init(struct frame_budget *frames, struct io *control, const struct broker_config *config)
 {
@@ -12,6 +12,8 @@ void frame_budget_init(struct frame_budget *frames, struct io *control, const st
     budget_init(&frames->bytes, (int64_t)total, data_shards);
     frames->largest_frame_bytes = half / 3 * 2; /* while it grows, its earlier block takes up to half as much again */
     frames->spare_bytes = MIN(FRAME_SPARE_MAX_BYTES, half / 4 / (size_t)data_shards);
+    frames->reserve_bytes = half / 16;
+    atomic_init(&frames->_reserve_used_bytes, 0);
     atomic_init(&frames->starved_count, 0);
     atomic_init(&frames->overdraft_received_ns, 0);
     atomic_init(&frames->_overdraft_bytes, 0);
@@ -43,4 +45,18 @@ bool frame_budget_begin_overdraft(struct frame_budget *frames, struct budget_acc
 void frame_budget_end_overdraft(struct frame_budget *frames)
 {
     atomic_store(&frames->_overdraft_bytes, 0);
+}
+
+bool frame_budget_take_reserve(struct frame_budget *frames, size_t bytes, size_t limit_bytes)
+{
+    size_t used_bytes = atomic_load(&frames->_reserve_used_bytes);
+    while (used_bytes + bytes <= limit_bytes)
+        if (atomic_compare_exchange_weak(&frames->_reserve_used_bytes, &used_bytes, used_bytes + bytes))
+            return true;
+    return false;
+}
+
+void frame_budget_give_reserve(struct frame_budget *frames, size_t bytes)
+{
+    atomic_fetch_sub(&frames->_reserve_used_bytes, bytes);
 }

@@ -84,6 +84,7 @@ bool conn_add_request(struct conn *conn)
     conn->request_count++;
     metrics_add(server->metrics, METRIC_REQUESTS_RUNNING, 1);
     conn->held_bytes += conn->frame_size;
+    conn->has_produced |= request->header.api_key == API_PRODUCE;
     return true;
 }
 
@@ -115,7 +116,7 @@ static void start_requests(struct conn *conn)
             break;
         if (request->_state != REQUEST_WAITING)
             continue;
-        if (conn_is_muted(conn))
+        if (conn_is_muted(conn) && !conn_must_free_frames(conn))
             break;
         if (!may_start(conn, request)) {
             ask_for_way(CONTAINER_OF(link->prev, struct request, _link));

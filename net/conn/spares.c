@@ -85,12 +85,29 @@ struct conn_block *conn_block_overdraw(struct conn_server *server, size_t capaci
     return block;
 }
 
+struct conn_block *conn_block_take_reserve(struct conn_server *server, size_t capacity, size_t limit_bytes)
+{
+    int class = class_of(&capacity);
+    if (!frame_budget_take_reserve(&server->_gate->frames, capacity, limit_bytes))
+        return NULL;
+    struct conn_block *block = find_block(server, class, capacity);
+    if (block == NULL) {
+        frame_budget_give_reserve(&server->_gate->frames, capacity);
+        return NULL;
+    }
+    *block = (struct conn_block){.refs = 1, .is_reserve = true, .capacity = capacity};
+    return block;
+}
+
 void conn_block_release(struct conn_server *server, struct conn_block *block)
 {
     if (block == NULL || --block->refs > 0)
         return;
     size_t capacity = block->capacity;
-    budget_give(&server->frames, (int64_t)capacity);
+    if (UNLIKELY(block->is_reserve))
+        frame_budget_give_reserve(&server->_gate->frames, capacity);
+    else
+        budget_give(&server->frames, (int64_t)capacity);
     if (block->is_overdraft)
         frame_budget_end_overdraft(&server->_gate->frames);
     int class = block->is_overdraft ? CONN_BLOCK_CLASSES : class_of(&capacity);

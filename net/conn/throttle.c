@@ -76,9 +76,23 @@ int32_t request_throttle(struct request *request)
 
 /* ---- muting ------------------------------------------------------------------------------------------------------ */
 
+/* Other shards do not announce that they lack memory, so a connection that may hold some checks for that. */
+static enum err throttle_start_timer(struct conn *conn, int64_t until_ns)
+{
+    enum { CHECK_MS = 250 };
+    if (conn->reading != CONN_PAUSED || conn->block != NULL || conn->request_count > 0 || conn->stash_size > 0)
+        until_ns = MIN(until_ns, io_now_ns(conn->server->io) + CHECK_MS * NS_PER_MS);
+    return io_timer_start(conn->server->io, &conn->mute_timer, until_ns);
+}
+
 static void throttle_expired(struct io_timer *timer)
 {
-    conn_unmute(CONTAINER_OF(timer, struct conn, mute_timer));
+    struct conn *conn = CONTAINER_OF(timer, struct conn, mute_timer);
+    if (io_now_ns(conn->server->io) >= conn->muted_until_ns ||
+        throttle_start_timer(conn, conn->muted_until_ns) != ERR_OK)
+        conn_unmute(conn);
+    else if (conn_must_free_frames(conn))
+        conn_run_requests(conn);
 }
 
 bool conn_mute(struct conn *conn, int32_t throttle_ms)
@@ -87,7 +101,7 @@ bool conn_mute(struct conn *conn, int32_t throttle_ms)
     if (conn->server->_stopping || until_ns <= conn->muted_until_ns)
         return true;
     conn->mute_timer.fire = throttle_expired;
-    if (io_timer_start(conn->server->io, &conn->mute_timer, until_ns) != ERR_OK)
+    if (throttle_start_timer(conn, until_ns) != ERR_OK)
         return false;
     conn->muted_until_ns = until_ns;
     return true;
