@@ -12,6 +12,7 @@
 
 enum {
     RECONNECT_PAUSE_MAX_MS = 250, /* so that replication resumes soon after a link is repaired */
+    NO_MEMORY_RETRIES = 5,        /* a short lack of memory ends within their backoffs */
     REPEATED_ERROR_MS = 10000,    /* shorter runs of errors are normal while a leader changes */
 };
 
@@ -370,6 +371,25 @@ static void leader_pause_all(struct leader *leader, int32_t limit_ms)
         following_pause(CONTAINER_OF(link, struct following, link), limit_ms);
 }
 
+/* A leader sends one batch whatever its size, and a response without memory does not show whose it was. If that
+ * repeats, each partition is fetched alone until it succeeds once, so only those with such a batch fall behind. */
+static void leader_isolate_partitions(struct leader *leader)
+{
+    leader->no_memory_count = 0;
+    list_splice(&leader->due, &leader->up_to_date);
+    LIST_EACH_ENTRY (struct following, following, &leader->due, link) {
+        if (!following->is_requested || following->partition == NULL)
+            continue;
+        following->fetches_alone = true;
+        following_pause(following, INT32_MAX);
+        if (leader->is_alone)
+            DIAG(leader->fetchers->io, DIAG_WARN,
+                 "a replica lacks the memory for its next records; raise ringmain.memory.bytes",
+                 "topic=%s partition=%d leader=%d offset=%lld", following->partition->topic, following->index,
+                 leader->id, (long long)following->sent.fetch_offset);
+    }
+}
+
 static void leader_fetch_done(struct node_call *call)
 {
     struct leader *leader = CONTAINER_OF(call, struct leader, call);
@@ -377,11 +397,14 @@ static void leader_fetch_done(struct node_call *call)
     int64_t total_bytes = 0, largest_bytes = 0;
     leader->is_fetching = false;
     leader->response_ns = io_now_ns(leader->fetchers->io);
+    leader->no_memory_count = call->err == ERR_NO_MEMORY ? leader->no_memory_count + 1 : 0;
     if (call->err != ERR_OK || peer_decode(&call->got, &response) != ERR_OK) {
         leader_update_session(leader, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, 0);
         leader->round_trip_ns = 0;
-        leader->size_doublings = 0;    /* the response may have lacked memory */
-        if (call->err != ERR_CANCELED) /* a new address is tried at once */
+        leader->size_doublings = 0; /* the response may have lacked memory */
+        if (leader->no_memory_count >= (leader->is_alone ? 1 : NO_MEMORY_RETRIES))
+            leader_isolate_partitions(leader);
+        else if (call->err != ERR_CANCELED) /* a new address is tried at once */
             leader_pause_all(leader, RECONNECT_PAUSE_MAX_MS);
         leader_schedule(leader);
         return;

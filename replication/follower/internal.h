@@ -35,6 +35,7 @@ struct following {
     bool is_overdue;                /* it is busy, and fetches do not wait for it */
     bool is_slow;                   /* its last append took longer than a fetch waits */
     bool has_records;               /* in its last response; follow.records shrinks as they are appended */
+    bool fetches_alone;             /* its next batch may be the one that does not fit into memory */
     int64_t busy_ns;                /* when it became busy */
     struct fetch_memory *memory;    /* of the records in `follow`; NULL: none */
     struct partition_follow follow;
@@ -65,6 +66,8 @@ struct leader {
     int64_t request_ns, response_ns;         /* of the last fetch */
     int64_t round_trip_ns;                   /* the quickest response on this connection; 0: not measured yet */
     int64_t interrupt_ns;                    /* when `interrupt` was sent */
+    int no_memory_count;                     /* responses in a row that did not fit into memory */
+    bool is_alone;                           /* the last fetch was for one partition with fetches_alone */
     int size_doublings;                      /* fetch_size.c */
     int32_t extra_wait_ms;                   /* idle_fetch.c: of the last fetch; 0: it was no idle fetch */
     struct arena request_arena;

@@ -23,6 +23,7 @@ struct plan {
     request_partition *partitions; /* one block, taken from the front */
     int32_t *forgotten;
     int taken, forgotten_taken;
+    const struct following *alone; /* the only partition to fetch; NULL: all that need not be fetched alone */
     bool is_ready;
     int64_t pause_until_ns;
 };
@@ -90,6 +91,8 @@ static void plan_visit(struct plan *plan, struct following *following)
     struct partition_position position;
     bool is_ready = following->partition != NULL && !following->is_busy;
     int64_t delay_ns = is_ready ? plan_delay_ns(following, now_ns, &position) : 0;
+    if (delay_ns == 0 && following != plan->alone && (plan->alone != NULL || following->fetches_alone))
+        delay_ns = 1; /* its turn comes with a later fetch, so this one must not wait */
     if (is_ready && (delay_ns > 0 || following_start_repair(following, &position))) {
         is_ready = false;
         if (now_ns + delay_ns < plan->pause_until_ns)
@@ -133,6 +136,19 @@ static void plan_order_full_request(struct leader *leader)
     list_splice(&leader->due, &served);
 }
 
+/* Every second fetch is for the other partitions. */
+static struct following *plan_choose_alone(struct leader *leader)
+{
+    LIST_EACH_ENTRY (struct following, following, &leader->due, link) {
+        if (leader->is_alone || !following->fetches_alone || following->partition == NULL || following->is_busy ||
+            following->pause_until_ns > io_now_ns(leader->fetchers->io))
+            continue;
+        list_splice(&leader->due, &leader->up_to_date);
+        return following;
+    }
+    return NULL;
+}
+
 int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
 {
     const struct broker_config *config = fetchers_image(leader->fetchers)->config;
@@ -140,12 +156,14 @@ int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
     size_t count = 0;
     if (leader->session_epoch == 0)
         plan_order_full_request(leader);
+    struct following *alone = plan_choose_alone(leader);
+    leader->is_alone = alone != NULL;
     leader->extra_wait_ms = idle_fetch_extra_wait_ms(leader);
     LIST_EACH (link, &leader->due)
         count++;
     arena_reset(&leader->request_arena);
     WIRE_DEFAULTS(fetch_request_schema, request);
-    struct plan plan = {.leader = leader, .arena = &leader->request_arena, .pause_until_ns = INT64_MAX};
+    struct plan plan = {.leader = leader, .arena = &leader->request_arena, .alone = alone, .pause_until_ns = INT64_MAX};
     plan.partitions = ARENA_ARRAY(plan.arena, request_partition, count + 1);
     plan.forgotten = ARENA_ARRAY(plan.arena, int32_t, count + 1);
     request->topics.items = ARENA_ARRAY(plan.arena, request_topic, count + 1);
@@ -157,6 +175,8 @@ int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
         following->in_session = following->in_session && leader->session_epoch > 0;
         plan_visit(&plan, following);
     }
+    if (alone != NULL) /* a response without memory sets it again */
+        alone->fetches_alone = false;
     request->cluster_id = slice_from_string(leader->fetchers->options.cluster_id);
     request->replica_id = request->replica_state.replica_id = leader->fetchers->options.node_id;
     request->replica_state.replica_epoch = *leader->fetchers->options.broker_epoch;

@@ -311,6 +311,62 @@ static void without_a_session_a_partition_that_got_records_is_named_last(void **
     assert_int_equal(last_fetch()->last_named, first);
 }
 
+static struct slice batches_at_0[PARTITIONS];
+
+/* Without sessions. A fetch that may wait and finds no records gets no response. */
+static bool far_gives_batches(struct sim_far *of, const struct sim_far_question *asked, void *out)
+{
+    const struct fetch_request *request = asked->request;
+    struct fetch_response *response = out;
+    struct fetch_response_fetchable_topic_response *given =
+        ARENA_NEW(asked->arena, struct fetch_response_fetchable_topic_response);
+    given->topic_id = topic.id;
+    given->partitions.items = ARENA_ARRAY(asked->arena, struct fetch_response_partition_data, PARTITIONS);
+    note_fetch(request);
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        if (last_fetch()->offsets[i] != 0)
+            continue;
+        struct fetch_response_partition_data *data = &given->partitions.items[given->partitions.count++];
+        say(&(struct saying){.record_at = -1, .diverging_epoch = -1}, i, data);
+        data->records.data = batches_at_0[i];
+    }
+    response->responses.items = given;
+    response->responses.count = 1;
+    return given->partitions.count > 0 || request->max_wait_ms <= 2 || empty_count-- > 0;
+}
+
+static void a_batch_that_does_not_fit_into_memory_holds_up_only_its_partition(void **state)
+{
+    enum { LARGE_BYTES = 600000 };
+    const struct shard_map *map = handler.host.broker->shard_map; /* two of three are on one of two */
+    int32_t shard = shard_map_find(map, topic.id, 0), small = shard_map_find(map, topic.id, 1) == shard ? 1 : 2;
+    int32_t large = shard_map_find(map, topic.id, small) == shard ? 0 : 1;
+    struct slice value = slice_of(ARENA_ARRAY(&handler.arena, uint8_t, LARGE_BYTES), LARGE_BYTES);
+    batches_at_0[large] = handler_batch(SLICE_NULL, value, NULL);
+    batches_at_0[small] = handler_text("v");
+    batch_set_offset((uint8_t *)(uintptr_t)batches_at_0[large].data, 0, 0);
+    batch_set_offset((uint8_t *)(uintptr_t)batches_at_0[small].data, 0, 0);
+    far.answer = far_gives_batches;
+    struct mem *mem = io_mem(partition_io(follower(large)));
+    size_t limit = mem->limit;
+    mem->limit = mem->used + LARGE_BYTES;
+    far.holds = true;
+    lead(large, FAR);
+    lead(small, FAR);
+    sim_far_release(&far);
+    pass(3000);
+    mem->limit = limit;
+    assert_int_equal(partition_log_end(follower(small)), 1);
+    assert_int_equal(partition_log_end(follower(large)), 0);
+    sim_far_cut(&far); /* the script responds only to new requests */
+    far.holds = true;
+    empty_count = 3;
+    pass(1100); /* its backoff ends */
+    sim_far_release(&far);
+    pass(500);
+    assert_int_equal(partition_log_end(follower(large)), 1);
+}
+
 static void an_offset_that_the_leader_has_passed_is_begun_anew_at_its_start(void **state)
 {
     far_end = 500;
@@ -656,6 +712,7 @@ int main(void)
         TEST(after_errors_a_partition_pauses_longer_and_longer),
         TEST(a_session_with_a_partition_of_another_leader_begins_anew),
         TEST(without_a_session_a_partition_that_got_records_is_named_last),
+        TEST(a_batch_that_does_not_fit_into_memory_holds_up_only_its_partition),
         TEST(an_offset_that_the_leader_has_passed_is_begun_anew_at_its_start),
         TEST(what_the_leader_does_not_have_is_given_up),
         TEST(a_fetch_at_an_earlier_life_of_the_leader_is_given_up),
