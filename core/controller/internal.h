@@ -103,7 +103,14 @@ bool recovery_is_current(const struct recovery_partition *partition, const struc
 /* -1: the replica cannot be elected now. */
 int64_t recovery_broker_epoch(const struct image *image, const struct image_partition *state, int32_t broker_id);
 
+/* What the topics of one request may still add. */
+struct placement_room {
+    int32_t partition_count;
+    int64_t *replica_counts; /* for each of the image's brokers; NULL until the first placement */
+};
+
 struct placement {
+    struct placement_room *room;
     const int32_t **replicas; /* out: per partition */
     int32_t partition_count;
     int32_t replica_count;

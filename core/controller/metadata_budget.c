@@ -1,6 +1,7 @@
 #include "core/controller/metadata_budget.h"
 
 #include "core/controller/sessions.h"
+#include "core/meta/deleted_topics.h"
 #include "core/meta/table.h"
 #include "core/registry/store/store.h"
 #include "core/tier/catalog/record.h"
@@ -8,6 +9,7 @@
 enum {
     BUDGET_MEMORY_PART = 16,        /* a node holds up to four times the metadata while it installs a snapshot */
     BUDGET_RESERVED_PART = 32,      /* of the limit, which each kind may use however much the others have */
+    BUDGET_DELETED_PART = 4,        /* of the limit, which the entries of deleted topics may use in addition */
     BUDGET_REPLICA_BYTES = 16384,   /* a replica takes up to 5 KB; the rest is for producers, segments and requests */
     BUDGET_TOPIC_INDEX_BYTES = 128, /* a topic's entries in the array and the two maps of an image */
     BUDGET_ENTRY_INDEX_BYTES = 128, /* an entry's place in its table and in the table's index */
@@ -40,6 +42,7 @@ static const char *const budget_kind_names[BUDGET_KIND_COUNT] = {
 
 struct budget_usage {
     int64_t bytes[BUDGET_KIND_COUNT];
+    int64_t deleted_bytes; /* of the entries for an undelete, which are never refused */
     int64_t total_bytes;
 };
 
@@ -77,6 +80,12 @@ static int64_t budget_settings_bytes(const struct config_setting *settings, int 
     return (int64_t)bytes;
 }
 
+static int64_t budget_resource_bytes(const struct image_resource *resource)
+{
+    return (int64_t)(sizeof *resource + strlen(resource->name) + BUDGET_STRING_BYTES) +
+           budget_settings_bytes(resource->settings.items, resource->settings.count);
+}
+
 static int64_t budget_table_bytes(const struct image_table *table)
 {
     size_t bytes = 0;
@@ -105,11 +114,14 @@ static struct budget_usage budget_measure(const struct image *image)
     for (int32_t i = 0; i < image->resource_count; i++) {
         const struct image_resource *resource = &image->resources[i];
         usage.bytes[resource->type == CONFIG_RESOURCE_BROKER ? BUDGET_BROKER_SETTINGS : BUDGET_GROUP_SETTINGS] +=
-            (int64_t)(sizeof *resource + strlen(resource->name) + BUDGET_STRING_BYTES) +
-            budget_settings_bytes(resource->settings.items, resource->settings.count);
+            budget_resource_bytes(resource);
     }
     for (int kind = 0; kind < BUDGET_KIND_COUNT; kind++)
         usage.total_bytes += usage.bytes[kind];
+    struct deleted_topic deleted;
+    for (int32_t at = 0; deleted_topic_next(image, &at, &deleted);)
+        usage.deleted_bytes += budget_resource_bytes(deleted.resource);
+    usage.bytes[BUDGET_BROKER_SETTINGS] -= usage.deleted_bytes;
     return usage;
 }
 
@@ -156,9 +168,10 @@ static bool budget_has_room(const struct budget_usage *usage, enum budget_kind k
 {
     if (usage->bytes[kind] <= limit / BUDGET_RESERVED_PART)
         return true;
+    int64_t total_bytes = usage->total_bytes - MIN(usage->deleted_bytes, limit / BUDGET_DELETED_PART);
     if (kind == BUDGET_TOPICS)
-        return usage->total_bytes <= limit - limit / 8;
-    return usage->total_bytes <= limit && (kind == BUDGET_TOPIC_SETTINGS || usage->bytes[kind] <= limit / 2);
+        return total_bytes <= limit - limit / 8;
+    return total_bytes <= limit && (kind == BUDGET_TOPIC_SETTINGS || usage->bytes[kind] <= limit / 2);
 }
 
 static struct metadata_excess budget_check_bytes(const struct metadata_budget *budget, const struct image *before,
@@ -185,6 +198,15 @@ static int64_t budget_replica_count(const struct image *image, int32_t broker_id
             count += image_partition_has_replica(&topic->partitions[p], broker_id);
     }
     return count;
+}
+
+int64_t metadata_replica_room(const struct image *image, const struct sessions *sessions, int32_t broker_id)
+{
+    int64_t memory_bytes = budget_memory_of(&(struct metadata_budget){.sessions = sessions}, broker_id);
+    int64_t limit = metadata_replica_limit(image->config, memory_bytes);
+    if (limit == 0 || limit - image->partition_count >= CONTROLLER_PARTITIONS_MAX)
+        return CONTROLLER_PARTITIONS_MAX;
+    return limit - budget_replica_count(image, broker_id);
 }
 
 static struct metadata_excess budget_check_replicas(const struct metadata_budget *budget, const struct image *before,

@@ -36,5 +36,7 @@ int64_t metadata_used_bytes(const struct image *image);
 /* The limits that follow from the settings and from a node's memory. */
 int64_t metadata_limit_bytes(const struct broker_config *config, int64_t memory_bytes);
 int64_t metadata_replica_limit(const struct broker_config *config, int64_t memory_bytes);
+/* How many more replicas a broker may get. Without a known limit nearby, it is as many as one request can add. */
+int64_t metadata_replica_room(const struct image *image, const struct sessions *sessions, int32_t broker_id);
 
 #endif

@@ -3,6 +3,7 @@
  * followers, so that both are balanced. The random start comes from the topic id, which thus determines the
  * placement. */
 #include "core/controller/internal.h"
+#include "core/controller/metadata_budget.h"
 #include "io/base/array.h"
 #include "io/base/prng.h"
 
@@ -143,6 +144,55 @@ static void place_partition(struct racks *racks, int32_t *replicas, int32_t want
     }
 }
 
+static bool placement_count_room(const struct controller *controller, struct placement_room *room)
+{
+    const struct image *image = controller->image;
+    if (room->replica_counts != NULL)
+        return true;
+    room->replica_counts = ARENA_ARRAY(controller->arena, int64_t, (size_t)image->broker_count + 1);
+    for (int32_t i = 0; room->replica_counts != NULL && i < image->broker_count; i++)
+        room->replica_counts[i] = metadata_replica_room(image, controller->sessions, image->brokers[i].id);
+    return room->replica_counts != NULL;
+}
+
+static int64_t *placement_room_of(const struct image *image, const struct placement *placement, int32_t id)
+{
+    return &placement->room->replica_counts[image_broker_by_id(image, id) - image->brokers];
+}
+
+static int32_t placement_count_in_rack(const struct rack *rack, const int32_t *replicas, int32_t replica_count)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < replica_count; i++)
+        count += ids_contain(rack->serving, rack->serving_count, replicas[i]) ||
+                 ids_contain(rack->fenced, rack->fenced_count, replicas[i]);
+    return count;
+}
+
+/* The active broker with the most room that keeps the replicas as evenly spread over the racks. Without one the full
+ * broker stays, and the budget refuses the request. */
+static int32_t placement_replace_full(const struct image *image, struct racks *racks, const struct placement *placement,
+                                      const int32_t *replicas, int32_t full_id)
+{
+    const char *name = image_broker_by_id(image, full_id)->rack;
+    const struct rack *own = rack_of(racks, name == NULL ? "" : name);
+    int32_t count = placement->replica_count, best_id = full_id;
+    int32_t own_count = placement_count_in_rack(own, replicas, count);
+    int64_t best_room = 0;
+    for (const struct rack *rack = racks->items; rack < racks->items + racks->count; rack++) {
+        if (rack != own && placement_count_in_rack(rack, replicas, count) >= own_count)
+            continue;
+        for (int32_t i = 0; i < rack->serving_count; i++) {
+            int64_t room = *placement_room_of(image, placement, rack->serving[i]);
+            if (room > best_room && !ids_contain(replicas, count, rack->serving[i])) {
+                best_room = room;
+                best_id = rack->serving[i];
+            }
+        }
+    }
+    return best_id;
+}
+
 struct verdict controller_place(struct controller *controller, struct uuid topic_id, int32_t first_partition,
                                 struct placement *placement)
 {
@@ -151,7 +201,8 @@ struct verdict controller_place(struct controller *controller, struct uuid topic
     struct racks racks = {0};
     prng_seed(&racks.random, get_u64(topic_id.bytes) ^ (uint64_t)(uint32_t)first_partition);
     placement->replicas = ARENA_ARRAY(controller->arena, const int32_t *, (size_t)placement->partition_count);
-    if (placement->replicas == NULL || !fill_racks(&racks, controller, wanted))
+    if (placement->replicas == NULL || !fill_racks(&racks, controller, wanted) ||
+        !placement_count_room(controller, placement->room))
         return NO_MEMORY;
     for (int32_t i = 0; i < racks.count; i++) {
         serving += racks.items[i].serving_count;
@@ -173,6 +224,11 @@ struct verdict controller_place(struct controller *controller, struct uuid topic
         if (replicas == NULL)
             return NO_MEMORY;
         place_partition(&racks, replicas, wanted);
+        for (int32_t i = 0; i < wanted; i++) {
+            if (*placement_room_of(image, placement, replicas[i]) <= 0)
+                replicas[i] = placement_replace_full(image, &racks, placement, replicas, replicas[i]);
+            *placement_room_of(image, placement, replicas[i]) -= 1;
+        }
         placement->replicas[p] = replicas;
     }
     return GOOD;

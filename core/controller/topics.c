@@ -334,10 +334,10 @@ static enum err add_settings(struct controller *controller, struct slice topic, 
 }
 
 static struct verdict create_one(struct controller *controller,
-                                 const struct create_topics_request_creatable_topic *topic, int32_t *partitions_left,
+                                 const struct create_topics_request_creatable_topic *topic, struct placement_room *room,
                                  struct create_topics_response_creatable_topic_result *result)
 {
-    struct placement placement = {0};
+    struct placement placement = {.room = room};
     struct config_setting *settings;
     int setting_count;
     struct verdict verdict = controller_check_new_name(controller, topic->name);
@@ -352,12 +352,12 @@ static struct verdict create_one(struct controller *controller,
                                          &(struct config_settings){.items = settings, .count = setting_count});
     if (is_bad(verdict))
         return verdict;
-    if (placement.partition_count > *partitions_left)
+    if (placement.partition_count > room->partition_count)
         return too_many_partitions(controller->arena);
     verdict = controller_charge(controller, placement.partition_count);
     if (is_bad(verdict))
         return verdict;
-    *partitions_left -= placement.partition_count;
+    room->partition_count -= placement.partition_count;
     struct meta_record *record = meta_records_add(&controller->records, controller->arena, META_TOPIC);
     if (record == NULL)
         return NO_MEMORY;
@@ -377,7 +377,7 @@ enum err controller_create_topics(struct controller *controller, const struct cr
                                   struct create_topics_response *response)
 {
     int count = MAX(request->topics.count, 0);
-    int32_t partitions_left = CONTROLLER_PARTITIONS_MAX;
+    struct placement_room room = {.partition_count = CONTROLLER_PARTITIONS_MAX};
     struct repeat *names = ARENA_ARRAY(controller->arena, struct repeat, (size_t)count + 1);
     WIRE_DEFAULTS(create_topics_response_schema, response);
     response->topics.items =
@@ -406,7 +406,7 @@ enum err controller_create_topics(struct controller *controller, const struct cr
         else if (request->timeout_ms <= 0)
             verdict = TOO_LATE;
         else
-            verdict = create_one(controller, topic, &partitions_left, result);
+            verdict = create_one(controller, topic, &room, result);
         result->error_code = verdict.code;
         result->error_message = slice_from_string(verdict.message);
         if (is_bad(verdict))
@@ -423,7 +423,7 @@ enum err controller_create_topics(struct controller *controller, const struct cr
 
 static struct verdict grow_one(struct controller *controller,
                                const struct create_partitions_request_create_partitions_topic *asked,
-                               int32_t *partitions_left)
+                               struct placement_room *room)
 {
     struct arena *arena = controller->arena;
     const struct image_topic *topic = image_topic_by_name(controller->image, asked->name);
@@ -443,9 +443,10 @@ static struct verdict grow_one(struct controller *controller,
         return (struct verdict){KAFKA_ERROR_INVALID_PARTITIONS,
                                 "Partitions cannot be added to " CATALOG_TOPIC ", because their number determines "
                                 "where a remote segment is listed."};
-    struct placement placement = {.partition_count = asked->count - has,
+    struct placement placement = {.room = room,
+                                  .partition_count = asked->count - has,
                                   .replica_count = assignment_target_factor(&topic->partitions[0])};
-    if (placement.partition_count > *partitions_left)
+    if (placement.partition_count > room->partition_count)
         return refuse(arena, KAFKA_ERROR_POLICY_VIOLATION,
                       "Excessively large number of additional partitions per request.");
     struct verdict verdict = protection_check_growth(controller, topic);
@@ -473,7 +474,7 @@ static struct verdict grow_one(struct controller *controller,
         verdict = controller_charge(controller, placement.partition_count);
     if (is_bad(verdict))
         return verdict;
-    *partitions_left -= placement.partition_count;
+    room->partition_count -= placement.partition_count;
     return add_partitions(controller, topic->id, &placement, has) == ERR_OK ? GOOD : NO_MEMORY;
 }
 
@@ -481,7 +482,7 @@ enum err controller_create_partitions(struct controller *controller, const struc
                                       struct create_partitions_response *response)
 {
     int count = MAX(request->topics.count, 0);
-    int32_t partitions_left = CONTROLLER_PARTITIONS_MAX;
+    struct placement_room room = {.partition_count = CONTROLLER_PARTITIONS_MAX};
     struct repeat *names = ARENA_ARRAY(controller->arena, struct repeat, (size_t)count + 1);
     WIRE_DEFAULTS(create_partitions_response_schema, response);
     response->results.items = ARENA_ARRAY(
@@ -500,7 +501,7 @@ enum err controller_create_partitions(struct controller *controller, const struc
         struct verdict verdict = names[i].mark == REPEAT_FIRST
                                      ? refuse(controller->arena, KAFKA_ERROR_INVALID_REQUEST, "Duplicate topic name.")
                                  : request->timeout_ms <= 0 ? TOO_LATE
-                                                            : grow_one(controller, topic, &partitions_left);
+                                                            : grow_one(controller, topic, &room);
         if (is_bad(verdict))
             controller->records.count = kept;
         response->results.items[response->results.count++] =

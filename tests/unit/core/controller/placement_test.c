@@ -77,6 +77,50 @@ static void an_avoided_broker_is_used_only_if_there_are_too_few_others(void **st
     assert_int_equal(create_avoiding(cluster, "all", 1, 4), 0);
 }
 
+static void set_racks(struct cluster *cluster, const char *const racks[4])
+{
+    for (int i = 0; i < 4; i++)
+        ((struct image_broker *)(uintptr_t)&cluster->image->brokers[i])->rack = racks[i];
+}
+
+static void limit_replicas(struct cluster *cluster, int32_t id, int64_t count)
+{
+    for (int32_t i = 0; i < cluster->sessions.count; i++)
+        if (cluster->sessions.items[i].id == id)
+            cluster->sessions.items[i].memory_bytes = count * 16384;
+}
+
+static int16_t create_within_limits(struct cluster *cluster, const char *name, int16_t factor)
+{
+    struct controller controller = cluster_controller(cluster);
+    controller.sessions = &cluster->sessions;
+    return create_topic_by(cluster, controller, name, factor);
+}
+
+static void replicas_beyond_the_limit_of_a_broker_go_to_the_others(void **state)
+{
+    struct cluster *cluster = *state;
+    set_racks(cluster, (const char *[4]){NULL});
+    limit_replicas(cluster, 2, 4);
+    assert_int_equal(create_within_limits(cluster, "first", 3), 0);
+    assert_int_equal(replicas_on(cluster, "first", 2), 4);
+    assert_int_equal(create_within_limits(cluster, "second", 3), 0);
+    for (int32_t id = 1; id <= 4; id++)
+        assert_int_equal(replicas_on(cluster, "second", id), id == 2 ? 0 : 12);
+}
+
+/* The budget then refuses the topic. */
+static void the_limit_of_a_broker_costs_no_partition_a_rack(void **state)
+{
+    struct cluster *cluster = *state;
+    set_racks(cluster, (const char *[]){"a", "b", "c", "c"});
+    limit_replicas(cluster, 2, 1);
+    limit_replicas(cluster, 3, 1);
+    assert_int_equal(create_within_limits(cluster, "spread", 3), 0);
+    assert_int_equal(replicas_on(cluster, "spread", 2), 12);
+    assert_int_equal(replicas_on(cluster, "spread", 4), 11);
+}
+
 static void cordons_must_name_log_directories(void **state)
 {
     const struct broker_config config = {.log_dirs = "/a, /b/"};
@@ -127,6 +171,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         PLACEMENT_TEST(a_cordon_is_recorded_once_and_keeps_new_replicas_away),
         PLACEMENT_TEST(an_avoided_broker_is_used_only_if_there_are_too_few_others),
+        PLACEMENT_TEST(replicas_beyond_the_limit_of_a_broker_go_to_the_others),
+        PLACEMENT_TEST(the_limit_of_a_broker_costs_no_partition_a_rack),
         cmocka_unit_test(cordons_must_name_log_directories),
         PLACEMENT_TEST(a_replication_factor_that_was_chosen_does_not_grow),
         PLACEMENT_TEST(an_internal_topic_grows_up_to_its_configured_factor),
