@@ -4,6 +4,7 @@
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns_internal.h"
 #include "core/coordinator/host_calls.h"
+#include "core/machine/failover.h"
 #include "core/meta/deleted_topics.h"
 #include "io/reactor/diag.h"
 
@@ -170,6 +171,7 @@ static struct txn_settings txns_settings(const struct image *image)
     const struct image_topic *topic = image_topic_by_name(image, SLICE_LITERAL(CONTROLLER_TRANSACTION_TOPIC));
     struct txn_settings settings = {
         .max_batch_bytes = topic == NULL ? 0 : topic->config.max_message_bytes,
+        .is_failover = failover_is_active(image),
         .has_rivals = image->broker_count > 1,
         .max_timeout_ms = config->transaction_max_timeout_ms,
         .id_expiration_ms = config->transactional_id_expiration_ms,
@@ -244,7 +246,7 @@ void txns_leave(struct txn_machine *machine)
 }
 
 /* A transaction knows its topics by name. One that began after the deletion has written to the topic's successor. */
-static bool txns_may_be_undeleted(const struct txns *txns, struct slice name, int64_t start_ms)
+bool txns_may_be_undeleted(const struct txns *txns, struct slice name, int64_t start_ms)
 {
     struct deleted_topic deleted;
     bool has_successor = image_topic_by_name(txns->image, name) != NULL;

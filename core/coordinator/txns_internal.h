@@ -58,6 +58,8 @@ struct mark {
 };
 
 void txns_host_free(struct txns_host *host);
+/* Whether the topic that had this name for a transaction that began at start_ms is deleted, and is still kept. */
+bool txns_may_be_undeleted(const struct txns *txns, struct slice name, int64_t start_ms);
 /* txns_marks.c: every marker that the transaction wants is put on its way; the flights leave with txns_send_marks. */
 void txns_mark(struct txns_host *host, struct txn *txn);
 void txns_send_marks(struct txns *txns);

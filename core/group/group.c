@@ -1,5 +1,7 @@
 /* The table of groups, their states, and what concerns all of them. */
+#include "core/group/group_catalog.h"
 #include "core/group/internal.h"
+#include "core/machine/failover.h"
 
 /* ---- owned bytes ------------------------------------------------------------------------------------------------- */
 
@@ -41,9 +43,15 @@ static bool group_admit(struct group_machine *machine, bool has_room)
     return may;
 }
 
+bool group_has_failover_room(const struct group_machine *machine)
+{
+    return machine->catalog != NULL && machine->catalog->image != NULL && failover_has_room(machine->mem) &&
+           failover_is_active(machine->catalog->image);
+}
+
 bool group_may_grow(struct group_machine *machine)
 {
-    return group_admit(machine, machine_may_grow(machine->mem));
+    return group_admit(machine, machine_may_grow(machine->mem) || group_has_failover_room(machine));
 }
 
 bool group_may_add(struct group_machine *machine)

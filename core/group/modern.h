@@ -173,7 +173,8 @@ void modern_fail(struct group_machine *machine); /* the type itself is out of me
 void modern_end(struct group_machine *machine, struct group_call *call, int16_t error);
 /* Whether the memory budget allows a new member or a larger record. Otherwise answer COORDINATOR_NOT_AVAILABLE. */
 bool group_may_grow(struct group_machine *machine) MUST_CHECK;
-bool group_may_add(struct group_machine *machine) MUST_CHECK; /* the same for a new group */
+bool group_has_failover_room(const struct group_machine *machine); /* core/machine/failover.h */
+bool group_may_add(struct group_machine *machine) MUST_CHECK;      /* the same for a new group */
 
 /* ---- timers: soft state that needs no memory --------------------------------------------------------------------- */
 

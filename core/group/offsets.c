@@ -61,7 +61,7 @@ static bool has_room(const struct group *group, const struct group_commit *commi
     const struct group_stored_offset *stored = group_topics_get(&group->topics, item->topic, item->partition);
     if (stored == NULL || stored->metadata.length < item->metadata.length)
         return group_may_grow(machine);
-    bool room = !commit->transactional || machine_may_borrow(machine->mem);
+    bool room = !commit->transactional || machine_may_borrow(machine->mem) || group_has_failover_room(machine);
     machine->refused_count += !room;
     return room;
 }

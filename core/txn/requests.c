@@ -1,4 +1,5 @@
 /* What producers ask for, and who may. Each step makes txn->next from txn->now and sends it to the log. */
+#include "core/machine/failover.h"
 #include "core/txn/internal.h"
 
 static bool is_exhausted(int16_t epoch)
@@ -182,9 +183,10 @@ static bool take_partitions(struct txn_machine *machine, struct txn *txn, struct
         txn_answer(machine, call, error);
         return false;
     }
-    machine->refused_count += !*is_begun && !machine_may_borrow(machine->mem);
+    bool has_room = machine->settings.is_failover ? failover_has_room(machine->mem) : machine_may_borrow(machine->mem);
+    machine->refused_count += !*is_begun && !has_room;
     if (!*is_begun)
-        *is_begun = machine_may_borrow(machine->mem) && txn_begin_step(machine, txn, TXN_ONGOING, true);
+        *is_begun = has_room && txn_begin_step(machine, txn, TXN_ONGOING, true);
     if (!*is_begun || !add_all(machine, &txn->next.topics, call->_topics, call->_topic_count)) {
         txn_answer(machine, call, KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
         return false;

@@ -58,6 +58,7 @@ struct txn_settings {
     int32_t max_batch_bytes; /* max.message.bytes of the log; 0: no limit */
     int64_t id_expiration_ms;
     int64_t abort_interval_ms, expire_interval_ms;
+    bool is_failover; /* core/machine/failover.h */
     int16_t version; /* finalized transaction.version */
     bool has_rivals; /* there are other brokers, one of which may be the coordinator by now */
 };

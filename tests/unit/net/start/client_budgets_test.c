@@ -242,6 +242,21 @@ static void topics_are_refused_before_they_cannot_be_loaded(void **state)
     assert_int_equal(create_topics(0, 1, 1, false), KAFKA_ERROR_NONE);
 }
 
+static void topics_that_are_kept_for_an_undelete_leave_their_room_to_others(void **state)
+{
+    struct slice cluster = SLICE_LITERAL("");
+    assert_int_equal(configure(CONFIG_RESOURCE_BROKER, cluster, "ringmain.metadata.max.bytes", "40000"), 0);
+    assert_int_equal(configure(CONFIG_RESOURCE_BROKER, cluster, "ringmain.topic.undelete.ms", "86400000"), 0);
+    int count = fill_with_topics();
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(delete_topic(i), KAFKA_ERROR_NONE);
+    assert_int_equal(create_topics(0, 3, 1, false), KAFKA_ERROR_NONE);
+    for (int i = 0; i < count; i++)
+        assert_int_equal(delete_topic(i), KAFKA_ERROR_NONE);
+    assert_int_equal(create_topics(0, count, 1, false), KAFKA_ERROR_POLICY_VIOLATION);
+    assert_int_equal(configure(CONFIG_RESOURCE_BROKER, cluster, "max.connections.per.ip", "500"), KAFKA_ERROR_NONE);
+}
+
 static void a_broker_gets_no_more_replicas_than_its_limit(void **state)
 {
     assert_int_equal(create_topics(0, 1, MEMORY_BYTES / 16384 + 1, false), KAFKA_ERROR_POLICY_VIOLATION);
@@ -423,6 +438,64 @@ static void a_coordinator_that_does_not_fit_leaves_memory_for_metadata(void **st
     start_group("readers", &orders);
 }
 
+/* This broker goes on leading the coordinator's partition. */
+static void prefer_another_leader(const char *name)
+{
+    static int32_t replicas[] = {2, 1};
+    static struct uuid directories[2];
+    const struct image *image = broker_control(handler.host.broker)->image;
+    struct meta_record record;
+    meta_record_init(&record, META_PARTITION_CHANGE);
+    record.partition_change.topic_id = image_topic_by_name(image, slice_from_string(name))->id;
+    record.partition_change.partition_id = 0;
+    record.partition_change.replicas.items = replicas;
+    record.partition_change.directories.items = directories;
+    record.partition_change.replicas.count = record.partition_change.directories.count = 2;
+    handler_commit(&record);
+    client_pause(&handler.client, 100);
+}
+
+static int16_t begin_transaction(void)
+{
+    struct slice id = SLICE_LITERAL("billing");
+    struct find_coordinator_request find = {.key_type = 1, .coordinator_keys = {&id, 1}};
+    struct init_producer_id_request init = {
+        .transactional_id = id, .transaction_timeout_ms = 60000, .producer_id = -1, .producer_epoch = -1};
+    struct init_producer_id_response producer = {.error_code = KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE};
+    handler_ask(API_FIND_COORDINATOR, &find, &(struct find_coordinator_response){0});
+    for (int i = 0; producer.error_code != KAFKA_ERROR_NONE; i++) {
+        assert_true(i < 100);
+        client_pause(&handler.client, 100);
+        handler_ask(API_INIT_PRODUCER_ID, &init, &producer);
+    }
+    struct add_offsets_to_txn_request add = {.transactional_id = id,
+                                             .producer_id = producer.producer_id,
+                                             .producer_epoch = producer.producer_epoch,
+                                             .group_id = SLICE_LITERAL("readers")};
+    struct add_offsets_to_txn_response response;
+    handler_ask(API_ADD_OFFSETS_TO_TXN, &add, &response);
+    return response.error_code;
+}
+
+/* The ballast stands for its own groups at their limit, and half of those of another broker. */
+static void existing_groups_and_transactions_continue_on_a_broker_that_has_taken_over(void **state)
+{
+    struct topic orders = handler_topic("orders", 1, NULL);
+    start_group("readers", &orders);
+    assert_int_equal(begin_transaction(), KAFKA_ERROR_NONE);
+    struct mem *mem = io_mem(broker_control(handler.host.broker)->io);
+    size_t ballast_bytes = mem->limit / 4 * 3 - mem->used;
+    void *ballast = mem_alloc(mem, ballast_bytes);
+    assert_non_null(ballast);
+    assert_int_equal(join("readers", "first"), KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
+    assert_int_equal(begin_transaction(), KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
+    prefer_another_leader("__consumer_offsets");
+    assert_int_equal(join("readers", "first"), KAFKA_ERROR_NONE);
+    assert_int_equal(begin_transaction(), KAFKA_ERROR_NONE);
+    assert_int_equal(join("new", "first"), KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
+    mem_free(mem, ballast, ballast_bytes);
+}
+
 /* Comparing each name with the earlier ones would block the control shard for seconds. */
 static void each_of_many_groups_to_delete_is_answered_once_and_in_order(void **state)
 {
@@ -598,6 +671,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_prestate_setup_teardown(topics_are_refused_before_they_cannot_be_loaded, set_up, handler_close,
                                                  many_replicas),
+        BUDGET_TEST(topics_that_are_kept_for_an_undelete_leave_their_room_to_others),
         BUDGET_TEST(a_broker_gets_no_more_replicas_than_its_limit),
         BUDGET_TEST(each_kind_of_metadata_is_bounded_and_leaves_room_for_the_others),
         cmocka_unit_test_prestate_setup_teardown(a_long_log_of_additions_and_removals_loads, set_up, handler_close,
@@ -605,6 +679,7 @@ int main(void)
         BUDGET_TEST(abandoned_groups_take_neither_the_metrics_nor_the_members_of_others),
         BUDGET_TEST(the_settings_of_all_topics_fit_into_one_response),
         BUDGET_TEST(a_coordinator_that_does_not_fit_leaves_memory_for_metadata),
+        BUDGET_TEST(existing_groups_and_transactions_continue_on_a_broker_that_has_taken_over),
         BUDGET_TEST(each_of_many_groups_to_delete_is_answered_once_and_in_order),
         BUDGET_TEST(floods_of_groups_and_offsets_leave_room_for_other_clients),
         BUDGET_TEST(waiting_fetches_of_many_partitions_leave_memory_for_others),

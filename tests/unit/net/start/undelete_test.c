@@ -12,11 +12,12 @@ enum { NONE = KAFKA_ERROR_NONE, PARTITIONS = 2, HOUR_MS = 3600000 };
 #define UNDELETE "ringmain.topic.undelete.ms=3600000"
 
 static struct topic topic;
-static int given_up_count;
+static int given_up_count, unmarked_count;
 
 static void hear(const struct sim *sim, int node, const char *line, size_t length)
 {
     given_up_count += memmem(line, length, "needs the space", strlen("needs the space")) != NULL;
+    unmarked_count += memmem(line, length, "gets no marker", strlen("gets no marker")) != NULL;
     if (getenv("RINGMAIN_TEST") != NULL)
         printf("%.*s\n", (int)length, line);
 }
@@ -33,7 +34,7 @@ static void open_with(const char *setting)
                               "share.coordinator.state.topic.num.partitions=1", "log.retention.ms=-1",
                               "ringmain.journal.bytes=4194304"};
     sim_broker_print = hear;
-    given_up_count = 0;
+    given_up_count = unmarked_count = 0;
     sim_broker_open(&handler.host, 1, settings, COUNT_OF(settings));
     handler_connect();
     arena_init(&handler.arena, test_mem(), 64 << 20);
@@ -440,6 +441,24 @@ static void a_transaction_is_not_committed_while_its_topic_may_be_undeleted(void
     end_transaction(&producer, true); /* it has written only to the successor */
 }
 
+static void a_commit_whose_marker_a_deletion_prevents_is_logged(void **state)
+{
+    open_with(UNDELETE);
+    struct batch_header producer = init_producer();
+    assert_int_equal(produce_in_transaction(producer), NONE);
+    struct meta_record offline;
+    meta_record_init(&offline, META_PARTITION_CHANGE);
+    offline.partition_change.topic_id = topic.id;
+    offline.partition_change.partition_id = 0;
+    offline.partition_change.leader = -1;
+    handler_commit(&offline);
+    assert_int_equal(try_to_end(&producer, true).error_code, NONE);
+    assert_int_equal(unmarked_count, 0);
+    delete (&topic);
+    pass(3000);
+    assert_int_equal(unmarked_count, 1);
+}
+
 static void a_transaction_is_committed_after_an_undelete_or_a_final_deletion(void **state)
 {
     open_with("ringmain.topic.undelete.ms=10000");
@@ -506,6 +525,7 @@ int main(void)
         UNDELETE_TEST(a_share_group_continues_where_it_was),
         UNDELETE_TEST(a_transaction_that_was_aborted_meanwhile_is_not_committed_by_the_next),
         UNDELETE_TEST(a_transaction_is_not_committed_while_its_topic_may_be_undeleted),
+        UNDELETE_TEST(a_commit_whose_marker_a_deletion_prevents_is_logged),
         UNDELETE_TEST(a_transaction_is_committed_after_an_undelete_or_a_final_deletion),
         UNDELETE_TEST(nothing_is_left_when_the_time_is_over),
         UNDELETE_TEST(all_rights_on_the_name_are_not_enough_to_undelete),
