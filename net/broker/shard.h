@@ -68,6 +68,7 @@ struct broker {
     struct uuid incarnation;
     const char *cluster_id; /* any text */
     struct log_dirs *dirs;
+    const char *working_directory; /* of the process; NULL: not known */
     struct shard_map *shard_map;
     struct tiering *tiering; /* NULL: no tiered storage; replication/tier/segments/tiering.h */
     struct node_tls *tls; /* NULL: no TLS; net/broker/node_tls.h */

@@ -636,6 +636,7 @@ enum err broker_boot(const struct broker_options *options, struct broker **out, 
     boot->machine_name = options->machine_name;
     boot->is_led_elsewhere = options->is_led_elsewhere;
     boot->events = options->events;
+    broker->working_directory = options->working_directory;
     broker->data_shards = options->count - 1;
     node_limits_init(&broker->limits, broker->data_shards, dirty_total(options->dirty_room),
                      options->config->max_incremental_fetch_session_cache_slots);

@@ -33,6 +33,7 @@ struct broker_options {
     const struct broker_config *config;
     const char *own_name; /* told to clients of listeners that have no host; outlives the broker. NULL: localhost */
     const char *machine_name; /* for a controller listener without a host; outlives the broker. May be NULL. */
+    const char *working_directory; /* outlives the broker. NULL: not known */
     int64_t descriptors;  /* that the process may have open; 0: not known */
     bool is_led_elsewhere; /* the controllers that it shall look for are other machines */
     int64_t dirty_room;   /* bytes of all shards that the kernel lets be dirty; 0: not known */

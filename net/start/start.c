@@ -75,6 +75,7 @@ struct process {
     char own_name[OWN_NAME_SIZE]; /* told to clients of listeners that have no host */
     char machine_name[OWN_NAME_SIZE]; /* for a controller listener without a host */
     bool own_name_is_private;     /* here it means loopback (/etc/hosts): whether others know it cannot be seen */
+    char directory[FS_PATH_MAX];  /* the working directory */
     struct bootstrap bootstrap;
     struct settings_source source;
     struct supervisor supervisor;
@@ -380,6 +381,7 @@ static int run(struct process *process)
                                      .config = process->config,
                                      .own_name = process->own_name,
                                      .machine_name = process->machine_name,
+                                     .working_directory = getcwd(process->directory, sizeof process->directory),
                                      .descriptors = machine_descriptors(),
                                      .is_led_elsewhere = process->is_led_elsewhere,
                                      .dirty_room = dirty_room(),

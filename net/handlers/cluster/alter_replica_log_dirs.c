@@ -6,6 +6,7 @@
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "net/handlers/api.h"
+#include "net/handlers/cluster/log_dir_path.h"
 #include "net/broker/on_partitions.h"
 
 #include <stdio.h>
@@ -99,10 +100,12 @@ static bool collect(struct alter_log_dirs *state)
 /* ---- what becomes of it -------------------------------------------------------------------------------------------
  */
 
-static int named_dir(const struct log_dirs *dirs, struct slice path)
+static int named_dir(const struct broker *broker, struct slice path)
 {
-    for (int i = 0; i < log_dirs_count(dirs); i++)
-        if (slice_equal_string(path, log_dirs_path(dirs, i)))
+    char buffer[FS_PATH_MAX];
+    for (int i = 0; i < log_dirs_count(broker->dirs); i++)
+        if (slice_equal_string(path, log_dirs_path(broker->dirs, i)) ||
+            slice_equal_string(path, log_dir_path_absolute(broker, i, buffer)))
             return i;
     return -1;
 }
@@ -121,7 +124,7 @@ static int16_t refusal(const struct request *request, struct move *move, const s
     const struct log_dirs *dirs = request->shard->broker->dirs;
     if (!has_room_for_name(move))
         return KAFKA_ERROR_INVALID_TOPIC_EXCEPTION;
-    move->dir = named_dir(dirs, move->path);
+    move->dir = named_dir(request->shard->broker, move->path);
     if (move->dir < 0)
         return KAFKA_ERROR_LOG_DIR_NOT_FOUND;
     if (log_dirs_is_offline(dirs, move->dir))

@@ -13,6 +13,7 @@
 #include "net/conn/refusals.h"
 #include "net/handlers/api.h"
 #include "net/handlers/cluster/describe_deleted.h"
+#include "net/handlers/cluster/log_dir_path.h"
 #include "net/broker/shard.h"
 
 #include <stdlib.h>
@@ -156,7 +157,11 @@ static bool fill_dir(struct gather *gather, dir_answer *dir, int index)
     const struct log_dirs *dirs = request->shard->broker->dirs;
     const struct image *image = request->shard->image;
     wire_set_defaults(&describe_log_dirs_response_describe_log_dirs_result_struct, dir);
-    dir->log_dir = slice_from_string(log_dirs_path(dirs, index));
+    char buffer[FS_PATH_MAX];
+    const char *path = log_dir_path_absolute(request->shard->broker, index, buffer);
+    dir->log_dir = slice_from_string(arena_string(&request->arena, path, strlen(path)));
+    if (slice_is_null(dir->log_dir))
+        return false;
     if (log_dirs_is_offline(dirs, index)) {
         dir->error_code = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
         return true;

@@ -183,12 +183,22 @@ static bool dirs_describe(struct dirs *dirs)
 
 /* ---- move -------------------------------------------------------------------------------------------------------- */
 
-static bool dirs_is_target(const struct dirs *dirs, const dirs_result *dir)
+static struct slice dirs_target(const struct dirs *dirs)
 {
     size_t length = strlen(dirs->to);
     while (length > 1 && dirs->to[length - 1] == '/')
         length--;
-    return slice_equal(dir->log_dir, slice_of(dirs->to, length));
+    return slice_of(dirs->to, length);
+}
+
+/* A broker describes a relative entry of log.dirs with its working directory in front. */
+static bool dirs_is_target(const struct dirs *dirs, const dirs_result *dir)
+{
+    struct slice target = dirs_target(dirs), path = dir->log_dir;
+    if (dirs->to[0] != '/' && path.length > target.length && path.data[0] == '/' &&
+        path.data[path.length - target.length - 1] == '/')
+        path = slice_of(path.data + path.length - target.length, target.length);
+    return slice_equal(path, target);
 }
 
 static bool dirs_check_move(const struct alter_replica_log_dirs_response *response)
@@ -213,10 +223,14 @@ static bool dirs_start_move(struct dirs *dirs)
     struct alter_replica_log_dirs_request_alter_replica_log_dir target = {.topics = {&topic, 1}};
     const struct alter_replica_log_dirs_request request = {.dirs = {&target, 1}};
     struct alter_replica_log_dirs_response response;
+    int match_count = 0;
+    target.path = dirs_target(dirs);
     for (int32_t i = 0; i < dirs->response.results.count; i++)
-        if (dirs_is_target(dirs, &dirs->response.results.items[i]))
-            target.path = dirs->response.results.items[i].log_dir;
-    if (slice_is_null(target.path))
+        match_count += dirs_is_target(dirs, &dirs->response.results.items[i]);
+    if (match_count > 1)
+        return cli_error("Several log directories of broker %d end with %s. Give the absolute path.", (int)dirs->broker,
+                         dirs->to);
+    if (match_count == 0)
         return cli_error("%s is not a log directory of broker %d. `ringmain log-dirs describe` lists them.", dirs->to,
                          (int)dirs->broker);
     topic.partitions.items = ARENA_ARRAY(&dirs->cli.arena, int32_t, (size_t)dirs->replica_count + 1);

@@ -2,6 +2,7 @@
  * */
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
+#include "net/broker/shard.h"
 #include "net/client/client.h"
 #include "tests/support/sim_broker.h"
 #include "tests/support/test.h"
@@ -19,7 +20,8 @@ static void turn(struct client *one)
 
 static int open_room(void **state)
 {
-    const char *const settings[] = {"log.dirs=/a,/b", "auto.create.topics.enable=true", "num.partitions=2"};
+    const char *log_dirs = *state != NULL ? *state : "log.dirs=/a,/b";
+    const char *const settings[] = {log_dirs, "auto.create.topics.enable=true", "num.partitions=2"};
     struct slice name = SLICE_LITERAL("t");
     struct metadata_response metadata;
     sim_broker_open(&host, 7, settings, COUNT_OF(settings));
@@ -167,12 +169,28 @@ static void a_partition_to_come_is_made_where_it_is_wished(void **state)
     }
 }
 
+static char relative_dirs[] = "log.dirs=./a,b/";
+
+static void a_relative_directory_is_described_as_absolute_and_has_both_names(void **state)
+{
+    struct slice absolute = SLICE_LITERAL("/srv/./a"), relative = SLICE_LITERAL("b");
+    host.broker->working_directory = "/srv";
+    assert_int_equal(move(&absolute, 1).partitions.items[0].error_code, KAFKA_ERROR_NONE);
+    wait_until_in(0, absolute);
+    assert_int_equal(move(&relative, 1).partitions.items[0].error_code, KAFKA_ERROR_NONE);
+    wait_until_in(0, SLICE_LITERAL("/srv/b"));
+    host.broker->working_directory = "/";
+    assert_true(slice_equal_string(home_of(0), "/b"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_partition_moves_where_it_is_asked_to, open_room, close_room),
         cmocka_unit_test_setup_teardown(a_partition_to_come_is_made_where_it_is_wished, open_room, close_room),
         cmocka_unit_test_setup_teardown(the_last_directory_that_is_named_for_a_partition_counts, open_room, close_room),
+        cmocka_unit_test_prestate_setup_teardown(a_relative_directory_is_described_as_absolute_and_has_both_names,
+                                                 open_room, close_room, relative_dirs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
