@@ -19,9 +19,10 @@ from tests.harness.nodes import TOP, end_with_parent, wait_for
 from tests.packaging.support import enter_private_mounts, mount, require, run
 
 ROOT = TOP / "build/nspawn-root"
-# libmicrohttpd12 is for the earlier release that the upgrade test installs.
+# libmicrohttpd12 and libjansson4 are for the earlier release that the upgrade test installs.
 PACKAGES = ("systemd systemd-sysv dbus sudo iproute2 curl ca-certificates numactl procps openssh-server openssh-client prometheus "
-            "libsnappy1v5 liblz4-1 libzstd1 zlib1g libssl3 liburing2 libjemalloc2 libexpat1 libpcre2-8-0 libmicrohttpd12 libnuma1")
+            "libsnappy1v5 liblz4-1 libzstd1 zlib1g libssl3 liburing2 libjemalloc2 libexpat1 libpcre2-8-0 libnuma1 "
+            "libmicrohttpd12 libjansson4")
 BOOT_SECONDS = 120
 
 
