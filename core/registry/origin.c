@@ -38,19 +38,28 @@ static bool schema_origin_walk(struct schema_names *names, struct schema_node *v
     return is_copy;
 }
 
-const struct schema_node *schema_origin_mark(struct schema_names *names, struct json_span value,
-                                             struct schema_origin origin)
+/* json: null if the types are those of the root itself. */
+static void schema_origin_apply(struct schema_names *names, const struct schema_node *root, struct slice json,
+                                struct slice types_text)
 {
     struct schema_names own = {.arena = names->arena}; /* its steps do not reduce those that are left for encoding */
     struct schema_names for_types = own;
-    const struct schema_node *root = schema_node_of(names, value);
-    const struct schema_node *source =
-        slice_equal(value.text, origin.json) ? root : schema_node_parse(&own, origin.json);
-    const struct schema_node *types = schema_node_parse(&for_types, origin.types);
+    if (types_text.length == 0)
+        return;
+    const struct schema_node *source = slice_is_null(json) ? root : schema_node_parse(&own, json);
+    const struct schema_node *types = schema_node_parse(&for_types, types_text);
     if (names->why == NULL && own.why == NULL && for_types.why == NULL)
         schema_origin_walk(&own, (struct schema_node *)root, source, types);
     if (names->why == NULL)
         names->why = own.why != NULL ? own.why : for_types.why;
+}
+
+const struct schema_node *schema_origin_mark(struct schema_names *names, struct json_span value,
+                                             struct schema_origin origin)
+{
+    const struct schema_node *root = schema_node_of(names, value);
+    schema_origin_apply(names, root, slice_equal(value.text, origin.json) ? SLICE_NULL : origin.json, origin.types);
+    schema_origin_apply(names, root, SLICE_NULL, origin.own_types);
     return root;
 }
 

@@ -14,7 +14,11 @@
 
 struct schema_origin {
     struct slice json, types; /* of decode and decode_types; empty: not known */
+    struct slice own_types;   /* of the new value itself, as far as they are known; these take precedence */
 };
+
+/* The NAME of a number that was computed from a time in milliseconds. No type of Avro can have it. */
+#define SCHEMA_ORIGIN_MILLISECONDS "from-milliseconds"
 
 void schema_origin_write_type(struct json_writer *out, struct slice name, bool is_base64);
 

@@ -441,7 +441,8 @@ enum registry_result registry_decode(struct registry_client *registry, struct re
 
 static bool registry_is_copy(const struct registry_value *value)
 {
-    return value->origin.types.length > 0 && schema_format_of(value->schema->type)->encode_copy != NULL;
+    return (value->origin.types.length > 0 || value->origin.own_types.length > 0) &&
+           schema_format_of(value->schema->type)->encode_copy != NULL;
 }
 
 bool registry_encode(struct registry_client *registry, struct slice message, struct slice json, struct arena *arena,
@@ -485,7 +486,7 @@ bool registry_encode_text(struct registry_client *registry, struct slice message
     struct json_span root;
     struct json_fault fault;
     struct slice source = value->origin.json;
-    bool is_unchanged = registry_is_copy(value) &&
+    bool is_unchanged = registry_is_copy(value) && source.length > 0 &&
                         (source.data[0] == '"' ? json_scan(source, &root, &fault) && json_span_equals(root, text)
                                                : slice_equal(source, text));
     if (is_unchanged && registry_encode(registry, message, source, arena, value))

@@ -240,6 +240,17 @@ static bool avro_is_quoted_decimal(const struct avro_datum *datum)
            precision; /* log10 of the least first byte, and of 256 */
 }
 
+/* The range is the years 2001 to 2286 in milliseconds, and a part of 1970 in any finer unit. */
+static bool avro_is_in_wrong_unit(const struct avro_datum *datum)
+{
+    const struct avro_type *type = datum->type;
+    int64_t number;
+    return (type->logical == AVRO_TIMESTAMP || type->logical == AVRO_LOCAL_TIMESTAMP) && type->scale > 3 &&
+           slice_equal_string(schema_origin_type(datum->value), SCHEMA_ORIGIN_MILLISECONDS) &&
+           json_span_int64(schema_node_span(datum->value), &number) && number >= 1000000000000 &&
+           number < 10000000000000;
+}
+
 static bool avro_encode_bytes(struct avro_encoder *encoder, const struct avro_datum *datum)
 {
     bool is_number =
@@ -447,5 +458,9 @@ static bool avro_encode_value(struct avro_encoder *encoder, struct avro_datum da
         return schema_differ(&encoder->walk, datum.path,
                              "a string is the bytes of a decimal; write the number without quotation marks instead of",
                              datum.value->text);
+    if (avro_is_in_wrong_unit(&datum))
+        return schema_differ(&encoder->walk, datum.path,
+                             "the time is in milliseconds; write iso(...) or multiply it for the logical type",
+                             schema_node_get(datum.type->json, "logicalType")->text);
     return avro_encode_single(encoder, &datum) || avro_refuse(encoder, &datum);
 }

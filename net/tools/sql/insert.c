@@ -7,6 +7,7 @@
 #include "net/tools/sql/format.h"
 #include "net/tools/sql/headers.h"
 #include "net/tools/sql/origin.h"
+#include "net/tools/sql/parse/guards.h"
 #include "net/tools/sql/scan/live.h"
 #include "net/tools/sql/scan/scan.h"
 #include "net/tools/sql/scan/topics.h"
@@ -35,7 +36,7 @@ struct sql_insert {
     struct transaction transaction;
     bool has_uncommitted;
     struct arena requests, encoded;
-    struct json_writer value;
+    struct json_writer value, types;
     struct buffer headers;
 };
 
@@ -181,6 +182,7 @@ bool sql_insert_open(struct sql_query *query)
     arena_init(&insert->requests, query->mem, SIZE_MAX / 2);
     arena_init(&insert->encoded, query->mem, SIZE_MAX / 2);
     json_writer_init(&insert->value, query->mem, SIZE_MAX / 2);
+    json_writer_init(&insert->types, query->mem, SIZE_MAX / 2);
     buffer_init(&insert->headers, query->mem, SIZE_MAX / 2);
     query->insert = insert;
     if (!sql_insert_assign_columns(insert) || !sql_topic_check_target(query, statement->target))
@@ -225,6 +227,7 @@ void sql_insert_close(struct sql_insert *insert)
     arena_fini(&insert->requests);
     arena_fini(&insert->encoded);
     json_writer_fini(&insert->value);
+    json_writer_fini(&insert->types);
     buffer_fini(&insert->headers);
 }
 
@@ -339,6 +342,70 @@ static void sql_insert_drop_schema_headers(struct sql_insert *insert, const stru
     insert->headers.length = length;
 }
 
+/* The text of a result column. Null: it has none. */
+static struct slice sql_insert_result_text(struct sql_insert *insert, int column)
+{
+    struct sql_value value = {.type = SQL_NULL};
+    if (column >= 0 && !sql_value_from(sqlite.column_value(insert->query->prepared, column), &value))
+        insert->types.buffer.failed = true;
+    return value.type == SQL_TEXT && !insert->types.buffer.failed ? value.bytes : SLICE_NULL;
+}
+
+static struct slice sql_insert_field_types(struct sql_insert *insert, int column)
+{
+    int shadow = insert->query->members[column].types_shadow;
+    return shadow < 0 ? SLICE_NULL : sql_insert_result_text(insert, insert->query->column_count + shadow);
+}
+
+/* Writes the types of what sql_insert_object returns. False: those of a member are not known. */
+static bool sql_insert_object_types(struct sql_insert *insert, const struct sql_value *values)
+{
+    const struct sql_query *query = insert->query;
+    struct json_writer *out = &insert->types;
+    bool is_complete = true;
+    json_write_open(out, '{');
+    for (int i = 0; i < query->column_count; i++) {
+        if (!sql_insert_is_member(insert, i) || values[i].type == SQL_NULL)
+            continue;
+        struct slice types = sql_insert_field_types(insert, i);
+        is_complete &= types.length > 0 || values[i].type == SQL_BLOB;
+        json_write_name(out, query->columns[i].name);
+        if (types.length > 0)
+            json_write_json(out, types);
+        else if (values[i].type == SQL_BLOB)
+            schema_origin_write_type(out, SLICE_LITERAL("bytes"), true);
+        else if (values[i].type == SQL_INTEGER && query->members[i].may_be_milliseconds)
+            schema_origin_write_type(out, SLICE_LITERAL(SCHEMA_ORIGIN_MILLISECONDS), false);
+        else
+            json_write_null(out);
+    }
+    json_write_close(out, '}');
+    return is_complete;
+}
+
+static bool sql_insert_find_origin(struct sql_insert *insert, const struct sql_value *values, enum frame_part part,
+                                   struct slice text, struct schema_origin *origin)
+{
+    struct sql_query *query = insert->query;
+    int column = insert->columns[part == FRAME_KEY ? SQL_ROLE_KEY : SQL_ROLE_VALUE];
+    bool is_complete;
+    json_writer_reset(&insert->types);
+    *origin = sql_origin_find(query, part, text);
+    if (column < 0) {
+        is_complete = sql_insert_object_types(insert, values);
+        origin->own_types = json_writer_text(&insert->types);
+    } else {
+        const struct schema_origin field = {.json = sql_insert_result_text(insert, query->json_columns[column]),
+                                            .types = sql_insert_field_types(insert, column)};
+        is_complete = field.json.length > 0 && field.types.length > 0;
+        if (is_complete)
+            *origin = field;
+    }
+    if (insert->types.buffer.failed)
+        return sql_fail_memory(query);
+    return is_complete || sql_origin_check_sorted(query, part);
+}
+
 /* A blob is written as it is. So is a record that is copied with its schema, because its JSON names neither the branch
  * of an Avro union nor the Protobuf message. */
 static bool sql_insert_encode(struct sql_insert *insert, const struct sql_value *values, enum frame_part part,
@@ -359,7 +426,9 @@ static bool sql_insert_encode(struct sql_insert *insert, const struct sql_value 
         return true;
     }
     struct registry_encoder encoder = query->encoders[part];
-    if (!sql_origin_find(query, part, *bytes, &encoder.origin))
+    if (!encoder.selector.has_id || slice_is_null(*bytes))
+        return true;
+    if (!sql_insert_find_origin(insert, values, part, *bytes, &encoder.origin))
         return false;
     const char *why = registry_encoder_apply(
         &encoder, query->registry, type == SQL_TEXT ? registry_encode_text : registry_encode, &insert->encoded, bytes);

@@ -1,10 +1,11 @@
 #include "net/tools/sql/origin.h"
 
+#include "net/tools/sql/path.h"
 #include "net/tools/sql/scan/scan.h"
 
 static struct schema_origin sql_origin_of(const struct sql_part *part)
 {
-    return (struct schema_origin){part->bytes, json_writer_text(&part->types)};
+    return (struct schema_origin){.json = part->bytes, .types = json_writer_text(&part->types)};
 }
 
 /* Whether the JSON alone would be encoded without an error, but to something else. */
@@ -30,14 +31,14 @@ bool sql_origin_keep(struct sql_row *row, struct sql_part *part, const struct re
     const struct schema_format *format = schema_format_of(schema->type);
     const struct fetched_record *record = &row->record.data;
     struct frame frame;
-    if (!query->encoders[which].selector.has_id || format->decode_types == NULL ||
+    if (!sql_query_encodes(query) || format->decode_types == NULL ||
         !frame_read(which, which == FRAME_KEY ? record->key : record->value, record->headers, &frame))
         return true;
     if (format->decode_types(schema->parsed, frame.indexes, frame.payload, &part->types) != NULL ||
         part->types.buffer.failed)
         return sql_fail_memory(query); /* the payload has been decoded before */
     bool may_be_sorted = query->session->totals.row_count == 0 || query->statement.window_ms > 0;
-    if (!may_be_sorted || query->needs_origin[which])
+    if (!may_be_sorted || !query->encoders[which].selector.has_id || query->needs_origin[which])
         return true;
     struct registry_value target;
     if (registry_client_find(query->registry, NULL, &query->encoders[which].selector, &target) != REGISTRY_DONE)
@@ -48,19 +49,41 @@ bool sql_origin_keep(struct sql_row *row, struct sql_part *part, const struct re
     return true;
 }
 
-bool sql_origin_find(struct sql_query *query, enum frame_part which, struct slice text, struct schema_origin *origin)
+struct slice sql_origin_field_types(const struct sql_part *part, struct slice path)
 {
-    bool is_sorted = true;
-    *origin = (struct schema_origin){0};
+    if (part->types.buffer.length == 0 || sql_path_find(&part->index, path).kind == JSON_KIND_MISSING)
+        return SLICE_NULL;
+    struct json_span types;
+    struct json_fault fault;
+    return json_scan(json_writer_text(&part->types), &types, &fault) ? sql_path_find_types(types, path).text
+                                                                     : SLICE_NULL;
+}
+
+/* NULL: the row does not come from the scan's current record. */
+static const struct sql_part *sql_origin_current(const struct sql_scan *scan, enum frame_part which)
+{
+    const struct sql_part *part = which == FRAME_KEY ? &scan->row.key : &scan->row.value;
+    return scan->is_at_end || scan->row.query->statement.window_ms > 0 || part->state == SQL_PART_RAW ? NULL : part;
+}
+
+struct schema_origin sql_origin_find(struct sql_query *query, enum frame_part which, struct slice text)
+{
+    struct schema_origin origin = {0};
     LIST_EACH_ENTRY (struct sql_scan, scan, &query->scans, link) {
-        const struct sql_part *part = which == FRAME_KEY ? &scan->row.key : &scan->row.value;
-        if (scan->is_at_end || query->statement.window_ms > 0 || part->state == SQL_PART_RAW)
-            continue;
-        is_sorted = false;
-        if (part->types.buffer.length > 0 && (origin->json.length == 0 || slice_equal(part->bytes, text)))
-            *origin = sql_origin_of(part);
+        const struct sql_part *part = sql_origin_current(scan, which);
+        if (part != NULL && part->types.buffer.length > 0 &&
+            (origin.json.length == 0 || slice_equal(part->bytes, text)))
+            origin = sql_origin_of(part);
     }
-    return !is_sorted || !query->needs_origin[which] || slice_is_null(text) ||
+    return origin;
+}
+
+bool sql_origin_check_sorted(struct sql_query *query, enum frame_part which)
+{
+    LIST_EACH_ENTRY (struct sql_scan, scan, &query->scans, link)
+        if (sql_origin_current(scan, which) != NULL)
+            return true;
+    return !query->needs_origin[which] ||
            sql_fail(query,
                     "A %s has bytes or a branch of a union that its JSON does not preserve, so it cannot be encoded "
                     "in rows that are sorted or grouped. Remove that clause, or copy raw_%s.",

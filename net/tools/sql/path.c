@@ -80,6 +80,31 @@ struct json_span sql_path_find(const struct json_index *document, struct slice p
     return span;
 }
 
+static struct json_span sql_path_element_types(struct json_span types, size_t index)
+{
+    struct json_items items = json_items_of(types);
+    struct json_span found = {0}, next;
+    for (size_t i = 0; i <= index && json_next_element(&items, &next); i++)
+        if (!json_span_equals(next, SLICE_LITERAL("")))
+            found = next;
+    return found;
+}
+
+struct json_span sql_path_find_types(struct json_span types, struct slice path)
+{
+    struct sql_path_step step;
+    for (const uint8_t *at = path.data, *end = at + path.length; at < end;) {
+        at = sql_path_take_step(at, end, &step);
+        ASSERT(at != NULL);
+        if (!slice_is_null(step.name))
+            types = json_member_named(types.kind == JSON_KIND_ARRAY ? json_element_at(types, 1) : types, step.name);
+        else
+            types =
+                sql_path_element_types(types, step.counts_from_end ? json_item_count(types) - step.index : step.index);
+    }
+    return types;
+}
+
 static struct sql_value sql_value_of_string(struct json_span span, struct json_writer *buffer)
 {
     uint8_t *bytes = span.has_escapes ? json_write_reserve(buffer, span.text.length) : NULL;

@@ -14,6 +14,8 @@
 bool sql_path_append(struct buffer *path, struct slice operand) MUST_CHECK;
 /* For a path from sql_path_append. */
 struct json_span sql_path_find(const struct json_index *document, struct slice path);
+/* The part of a document's types (core/registry/origin.h) that describes the value at the path, which must exist. */
+struct json_span sql_path_find_types(struct json_span types, struct slice path);
 /* What ->> returns. The text may be in `buffer`, which is reset first; check buffer->failed. */
 struct sql_value sql_value_of_json(struct json_span span, struct json_writer *buffer);
 

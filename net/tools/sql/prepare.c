@@ -176,14 +176,16 @@ static bool sql_use_text(struct sql_query *query, const char *text, struct sql_e
 static bool sql_take_json_columns(struct sql_query *query, const struct sql_guarded *guarded)
 {
     query->json_columns = ARENA_ARRAY(&query->arena, int, (size_t)query->column_count);
-    if (query->json_columns == NULL)
+    query->members = ARENA_ARRAY(&query->arena, struct sql_member, (size_t)query->column_count);
+    if (query->json_columns == NULL || query->members == NULL)
         return sql_fail_memory(query);
     for (int i = 0; i < query->column_count; i++) {
-        struct sql_member member = {names_contain(&guarded->json_aliases, query->columns[i].name), -1};
+        struct sql_member member = {names_contain(&guarded->json_aliases, query->columns[i].name), -1, -1, false};
         member = guarded->member_count == query->column_count ? guarded->members[i] : member;
-        query->json_columns[i] = member.shadow >= 0 && guarded->shadow_count > 0 ? query->column_count + member.shadow
-                                 : member.is_json                                ? i
-                                                                                 : -1;
+        if (guarded->shadow_count == 0)
+            member.shadow = member.types_shadow = -1;
+        query->members[i] = member;
+        query->json_columns[i] = member.shadow >= 0 ? query->column_count + member.shadow : member.is_json ? i : -1;
     }
     return true;
 }

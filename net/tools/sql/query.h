@@ -27,6 +27,7 @@ struct sql_insert;
 struct sql_key_match;
 struct sql_listing;
 struct sql_live;
+struct sql_member;
 struct sql_outline_line;
 struct sql_plan;
 struct sql_row;
@@ -57,6 +58,7 @@ struct sql_query {
     struct sql_value *values; /* of the current row */
     int column_count;
     int *json_columns;                /* of an INSERT: the result column with each one's JSON, or -1 */
+    struct sql_member *members;       /* of an INSERT, by column */
     struct sql_outline_line *outline; /* SQLite's query plan */
     int outline_count;
     struct sql_field *fields; /* the hidden columns that rewrite.c has added */
@@ -120,6 +122,11 @@ bool sql_call(struct sql_query *query, struct network_call *call, int32_t node, 
 /* A private database whose pages, and each of whose sorts, spill to disk beyond cache_bytes. */
 sqlite3 *sql_open_database(struct sql_query *query, size_t cache_bytes) MUST_CHECK;
 void sql_close_database(sqlite3 *db); /* also finalizes its statements; NULL is allowed */
+
+static inline bool sql_query_encodes(const struct sql_query *query)
+{
+    return query->encoders[FRAME_KEY].selector.has_id || query->encoders[FRAME_VALUE].selector.has_id;
+}
 
 static inline int64_t sql_now_ms(const struct sql_query *query)
 {

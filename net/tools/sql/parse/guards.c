@@ -431,6 +431,40 @@ static const char *sql_shadow_of(struct sql_guards *guards, const struct sql_nod
                         left, sql_guards_text(guards, path->first, path->end));
 }
 
+/* The types of a field with a constant path, or NULL. */
+static const char *sql_types_shadow_of(struct sql_guards *guards, const struct sql_node *node)
+{
+    node = sql_node_inner(node);
+    const struct sql_node *document = node->child, *path = document == NULL ? NULL : document->sibling;
+    if (path == NULL || path->sibling != NULL || (path->kind != SQL_NODE_STRING && path->kind != SQL_NODE_NUMBER) ||
+        (document->kind != SQL_NODE_NAME && document->kind != SQL_NODE_ARROW) ||
+        (node->kind != SQL_NODE_ARROW && !sql_node_is(guards->syntax, node, SQL_NODE_CALL, "json_extract")))
+        return NULL;
+    const char *left = sql_guards_text(guards, document->first, document->end);
+    return arena_printf(&guards->query->arena, ", " SQL_TYPES "(%s ->> %s)", left,
+                        sql_guards_text(guards, path->first, path->end));
+}
+
+/* Returns its index, or -1 for NULL. */
+static int sql_shadow_add(struct sql_guards *guards, struct names *shadows, const char *shadow)
+{
+    if (shadow == NULL)
+        return -1;
+    names_add(shadows, &guards->query->arena, shadow);
+    return shadows->count - 1;
+}
+
+static struct sql_member sql_member_of(const struct sql_guards *guards, const struct sql_node *node,
+                                       const struct names *json_aliases)
+{
+    return (struct sql_member){.is_json = sql_gives_json(guards, node, json_aliases),
+                               .shadow = -1,
+                               .types_shadow = -1,
+                               .may_be_milliseconds =
+                                   sql_node_inner(node)->kind != SQL_NODE_PRODUCT &&
+                                   sql_node_mentions(guards->syntax, node, "ts ago " SQL_TIME_NAMES)};
+}
+
 /* Whether the result column has another name than key or value. */
 static bool sql_is_renamed(const struct sql_guards *guards, const struct sql_result *result, int index)
 {
@@ -462,7 +496,7 @@ static void sql_find_members(struct sql_guards *guards, struct sql_guarded *guar
     }
     if (sql_token_is(guards->tokens, outermost, "VALUES") && syntax->starting[outermost + 1] != NULL)
         for (const struct sql_node *node = syntax->starting[outermost + 1]->child; node != NULL; node = node->sibling) {
-            const struct sql_member member = {sql_gives_json(guards, node, &guarded->json_aliases), -1};
+            const struct sql_member member = sql_member_of(guards, node, &guarded->json_aliases);
             ARRAY_APPEND(arena, guarded->members, guarded->member_count, &member);
         }
     for (result.end = 0;
@@ -473,12 +507,14 @@ static void sql_find_members(struct sql_guards *guards, struct sql_guarded *guar
         }
         if (sql_is_renamed(guards, &result, guarded->member_count))
             sql_guard_content(guards, result.node);
-        const char *shadow = outermost_count == 1 ? sql_shadow_of(guards, result.node) : NULL;
-        const struct sql_member member = {sql_gives_json(guards, result.node, &guarded->json_aliases),
-                                          shadow == NULL ? -1 : shadows.count};
+        struct sql_member member = sql_member_of(guards, result.node, &guarded->json_aliases);
+        if (outermost_count == 1)
+            member.shadow = sql_shadow_add(guards, &shadows, sql_shadow_of(guards, result.node));
+        /* DISTINCT would keep a value once for each type that it has had. */
+        if (outermost_count == 1 && sql_query_encodes(guards->query) &&
+            !sql_token_is(guards->tokens, outermost + 1, "DISTINCT"))
+            member.types_shadow = sql_shadow_add(guards, &shadows, sql_types_shadow_of(guards, result.node));
         ARRAY_APPEND(arena, guarded->members, guarded->member_count, &member);
-        if (shadow != NULL)
-            names_add(&shadows, arena, shadow);
     }
     guarded->shadow_count = shadows.count;
     if (shadows.count > 0)

@@ -20,8 +20,10 @@
 
 /* What a result column of an INSERT becomes in a JSON object. */
 struct sql_member {
-    bool is_json; /* its text is JSON */
-    int shadow;   /* -1, or which of the further result columns has its JSON */
+    bool is_json;             /* its text is JSON */
+    int shadow;               /* -1, or which of the further result columns has its JSON */
+    int types_shadow;         /* likewise for its types in the schema of its record */
+    bool may_be_milliseconds; /* it is computed from a time, and is not a product */
 };
 
 struct sql_guarded {

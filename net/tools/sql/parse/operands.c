@@ -128,6 +128,11 @@ static void sql_function_content(sqlite3_context *context, int count, sqlite3_va
         sqlite.result_error(context, "failed", -1);
 }
 
+static void sql_function_types(sqlite3_context *context, int count, sqlite3_value **arguments)
+{
+    sqlite.result_null(context);
+}
+
 bool sql_operands_register(struct sql_query *query)
 {
     const int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC;
@@ -137,6 +142,7 @@ bool sql_operands_register(struct sql_query *query)
                 SQLITE_OK &&
             sqlite.create_function(db, SQL_CONTENT, 1, flags | SQLITE_SUBTYPE | SQLITE_RESULT_SUBTYPE, query,
                                    sql_function_content, NULL, NULL) == SQLITE_OK &&
+            sqlite.create_function(db, SQL_TYPES, 1, flags, query, sql_function_types, NULL, NULL) == SQLITE_OK &&
             sqlite.create_function(db, SQL_BOOLEAN, 1, flags, query, sql_function_boolean, NULL, NULL) == SQLITE_OK) ||
            sql_fail_sqlite(query, db);
 }

@@ -13,6 +13,7 @@
 #define SQL_OPERAND    "ringmain_operand"    /* (a, b, site) returns a */
 #define SQL_COMPARABLE "ringmain_comparable" /* (a, b, site) returns 1 */
 #define SQL_CONTENT    "ringmain_content"    /* (a) returns a */
+#define SQL_TYPES      "ringmain_types"      /* (field) returns NULL, unless rewrite.h replaces the call */
 #define SQL_BOOLEAN    "ringmain_boolean"
 
 /* One call of SQL_OPERAND or SQL_COMPARABLE. */

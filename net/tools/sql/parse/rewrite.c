@@ -1,13 +1,14 @@
 #include "net/tools/sql/parse/rewrite.h"
 
 #include "net/tools/sql/functions.h"
+#include "net/tools/sql/parse/operands.h"
 #include "net/tools/sql/path.h"
 #include "net/tools/sql/times.h"
 #include "net/tools/sql/window.h"
 #include "net/tools/sql/schemas.h"
 
-/* Further places keep the functions of functions.c, which give the same result. */
-enum { SQL_EDITS_MAX = 400 };
+/* Further places keep the functions of functions.c, which give the same values. An inserted field takes three. */
+enum { SQL_EDITS_MAX = 600 };
 
 #define SQL_DOCUMENT_FUNCTIONS                                                                                         \
     "json json_each json_tree json_type json_array_length json_extract json_set json_insert json_replace json_remove " \
@@ -178,6 +179,10 @@ static int sql_rewrite_reference(struct sql_rewriter *rewriter, const struct sql
 {
     struct arena *arena = &rewriter->query->arena;
     struct sql_reference right;
+    if (left->kind == SQL_FIELD_VALUE && sql_is(rewriter, left->first - 2, SQL_TYPES) &&
+        sql_is(rewriter, left->end, ")"))
+        return sql_edit_add(rewriter, left->first - 2, left->end + 1,
+                            sql_reference_column(rewriter, left, SQL_FIELD_TYPES));
     if (sql_reference_compared(rewriter, left, &right)) {
         int field_count = (left->kind == SQL_FIELD_VALUE) + (right.kind == SQL_FIELD_VALUE);
         bool has_key = sql_reference_is_key(rewriter, left) || sql_reference_is_key(rewriter, &right);

@@ -250,6 +250,10 @@ static bool sql_row_field(struct sql_row *row, const struct sql_field *field, st
         *value = sql_text(part->is_json ? part->bytes : SLICE_NULL);
         return true;
     }
+    if (field->kind == SQL_FIELD_TYPES) {
+        *value = sql_text(sql_origin_field_types(part, field->path));
+        return true;
+    }
     *value = sql_value_of_json(sql_path_find(&part->index, field->path), &query->scratch);
     if (field->kind == SQL_FIELD_TEXT)
         *value = sql_value_as_text(*value, &query->scratch);

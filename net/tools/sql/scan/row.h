@@ -44,6 +44,7 @@ enum sql_column_id {
 enum sql_field_kind {
     SQL_FIELD_VALUE,        /* the result of ->> */
     SQL_FIELD_TEXT,         /* the same with TEXT affinity, for a comparison with a key */
+    SQL_FIELD_TYPES,        /* its types for origin.h, or NULL if the record has none */
     SQL_FIELD_DOCUMENT,     /* the whole key or value, or NULL if it is not JSON */
     SQL_FIELD_SAME,         /* the key under another name, which only a topic has */
     SQL_FIELD_WINDOW_START, /* these two do not depend on `source` */
@@ -73,7 +74,7 @@ struct sql_part {
     int64_t schema_id;
     char error[320]; /* empty: there is none so far */
     struct buffer decoded;
-    struct json_writer types; /* see origin.h; empty unless an INSERT encodes this part */
+    struct json_writer types; /* see origin.h; empty unless an INSERT encodes */
     struct json_index index;
 };
 

@@ -29,6 +29,7 @@ static const char *sql_table_schema(struct sql_query *query)
 {
     static const char *const types[] = {[SQL_FIELD_VALUE] = "",
                                         [SQL_FIELD_TEXT] = "TEXT",
+                                        [SQL_FIELD_TYPES] = "",
                                         [SQL_FIELD_DOCUMENT] = "",
                                         [SQL_FIELD_SAME] = "TEXT",
                                         [SQL_FIELD_WINDOW_START] = "INTEGER",

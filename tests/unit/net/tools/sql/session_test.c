@@ -493,11 +493,46 @@ static int64_t register_value(const char *topic, size_t number, const char *text
     return value.schema->id;
 }
 
+struct copy_case {
+    const char *from, *payload, *to, *columns, *order, *result; /* a payload and a line break, or an error */
+};
+
+static void expect_copies(const struct copy_case *cases, size_t count)
+{
+    static size_t number;
+    char text[256];
+    const char *why;
+    session.options.registry = registry_client_open(test_mem(), &(struct registry_options){.client = &client}, &why);
+    session.options.registry_use = SQL_REGISTRY_IF_ENABLED;
+    for (size_t i = 0; i < count; i++) {
+        number++;
+        register_value("to", number, cases[i].to);
+        snprintf(text, sizeof text, "INSERT INTO from%zu (value) VALUES (x'00%08x%s')", number,
+                 (unsigned)register_value("from", number, cases[i].from), cases[i].payload);
+        expect(text, "1\n");
+        snprintf(text, sizeof text, "INSERT INTO to%zu SELECT %s FROM from%zu %s", number, cases[i].columns, number,
+                 cases[i].order);
+        if (strchr(cases[i].result, '\n') == NULL) {
+            expect_failure(text, cases[i].result);
+            continue;
+        }
+        expect(text, "1\n");
+        snprintf(text, sizeof text, "SELECT hex(substr(raw_value, 6)) FROM to%zu", number);
+        expect(text, cases[i].result);
+    }
+}
+
+/* The client cannot close before it, also after a failure. */
+static int close_registry(void **state)
+{
+    registry_client_close(session.options.registry);
+    session.options.registry = NULL;
+    return 0;
+}
+
 static void a_copy_to_another_schema_keeps_bytes_and_branches_or_fails(void **state)
 {
-    static const struct {
-        const char *from, *payload, *to, *columns, *order, *result; /* a payload and a line break, or an error */
-    } cases[] = {
+    static const struct copy_case cases[] = {
         {WITH_A("\"string\""), "0861626364", WITH_A("\"bytes\""), "*", "", "0861626364\n"},
         {WITH_A("\"string\""), "0221", WITH_A("[\"null\",\"bytes\"]"), "value->>'a' AS a", "", "020221\n"},
         {WITH_A("\"string\""), "0221", WITH_A("\"bytes\""), "CAST(value->>'a' AS BLOB) AS a", "", "0221\n"},
@@ -527,27 +562,62 @@ static void a_copy_to_another_schema_keeps_bytes_and_branches_or_fails(void **st
         {WITH_A("\"string\""), "0861626364", WITH_A("\"bytes\""), "*", "ORDER BY size", "sorted or grouped"},
         {WITH_A("\"int\""), "02", WITH_A("[\"null\",\"long\"]"), "*", "ORDER BY size", "0202\n"},
     };
-    char text[256];
-    const char *why;
-    session.options.registry = registry_client_open(test_mem(), &(struct registry_options){.client = &client}, &why);
-    session.options.registry_use = SQL_REGISTRY_IF_ENABLED;
-    for (size_t i = 0; i < COUNT_OF(cases); i++) {
-        register_value("to", i, cases[i].to);
-        snprintf(text, sizeof text, "INSERT INTO from%zu (value) VALUES (x'00%08x%s')", i,
-                 (unsigned)register_value("from", i, cases[i].from), cases[i].payload);
-        expect(text, "1\n");
-        snprintf(text, sizeof text, "INSERT INTO to%zu SELECT %s FROM from%zu %s", i, cases[i].columns, i,
-                 cases[i].order);
-        if (strchr(cases[i].result, '\n') == NULL) {
-            expect_failure(text, cases[i].result);
-            continue;
-        }
-        expect(text, "1\n");
-        snprintf(text, sizeof text, "SELECT hex(substr(raw_value, 6)) FROM to%zu", i);
-        expect(text, cases[i].result);
-    }
-    registry_client_close(session.options.registry);
-    session.options.registry = NULL;
+    expect_copies(cases, COUNT_OF(cases));
+}
+
+#define WITH_B(type) "{\"type\":\"record\",\"name\":\"S\",\"fields\":[{\"name\":\"b\",\"type\":" type "}]}"
+#define BYTES        "\"bytes\""
+#define STRING       "\"string\""
+#define LIST(type)   "{\"type\":\"array\",\"items\":" type "}"
+
+static void a_field_keeps_its_bytes_when_it_is_renamed_sorted_or_grouped(void **state)
+{
+    static const struct copy_case cases[] = {
+        {WITH_A(BYTES), "0221", WITH_B(STRING), "value->>'a' AS b", "", "0221\n"},
+        {WITH_A(BYTES), "02FF", WITH_B(STRING), "value->>'a' AS b", "", "not UTF-8"},
+        {WITH_A(BYTES), "0221", WITH_B(STRING), "value->>'a' || '' AS b", "", "0849513D3D\n"},
+        {WITH_A(STRING), "0861626364", WITH_B(BYTES), "value->'a' AS b", "ORDER BY size", "0861626364\n"},
+        {WITH_A(BYTES), "0221", WITH_A(STRING), "json_extract(value, '$.a') AS a", "GROUP BY a", "0221\n"},
+        {WITH_A(BYTES), "0221", WITH_B(STRING), "value->>'a' b", "WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY b", "0221\n"},
+        {WITH_A(BYTES), "0221", WITH_B(STRING), "f.value->>'a' b", "f JOIN t ORDER BY t.size LIMIT 1", "0221\n"},
+        {WITH_A(BYTES), "0221", WITH_A(STRING), "max(value->>'a') AS a", "", "sorted or grouped"},
+        {WITH_A(BYTES), "0221", WITH_A(STRING), "value->>'a' AS a FROM (SELECT value", ")", "0221\n"},
+        {WITH_A(BYTES), "0221", STRING, "value->>'a' AS value", "ORDER BY size", "0221\n"},
+        {WITH_A(WITH_B(BYTES)), "0221", WITH_B(STRING), "value->'a' AS value", "", "0221\n"},
+        {WITH_A(LIST(WITH_B(BYTES))), "040220022100", WITH_B(STRING), "value->'a'->1->>'b' AS b", "", "0221\n"},
+        {WITH_A(LIST(BYTES)), "040220022100", WITH_B(LIST(STRING)), "value->>'a' AS b", "", "040220022100\n"},
+        {WITH_A("\"long\""), "02", WITH_B("[\"int\",\"long\"]"), "value->>'a' AS b", "ORDER BY size", "0202\n"},
+        {WITH_A(BYTES), "0221", WITH_B("[\"null\",\"string\"]"), "value->>'$.a[0].c' AS b", "", "00\n"},
+        {PROTO("repeated bytes"), "000A01200A0121", WITH_B(STRING), "value->>'$.a[#-1]' AS b", "", "0221\n"},
+        {WITH_A(STRING), "0E7B2262223A317D", WITH_B("\"int\""), "value->>'a' AS value", "", "02\n"},
+        {WITH_B(BYTES), "0221", PROTO("string"), "value->>'b' AS a", "", "000A0121\n"},
+    };
+    expect_copies(cases, COUNT_OF(cases));
+}
+
+static void a_blob_is_not_stored_in_a_string_as_base64(void **state)
+{
+    static const struct copy_case cases[] = {
+        {BYTES, "21", WITH_A(STRING), "x'21' AS a", "", "0221\n"},
+        {BYTES, "21", WITH_A(STRING), "x'FF' AS a", "", "not UTF-8"},
+        {BYTES, "21", WITH_A("[\"string\",\"bytes\"]"), "x'21' AS a", "", "020221\n"},
+        {BYTES, "21", PROTO("string"), "x'21' AS a", "", "000A0121\n"},
+    };
+    expect_copies(cases, COUNT_OF(cases));
+}
+
+static void milliseconds_are_not_stored_as_microseconds(void **state)
+{
+    static const struct copy_case cases[] = {
+        {BYTES, "21", WITH_A(MICROS), "timestamp AS a", "", "in milliseconds"},
+        {BYTES, "21", WITH_A("[\"null\"," MICROS "]"), "max(timestamp) + 1 AS a", "", "in milliseconds"},
+        {BYTES, "21", WITH_A(MICROS), "ts('2026-01-01') AS a", "", "in milliseconds"},
+        {BYTES, "21", WITH_A("[\"null\"," MILLIS "]"), "ts('2026-01-01') AS a", "", "0280A0D5EDEE66\n"},
+        {BYTES, "21", WITH_A(MICROS), "iso(ts('2026-01-01')) AS a", "", "808082E288D2A306\n"},
+        {BYTES, "21", WITH_A(MICROS), "ts('1970-01-21') * 1000 AS a", "", "80809CCDCA64\n"},
+        {BYTES, "21", WITH_A(MICROS), "1728000000000 AS a", "", "80809CCDCA64\n"},
+    };
+    expect_copies(cases, COUNT_OF(cases));
 }
 
 int main(void)
@@ -574,7 +644,10 @@ int main(void)
         cmocka_unit_test(a_continuous_insert_uses_the_partitions_that_are_added),
         cmocka_unit_test(json_text_that_is_sorted_or_tested_gets_a_warning),
         cmocka_unit_test(an_insert_creates_no_topic_that_differs_from_another_only_in_case),
-        cmocka_unit_test(a_copy_to_another_schema_keeps_bytes_and_branches_or_fails),
+        cmocka_unit_test_teardown(a_copy_to_another_schema_keeps_bytes_and_branches_or_fails, close_registry),
+        cmocka_unit_test_teardown(a_field_keeps_its_bytes_when_it_is_renamed_sorted_or_grouped, close_registry),
+        cmocka_unit_test_teardown(a_blob_is_not_stored_in_a_string_as_base64, close_registry),
+        cmocka_unit_test_teardown(milliseconds_are_not_stored_as_microseconds, close_registry),
     };
     return cmocka_run_group_tests(tests, open_session, close_session);
 }
