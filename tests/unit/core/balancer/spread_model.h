@@ -85,13 +85,16 @@ static inline struct placement place_topic(int32_t count, int32_t factor)
 {
     static struct image_broker brokers[MOST_BROKERS];
     static char racks[MOST_BROKERS][2];
+    static int64_t replica_counts[MOST_BROKERS];
+    static struct placement_room room = {.replica_counts = replica_counts};
     struct image image = {.brokers = brokers, .broker_count = model.spread.broker_count, .node_id = -1};
     for (int32_t i = 0; i < image.broker_count; i++) {
         racks[i][0] = (char)('A' + model.brokers[i].rack);
         brokers[i] = (struct image_broker){.id = i, .rack = racks[i]};
+        replica_counts[i] = INT64_MAX;
     }
     struct controller controller = {.image = &image, .arena = &model.arena};
-    struct placement placement = {.partition_count = count, .replica_count = factor};
+    struct placement placement = {.room = &room, .partition_count = count, .replica_count = factor};
     arena_reset(&model.arena);
     assert_int_equal(controller_place(&controller, (struct uuid){0}, between(0, INT32_MAX), &placement).code, 0);
     return placement;
