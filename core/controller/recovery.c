@@ -247,9 +247,9 @@ static enum recovery_outcome recovery_judge(struct recovery_partition *partition
     bool awaits_others = tally->is_undeleted && tally->pending > 0 && now_ms - partition->_changed_ms < wait_ms;
     if ((tally->durable_members >= 2 && !awaits_others) || (tally->missing == 0 && tally->reported_members > 0))
         return RECOVERY_COMPLETE;
-    /* Every member came back with another disk: what the others lack is lost, and waiting cannot bring it back. That
-     * is not so for a deleted partition directory or an unregistered broker, which an operator can restore. A
-     * partition's only replica waits for its disk, which may just not be mounted, also while it is being moved. */
+    /* No member is left and every replica has a log, so waiting cannot bring back more. A broker without its disk does
+     * not report. A deleted partition directory or an unregistered broker can still be restored, and so can the disk
+     * of a move's only source, on which an earlier release creates an empty log. */
     if (tally->best != NULL && tally->missing == 0 && tally->discarded == 0 && !tally->lacks_source)
         return RECOVERY_UNCLEAN;
     return has_waited ? RECOVERY_AFTER_WAIT : RECOVERY_WAIT;

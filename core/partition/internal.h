@@ -16,6 +16,9 @@ void partition_free(struct partition *partition); /* its log is closed */
 /* partition.c */
 /* Is this replica in the ISR, the ELR or the last known ELR, so that the controller may elect it? */
 bool partition_may_be_elected(const struct partition *partition);
+/* Also true if those three are empty. The controller removes a broker from them that registers with other disks, so
+ * this replica may then have been their last member. */
+bool partition_may_be_needed(const struct partition *partition);
 
 /* append.c */
 void partition_free_spare_write(struct partition_context *context);

@@ -18,6 +18,13 @@ bool partition_may_be_elected(const struct partition *partition)
            ids_contain(image->last_known_elr, image->last_known_elr_count, id);
 }
 
+bool partition_may_be_needed(const struct partition *partition)
+{
+    const struct image_partition *image = partition->image;
+    return partition_may_be_elected(partition) ||
+           image->isr_count + image->elr_count + image->last_known_elr_count == 0;
+}
+
 int64_t partition_log_start(const struct partition *partition)
 {
     return log_start_offset(partition->log);

@@ -380,7 +380,7 @@ static bool was_never_made(const struct partition *partition, const struct log_d
 }
 
 /* Of a partition without a leader whose log is not here: may it have been? A new one has a leader, if it is the only
- * replica; one of several is missed when it may be elected, unless the topic has come since the start. */
+ * replica; one of several is missed when it may be needed, unless the topic has come since the start. */
 static bool is_missed(const struct partition *partition, const struct log_dirs_place *place)
 {
     if (partition->image != NULL && was_never_made(partition, place))
@@ -388,7 +388,7 @@ static bool is_missed(const struct partition *partition, const struct log_dirs_p
     if (log_dirs_is_blank(partition->_context->dirs, topic_of(partition), partition->index, partition->topic_id))
         return false;
     return partition->replica_count <= 1 || partition->image == NULL ||
-           (shard_of(partition)->image == NULL && partition_may_be_elected(partition));
+           (shard_of(partition)->image == NULL && partition_may_be_needed(partition));
 }
 
 /* What was lost here comes again from the leader, if nobody counts on this replica. */

@@ -97,6 +97,38 @@ def last_in_sync_replica_has_lost_its_directory(cluster: Cluster) -> list[str]:
     return problems + ([] if read == "kept\n" else [f"its record is {read!r}"]) + compare(cluster, "folder")
 
 
+@scenario(Tier.CI, nodes="Rc,Rb,Rb")
+def last_in_sync_replica_starts_without_its_disk(cluster: Cluster) -> list[str]:
+    """The replica that was out of sync is elected only on request. Otherwise the disk's return brings back every record."""
+    node, other = cluster.brokers[:2]
+    for topic in ("kept", "given-up"):
+        cluster.assign(topic, [node.id, other.id], "--config", "min.insync.replicas=1")
+        cluster.wait_for_isr(topic, 2)
+        cluster.run("produce", topic, text="both\n")
+    other.stop()
+    for topic in ("kept", "given-up"):
+        cluster.run("produce", topic, text="last\n")
+    node.stop()
+    disk = node.data.rename(node.folder / "unmounted")
+    other.start()
+    node.format()
+    node.start()
+    if wait_for(lambda: cluster.leader("kept") is not None, 3):
+        return [f"a leader was elected without the disk: {cluster.partition('kept')}"]
+    cluster.run("cluster", "elect", "given-up", "--unclean")
+    cluster.wait_for_isr("given-up", 2)
+    node.stop()
+    node.lose_disk()
+    disk.rename(node.data)
+    node.start()
+    problems = []
+    for topic, expected in (("kept", "both\nlast\n"), ("given-up", "both\n")):
+        cluster.wait_for_isr(topic, 2)
+        read = cluster.run("consume", topic, "--beginning", "--exit", seconds=20).stdout
+        problems += [] if read == expected else [f"{topic} has {read!r}"]
+    return problems + compare(cluster, "kept")
+
+
 @scenario(Tier.CI, settings=STABLE_LEADERS)
 def corrupt_replica_is_repaired_without_a_restart(cluster: Cluster) -> list[str]:
     """A reader meets the damage, in a segment that no start looks at."""
