@@ -1,4 +1,5 @@
 """Mutation testing: usage: run.py [--only N[,N...]] [LIST...]; without a list all of tests/mutation/*.list
+With --check alone, it only verifies that each mistake can still be made.
 
 Makes each single-line mistake of a list in a copy of the tree (build/mutation), builds the tests that the list names and
 runs them; a mistake is caught when one fails, hangs, or does not compile with it. Those that survive the fast tests face
@@ -72,15 +73,26 @@ def try_one(commands, name, old, new):
     finally:
         open(path, "w").write(text)
 
+def all_lists():
+    return sorted(glob.glob(os.path.join(top, "tests", "mutation", "*.list")))
+
+def check():
+    stale = ["%s:%d: %s does not have this text exactly once: %s" % (os.path.relpath(path, top), number, name, old)
+             for path in all_lists() for number, name, old, _ in read_list(path)[1]
+             if not os.path.exists(os.path.join(top, name)) or open(os.path.join(top, name)).read().count(old) != 1]
+    sys.exit("\n".join(stale) or 0)
+
 def main():
     args = sys.argv[1:]
+    if args == ["--check"]:
+        check()
     only = None
     if args and args[0] == "--only":
         only = {int(n) for n in args[1].split(",")}
         args = args[2:]
     copy_tree()
     caught = total = 0
-    for path in args or sorted(glob.glob(os.path.join(top, "tests", "mutation", "*.list"))):
+    for path in args or all_lists():
         commands, mistakes = read_list(path)
         if not build(commands["fast"] + commands["slow"]) or is_caught(commands):
             sys.exit(path + ": its tests fail without a mistake")
