@@ -238,6 +238,11 @@ void sim_bucket_serve(struct sim_store *store, struct sim_bucket_request *reques
         return;
     char key[SIM_BUCKET_KEY_SIZE];
     sim_bucket_decode(request->url + strlen(SIM_STORE_ENDPOINT "/" SIM_STORE_BUCKET "/"), key);
+    const char *denied = store->faults.denied_prefix;
+    if (request->method == IO_HTTP_PUT && denied != NULL && sim_bucket_after(key, denied) != NULL) {
+        sim_bucket_refuse(request, 403, "AccessDenied");
+        return;
+    }
     if (store->watch != NULL)
         store->watch->before(store->watch, request->node, request->method, key);
     sim_note_bytes(store->sim, request->method, key, strlen(key));

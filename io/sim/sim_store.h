@@ -24,6 +24,7 @@ struct sim_store_faults {
     bool is_stalled;                    /* requests get no response */
     bool denies_missing;                /* the GET of a missing object gets status 403 */
     const char *get_refusal;            /* the code with which the GET of an existing object gets 403; NULL: none */
+    const char *denied_prefix;          /* the PUT of a key with it gets status 403; NULL: none */
     /* Chances per million requests: */
     uint32_t error_ppm;         /* status 500 or 503 */
     uint32_t stall_ppm;         /* no response; the request may take effect, even after the client has given up */

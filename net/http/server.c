@@ -241,7 +241,7 @@ enum err http_open(struct io *io, const struct broker_config *config, int64_t *d
                                     .address = address,
                                     .listener = config_listener_index(config, config->ringmain_http_listener_name),
                                     .connections_max = http_take_descriptors(descriptors),
-.exchanges_max = HTTP_EXCHANGES,
+                                    .exchanges_max = HTTP_EXCHANGES,
                                     .full_wait_seconds = 2 /* silent clients must not fail a liveness probe */};
     http->node.config = config;
     err = http_port_open(&http->port, (struct io_listen_options){0});

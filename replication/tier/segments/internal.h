@@ -204,6 +204,7 @@ struct tier_partition {
     /* upload.c */
     const char *copy_problem; /* constant text; NULL: none */
     int64_t canceled_ns;      /* when an upload was last given up */
+    bool is_refused;          /* the store has refused its last PUT, perhaps because of the object's name */
     struct {                  /* producer_chain.c: the snapshot at the end of the last segment that was read */
         uint8_t *bytes;
         size_t length;

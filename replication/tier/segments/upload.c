@@ -6,7 +6,7 @@
  * Up to four segments are under way. They are read one after the other, because each continues the producer state of
  * the one before. An upload is HELD until its predecessors have finished, so neither the catalog nor the manifests,
  * which a restore reads, ever have a gap. A step that fails is retried under the same segment id, which adds no record
- * to the catalog. */
+ * to the catalog. Only an upload that the store keeps refusing is given up, and only for another partition's. */
 #include "core/log/log_export.h"
 #include "core/log/log_sealed.h"
 #include "core/log/log_tiered.h"
@@ -23,7 +23,7 @@ enum {
     UPLOAD_RETRY_MS = 5000,
     UPLOAD_BACKOFF_MIN_MS = 100,
     UPLOAD_BACKOFF_MAX_MS = 5000,
-    UPLOAD_CORRUPT_PAUSE_MS = 60000,
+    UPLOAD_LONG_PAUSE_MS = 60000,
     UPLOAD_CATALOG_AGE_MS = 1000, /* two fetches of an idle catalog, so an upload rarely waits for it */
     UPLOAD_CATALOG_POLL_MS = 100,
     UPLOAD_EPOCH_LINE_BYTES = 34,
@@ -403,7 +403,7 @@ static void upload_fail_reading(struct upload *upload, const struct partition *p
              "a segment is not uploaded because it is damaged or cannot be read; later ones wait for it",
              "topic=%s partition=%d segment=%020lld error=\"%s\"", partition->topic, partition->index,
              (long long)upload->segment.base_offset, err_text(err));
-        upload_pause(owner, "a local segment is damaged", UPLOAD_CORRUPT_PAUSE_MS);
+        upload_pause(owner, "a local segment is damaged", UPLOAD_LONG_PAUSE_MS);
     } else if (err != ERR_CANCELED) {
         upload_pause(owner, "a local segment cannot be read", UPLOAD_BACKOFF_MIN_MS);
     }
@@ -539,13 +539,25 @@ static const char *upload_store_problem(enum err err)
     return err == ERR_CORRUPT ? "the store reports a wrong checksum" : "the store is unavailable";
 }
 
+static bool upload_must_yield(const struct tier_partition *owner)
+{
+    if (!owner->is_refused)
+        return false;
+    LIST_EACH (link, &owner->worker->tasks[TIER_UPLOAD].waiting)
+        if (!CONTAINER_OF(link, struct tier_partition, tasks[TIER_UPLOAD].waiting_link)->is_refused)
+            return true;
+    return false;
+}
+
 static void upload_put_done(struct s3_request *request)
 {
     struct upload *upload = CONTAINER_OF(request, struct upload, request);
     struct tier_partition *owner = upload->owner;
     worker_note_store(owner->worker, request);
-    if (request->err == ERR_CORRUPT && upload->backoff_ms == UPLOAD_BACKOFF_MAX_MS) { /* the file may have changed */
-        upload_pause(owner, upload_store_problem(request->err), UPLOAD_CORRUPT_PAUSE_MS);
+    owner->is_refused = request->err == ERR_ACCESS || request->err == ERR_INVALID;
+    bool may_have_changed = request->err == ERR_CORRUPT; /* the segment's file */
+    if (upload->backoff_ms == UPLOAD_BACKOFF_MAX_MS && (may_have_changed || upload_must_yield(owner))) {
+        upload_pause(owner, upload_store_problem(request->err), UPLOAD_LONG_PAUSE_MS);
         upload_cancel_all(owner);
         return;
     }

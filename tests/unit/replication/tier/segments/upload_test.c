@@ -312,6 +312,28 @@ static void an_outage_of_the_store_only_delays_uploads(void **state)
     expect_readable(0, 9);
 }
 
+static void uploads_that_the_store_refuses_do_not_hold_up_other_topics(void **state)
+{
+    const struct topic denied = handler_topic("denied", 8, TIERED);
+    handler_configure(&denied, "internal.segment.bytes", "100");
+    create(SETTINGS(TIERED, SMALL));
+    pass(SETTLE_MS);
+    sim_store_faults(handler.host.sim)->denied_prefix = "denied-";
+    for (int i = 0; i < 8 * 5; i++)
+        assert_int_equal(handler_produce(&denied, i % 8, handler_text("value"), -1)->error_code, KAFKA_ERROR_NONE);
+    pass(60000);
+    int64_t records = catalog_records();
+    pass(60000);
+    assert_int_equal(catalog_records(), records); /* they do not take turns among themselves */
+    produce(9);
+    pass(30000);
+    assert_int_equal(status().pending_upload_offset, 8);
+    sim_store_faults(handler.host.sim)->denied_prefix = NULL;
+    pass(80000);
+    topic = denied;
+    assert_int_equal(status().pending_upload_offset, 4);
+}
+
 static void a_stop_does_not_wait_for_the_store_and_its_abandoned_uploads_are_deleted(void **state)
 {
     create(SETTINGS(TIERED, SMALL));
@@ -585,6 +607,7 @@ int main(void)
         TIERING_TEST(internal_topics_are_not_tiered_whatever_their_settings),
         TIERING_TEST(list_offsets_gives_each_boundary_with_the_epoch_of_its_record),
         TIERING_TEST(an_outage_of_the_store_only_delays_uploads),
+        TIERING_TEST(uploads_that_the_store_refuses_do_not_hold_up_other_topics),
         TIERING_TEST(a_stop_does_not_wait_for_the_store_and_its_abandoned_uploads_are_deleted),
         TIERING_TEST(a_damaged_segment_is_not_uploaded_until_it_is_repaired),
         TIERING_TEST(a_corrupt_transaction_index_is_rebuilt_while_the_broker_runs),
