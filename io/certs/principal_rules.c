@@ -2,6 +2,7 @@
 
 #include "io/base/bytes.h"
 #include "io/base/prefix.h"
+#include "io/certs/java_pattern.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <ctype.h>
@@ -96,7 +97,12 @@ static const char *rule_compile(struct principal_rule *rule, struct slice patter
     int error = 0;
     PCRE2_SIZE at = 0;
     uint32_t group_count = 0;
-    rule->pattern = pcre2_compile(pattern.data, pattern.length, PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C, &error, &at, NULL);
+    char *text = java_pattern_translate(pattern);
+    if (text == NULL)
+        return "out of memory";
+    rule->pattern =
+        pcre2_compile((PCRE2_SPTR)text, PCRE2_ZERO_TERMINATED, PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C, &error, &at, NULL);
+    OPENSSL_free(text);
     if (rule->pattern == NULL) {
         pcre2_get_error_message(error, (PCRE2_UCHAR *)message, RULE_SHOWN_BYTES);
         return message;

@@ -1,7 +1,10 @@
 #include "core/auth/sasl/kerberos_rules.h"
 
+#include "io/certs/java_pattern.h"
+
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <ctype.h>
+#include <openssl/crypto.h>
 #include <pcre2.h>
 
 enum { KERBEROS_COMPONENTS_MAX = 2, KERBEROS_MATCH_STEPS_MAX = 200000 };
@@ -66,7 +69,10 @@ static int kerberos_substitute(struct slice pattern, struct slice replacement, u
     int error, count = -1;
     PCRE2_SIZE at, length = SASL_NAME_SIZE;
     uint32_t anchors = options & (PCRE2_ANCHORED | PCRE2_ENDANCHORED);
-    pcre2_code *code = pcre2_compile(pattern.data, pattern.length, anchors, &error, &at, NULL);
+    char *text = java_pattern_translate(pattern);
+    pcre2_code *code =
+        text == NULL ? NULL : pcre2_compile((PCRE2_SPTR)text, PCRE2_ZERO_TERMINATED, anchors, &error, &at, NULL);
+    OPENSSL_free(text);
     pcre2_match_context *limits = pcre2_match_context_create(NULL);
     if (code != NULL && limits != NULL && pcre2_set_match_limit(limits, KERBEROS_MATCH_STEPS_MAX) == 0)
         count = pcre2_substitute(code, (PCRE2_SPTR)subject, PCRE2_ZERO_TERMINATED, 0,

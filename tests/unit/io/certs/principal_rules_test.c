@@ -22,6 +22,17 @@ static void subjects_are_mapped_as_by_kafka(void **state)
         {"RULE:^CN=(?<user>.*)$/${user}/", "CN=a", "a"},
         {"RULE:^CN=(x)?(.*)$/$1$2/", "CN=a", "a"},
         {"RULE:^CN=(.*)$//", "CN=a", ""},
+        {"RULE:^CN=([\\w-.]+),.*$/$1/", "CN=a-b.c,O=d", "a-b.c"},
+        {"RULE:^CN=([\\w-.]+),.*$/$1/", "CN=a+b,O=d", NULL},
+        {"RULE:^CN=([\\d-z]+)$/$1/", "CN=1-z", "1-z"},
+        {"RULE:^CN=([\\d-z]+)$/$1/", "CN=a", NULL},
+        {"RULE:^CN=(\\p{Alnum}+)$/$1/", "CN=Ab1", "Ab1"},
+        {"RULE:^CN=(\\p{Alpha}+)$/$1/", "CN=jörg", NULL},
+        {"RULE:^CN=([\\p{Lower}-_\\p{Digit}]+)\\P{Upper}$/$1/", "CN=a-_1x", "a-_1"},
+        {"RULE:^CN=([^\\p{Punct}]+)$/$1/", "CN=a.b", NULL},
+        {"RULE:^CN=([]\\p{Digit}]+)\\w-$/$1/", "CN=]1a-", "]1"},
+        {"RULE:^CN=\\Q[\\p{Digit}\\E(\\p{L}+)$/$1/", "CN=[\\p{Digit}jörg", "jörg"},
+        {"RULE:^CN=([\\\\w-z]+)$/$1/", "CN=x", "x"},
         {"", "CN=a", NULL},
     };
     for (size_t i = 0; i < COUNT_OF(cases); i++) {

@@ -196,7 +196,7 @@ static void oauthbearer_reads_the_message_of_rfc_7628(void **state)
 
 static void kerberos_principals_are_mapped_by_the_first_rule_that_matches(void **state)
 {
-    static const char rules[] = "RULE:[1:$1@$0](App\\..*@OTHER)s/App\\.(.*)@.*/$1/L, RULE:[2:$1](svc-.*)s/-/_/g/U,"
+    static const char rules[] = "RULE:[1:$1@$0](App\\..*@OTHER)s/App\\.(.*)@.*/$1/L, RULE:[2:$1](svc[\\w-.]*)s/-/_/g/U,"
                                 "RULE:[2:$1@$0](bad@.*),DEFAULT";
     static const char *const cases[][2] = {
         {"alice@HOME", "alice"},    {"kafka/host@HOME", "kafka"}, {"App.Billing@OTHER", "billing"},
