@@ -6,6 +6,7 @@
 #include "core/controller/registry_topic.h"
 #include "core/controller/undelete.h"
 #include "io/base/array.h"
+#include "io/base/words.h"
 
 /* Selects the affected partitions, and describes what has happened to the broker. */
 struct broker_move {
@@ -55,7 +56,7 @@ bool controller_allows_unclean(const struct controller *controller, const struct
     bool allows = controller->image->config->unclean_leader_election_enable;
     for (int32_t i = 0; i < topic->override_count; i++)
         if (strcmp(topic->overrides[i].name, "unclean.leader.election.enable") == 0)
-            allows = strcmp(topic->overrides[i].value, "true") == 0;
+            allows = words_equal(slice_trim(slice_from_string(topic->overrides[i].value)), "true");
     return allows && !controller_is_undeleting(controller->image, topic);
 }
 

@@ -109,6 +109,17 @@ static void whoever_comes_back_leads_where_the_cluster_allows_it(void **state)
     }
 }
 
+/* Python's clients send str(True), and Kafka's ConfigDef ignores the case and surrounding blanks. */
+static void a_topic_allows_unclean_elections_in_any_spelling_of_true(void **state)
+{
+    struct config_setting setting = {.name = "unclean.leader.election.enable", .value = " True"};
+    struct image_topic topic = {.name = "t", .name_length = 1, .overrides = &setting, .override_count = 1};
+    struct controller controller = cluster_controller(*state);
+    assert_true(controller_allows_unclean(&controller, &topic));
+    setting.value = "False";
+    assert_false(controller_allows_unclean(&controller, &topic));
+}
+
 static void the_list_of_remote_segments_gets_no_unclean_leader(void **state)
 {
     struct cluster *cluster = *state;
@@ -741,6 +752,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CLUSTER_TEST(who_left_last_may_lead_again),
         CLUSTER_TEST(whoever_comes_back_leads_where_the_cluster_allows_it),
+        CLUSTER_TEST(a_topic_allows_unclean_elections_in_any_spelling_of_true),
         CLUSTER_TEST(the_list_of_remote_segments_gets_no_unclean_leader),
         CLUSTER_TEST(after_unclean_restarts_nobody_leads_before_the_logs_are_compared),
         CLUSTER_TEST(a_clean_restart_keeps_a_replica_eligible),
