@@ -3,7 +3,7 @@
  * Static voters come from each node's own configuration. If two controllers use voter sets whose majorities do not
  * overlap, each majority can elect a leader and the metadata log forks. A controller therefore compares its configured
  * voters with those that it last ran with: `currentVoters` in quorum-state, or the last LeaderChange record where
- * quorum-state does not list them. */
+ * quorum-state does not list them. So does a broker that starts as a single node or as the only voter. */
 #include "replication/quorum/internal.h"
 
 #include "core/wire/schema/quorum/quorum_records.h"
@@ -63,7 +63,10 @@ static struct quorum_ids guard_previous_voters(struct quorum *quorum, struct fs 
     int32_t last_epoch =
         log_last_epoch(quorum->log) >= 0 ? log_last_epoch(quorum->log) : quorum->snapshots.newest.epoch;
     bool is_current = quorum_read_election(quorum, fs, &stored, why) == ERR_OK && stored.election.epoch >= last_epoch;
-    if (is_current && quorum->kraft_version == 0 && stored.voters.count > 0)
+    /* A broker stores its configured voters before it has reached any, and they may be those of another cluster. */
+    bool was_member = is_current && (guard_contains(&stored.voters, quorum->node_id) ||
+                                     stored.election.leader != RAFT_NONE || stored.election.epoch > last_epoch);
+    if (was_member && quorum->kraft_version == 0 && stored.voters.count > 0)
         return stored.voters;
     return quorum->previous.epoch >= last_epoch ? quorum->previous.voters : (struct quorum_ids){0};
 }
@@ -75,12 +78,21 @@ enum err quorum_check_voters(struct quorum *quorum, struct fs *fs, char why[WHY_
     if ((!quorum->is_alone && !is_static_voter) || log_end_offset(quorum->log) == 0)
         return ERR_OK;
     struct quorum_ids before = guard_previous_voters(quorum, fs), now = quorum_ids_of(&quorum_voters(quorum)->keys);
+    quorum_print_ids(&before, before_text, sizeof before_text);
+    quorum_print_ids(&now, now_text, sizeof now_text);
+    if (before.count > 0 && !guard_contains(&before, quorum->node_id) && now.count == 1 &&
+        guard_contains(&now, quorum->node_id)) {
+        why_set(why,
+                "this node belongs to a cluster whose voters are %s, and would start a second one with the same id as "
+                "its own controller. Start it as before, with --join or with that cluster's controllers in its "
+                "configuration. If they are lost for good, see `ringmain recover-quorum --help`",
+                before_text);
+        return ERR_INVALID;
+    }
     /* The only voter may switch to any set: nobody is left who uses the old one. */
     if (before.count <= 1 || !guard_contains(&before, quorum->node_id) || !guard_contains(&now, quorum->node_id) ||
         quorum_majorities_overlap(&before, &now))
         return ERR_OK;
-    quorum_print_ids(&before, before_text, sizeof before_text);
-    quorum_print_ids(&now, now_text, sizeof now_text);
     why_set(why,
             "the voters cannot change from %s to %s in one step, because each set could elect its own leader. Restore "
             "the previous --cluster list or controller.quorum.voters, then add or remove one voter at a time. Add "

@@ -257,6 +257,49 @@ static void a_log_that_ends_before_the_snapshot_begins_anew_behind_it(void **sta
     }
 }
 
+/* It would write a second history under the cluster's id, and lead the partitions that it last knew of. */
+static void a_broker_of_a_cluster_does_not_become_its_own_controller(void **state)
+{
+    struct shards shards;
+    struct change change;
+    char why[WHY_SIZE];
+    struct quorum_address nodes[4];
+    for (int i = 0; i < 4; i++)
+        nodes[i] = (struct quorum_address){.id = i + 1, .host = SLICE_LITERAL("localhost"), .port = 1};
+    struct quorum_options others = {.has_others = true,
+                                    .directory_id = {{1}},
+                                    .cluster_id = "together",
+                                    .voters = {nodes + 1, 3},
+                                    .listener = SLICE_LITERAL("CONTROLLER"),
+                                    .own = nodes[0]};
+    struct metadata *metadata = open_metadata(&shards);
+    metadata_start(metadata);
+    settle(metadata, &shards);
+    assert_int_equal(create(metadata, &change, "a", 1), ERR_OK);
+    settle(metadata, &shards);
+    metadata_close(metadata);
+    metadata_close(open_metadata_among(&shards, &others));
+    metadata_close(open_metadata(&shards)); /* it has not reached those voters, so it is still a single node */
+    metadata = open_metadata_among(&shards, &others);
+    metadata_quorum(metadata)->raft.election.leader = 2;
+    assert_int_equal(quorum_write_election(metadata_quorum(metadata), io_fs(io)), ERR_OK);
+    metadata_close(metadata);
+
+    struct metadata_options options = {.directory = directory,
+                                       .node = {.node_id = 1, .settings = &settings},
+                                       .config = config,
+                                       .publisher = &shards.publisher};
+    assert_int_equal(metadata_open(io, io_fs(io), &options, &metadata, why), ERR_INVALID);
+    assert_non_null(strstr(why, "whose voters are 2,3,4"));
+    others.is_controller = true;
+    others.voters.items = nodes;
+    others.voters.count = 1;
+    options.others = &others;
+    assert_int_equal(metadata_open(io, io_fs(io), &options, &metadata, why), ERR_INVALID);
+    others.voters.count = 4; /* it may become one of the voters */
+    metadata_close(open_metadata_among(&shards, &others));
+}
+
 /* One bit of the log, `from_end` bytes before its end. */
 static void flip(long from_end)
 {
@@ -408,6 +451,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(changes_of_one_turn_see_each_other_and_survive_a_restart, set_up, tear_down),
         cmocka_unit_test_setup_teardown(snapshots_bound_what_a_restart_reads, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_log_that_ends_before_the_snapshot_begins_anew_behind_it, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_broker_of_a_cluster_does_not_become_its_own_controller, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_was_committed_is_never_cut_off, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_broken_snapshot_is_named_and_nothing_is_guessed, set_up, tear_down),
         cmocka_unit_test(what_stops_a_kafka_node_is_found_before_it_is_sent),
