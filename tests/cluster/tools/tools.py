@@ -107,10 +107,13 @@ def tools_report_a_lost_quorum(cluster: Cluster) -> list[str]:
     top = tools.run("top --count 1 --timeout 10000", second)
     tools.check("top shows the bootstrap broker", f"node {second.id} " in top.stdout and "WARNING" not in top.stdout, top)
 
+    for topic, min_isr in (("lenient", 2), ("strict", 3)):
+        cluster.create(topic, "--config", f"min.insync.replicas={min_isr}")
     second.kill()
     tools.wait_for_brokers(first, [leader, first])
     done = tools.run("cluster describe --timeout 10000", first)
     tools.check("one dead voter is a warning", done.returncode == 0 and f"Warning: Voter {second.id}" in done.stdout, done)
+    tools.check("describe says what refuses acks=all", " 1 partition with fewer" in done.stdout and "such as strict-0" in done.stdout, done)
 
     leader.pause()
     expect_no_quorum(tools, first, [leader, second])

@@ -10,11 +10,6 @@ enum { SHOWN = 20 }; /* lines of each list */
 
 static const char *const state_names[] = {"up", "fenced", "gone"};
 
-static bool is_under_replicated(const struct cluster_partition *partition)
-{
-    return partition->isr.count < partition->replicas.count - partition->adding.count;
-}
-
 static bool is_offline(const struct cluster_partition *partition)
 {
     return partition->leader < 0;
@@ -81,7 +76,7 @@ static void print_json(const struct cluster_view *view, const struct cluster_hea
     cli_print_json(CLI_JSON_OBJECT({"cluster_id", cli_json_text(view->id)},
                                    {"controller", cli_json_int(view->controller)}, {"brokers", brokers},
                                    {"quorum", json_quorum(view)}, {"offline", json_partitions(view, is_offline)},
-                                   {"under_replicated", json_partitions(view, is_under_replicated)},
+                                   {"under_replicated", json_partitions(view, cluster_is_under_replicated)},
                                    {"moving", json_partitions(view, cluster_is_reassigning)},
                                    {"problems", json_problems(health)}, {"balancer", cluster_balancer_report(view)}));
 }
@@ -147,7 +142,7 @@ static void print_table(const struct cluster_view *view)
                 b->is_cordoned ? "cordoned" : NULL);
     }
     print_partitions(view, "Offline partitions", is_offline);
-    print_partitions(view, "Under-replicated partitions", is_under_replicated);
+    print_partitions(view, "Under-replicated partitions", cluster_is_under_replicated);
     print_partitions(view, "Reassignments in progress", cluster_is_reassigning);
 }
 

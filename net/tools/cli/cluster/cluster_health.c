@@ -5,6 +5,7 @@
 #include "core/wire/text.h"
 #include "io/base/host_port.h"
 #include "net/tools/cli/cluster/cluster_balancer.h"
+#include "net/tools/cli/cluster/cluster_min_isr.h"
 #include "net/tools/cli/cluster/cluster_offline.h"
 
 #include <stdarg.h>
@@ -234,6 +235,19 @@ static void health_check_internal_topic(struct cluster_health *health, const cha
                    name, key);
 }
 
+/* A warning, because releases up to 0.4 exit with 0. After an error, the request might only add a timeout. */
+static void health_check_under_min_isr(struct cluster_health *health)
+{
+    if (health->first_error != NULL)
+        return;
+    struct cluster_under_min_isr found = cluster_find_under_min_isr(health->view);
+    if (found.count > 0)
+        health_add(health, HEALTH_WARNING, "under_min_isr",
+                   "Producers with acks=all are refused by %d partition%s with fewer in-sync replicas than "
+                   "min.insync.replicas, such as %.*s-%d.",
+                   found.count, found.count == 1 ? "" : "s", SLICE_ARG(found.first->topic), found.first->index);
+}
+
 static void health_check_partitions(struct cluster_health *health)
 {
     int32_t offline = 0;
@@ -286,6 +300,7 @@ bool cluster_health_check(struct cluster_health *health, const struct cluster_vi
 {
     health_begin(health, view);
     health_check_brokers(health);
+    health_check_under_min_isr(health);
     health_check_partitions(health);
     health_check_authorizers(health);
     health_check_differences(health);

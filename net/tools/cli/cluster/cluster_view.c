@@ -36,6 +36,11 @@ struct cluster_broker *cluster_find_broker(const struct cluster_view *view, int3
     return NULL;
 }
 
+bool cluster_is_under_replicated(const struct cluster_partition *partition)
+{
+    return partition->isr.count < partition->replicas.count - partition->adding.count;
+}
+
 bool cluster_is_reassigning(const struct cluster_partition *partition)
 {
     return partition->adding.count + partition->removing.count > 0;

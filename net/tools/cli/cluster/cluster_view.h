@@ -116,6 +116,7 @@ struct cluster_partition *cluster_find_partition(const struct cluster_view *view
 bool cluster_has(struct cluster_ids ids, int32_t id);
 struct json *cluster_json_ids(struct cluster_ids ids);
 void cluster_print_ids(const char *before, struct cluster_ids ids);
+bool cluster_is_under_replicated(const struct cluster_partition *partition);
 bool cluster_is_reassigning(const struct cluster_partition *partition);
 /* Neither fenced nor cordoned, and its settings do no harm: a plan may place replicas that have to move on it. */
 bool cluster_is_usable(const struct cluster_broker *broker);
