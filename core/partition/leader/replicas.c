@@ -210,10 +210,21 @@ bool replicas_lags(const struct replicas *replicas, const struct replica *replic
     return replica->in_isr && replica->id != replicas->own_id && !is_caught_up(replica, leader);
 }
 
+/* Rule 9. A stalled follower gets the whole replica.lag.time.max.ms here, because acks=all is refused without it. */
+static bool replicas_lacks_uncommitted(const struct replicas *replicas, const struct replica *replica,
+                                       const struct replicas_leader *leader)
+{
+    if (replicas_may_append(replicas, leader->min_in_sync) || replica->end_offset >= leader->end_offset)
+        return false;
+    return replica->caught_up_ns == INT64_MIN || leader->now_ns - replica->caught_up_ns > leader->lag_ns;
+}
+
 bool replicas_catches_up(const struct replicas *replicas, const struct replica *replica,
                          const struct replicas_leader *leader)
 {
     if (leader->start_offset > 0 && replica->start_offset < leader->start_offset)
+        return false;
+    if (replicas_lacks_uncommitted(replicas, replica, leader))
         return false;
     return !replica->in_isr && replica->may_join && replica->end_offset >= replicas->high_watermark &&
            replica->end_offset >= replicas->epoch_start;

@@ -18,6 +18,8 @@
  *      for it only while it is almost caught up.
  *   8. A follower joins only after it has reported the leader's log start offset. Otherwise it would serve deleted
  *      records if it were elected before its next fetch response.
+ *   9. While rule 5 stops the high watermark, a follower joins only if it is caught up as in rule 3. acks=1 may have
+ *      appended for hours, and a reassignment or an election would lose those records.
  *
  * Invariants: the leader is a member of both ISRs; at most one change is pending. Core: (pure) nothing but the struct
  * is touched; time and offsets are arguments. Memory: one block from the caller's mem, replicas_bytes() long. Errors:
@@ -118,7 +120,7 @@ int32_t replicas_maximal_count(const struct replicas *replicas);
 /* Enough to begin an append with acks=all (else NOT_ENOUGH_REPLICAS), and to confirm it (else .._AFTER_APPEND). */
 bool replicas_may_append(const struct replicas *replicas, int32_t min_in_sync);
 bool replicas_may_confirm(const struct replicas *replicas, int32_t min_in_sync);
-/* Whether the replica must leave the ISR by rule 3, and whether it may join by rules 4 and 8. */
+/* Whether the replica must leave the ISR by rule 3, and whether it may join by rules 4, 8 and 9. */
 bool replicas_lags(const struct replicas *replicas, const struct replica *replica,
                    const struct replicas_leader *leader);
 bool replicas_catches_up(const struct replicas *replicas, const struct replica *replica,

@@ -152,6 +152,24 @@ static void who_caught_up_joins(void **state)
     assert_int_equal(replicas_high_watermark(replicas, &leader), 100);
 }
 
+/* A reassignment completes when its new replica joins, and the old leader then deletes its log. */
+static void below_the_minimum_a_follower_joins_only_with_the_records_above_the_high_watermark(void **state)
+{
+    leader.min_in_sync = 3;
+    written(5000); /* with acks=1 */
+    fetched(2, 5000, 1);
+    assert_int_equal(fetched(3, 100, 1), 40);
+    assert_false(replicas_open_change(replicas, &leader, false));
+    fetched(3, 4999, 2);
+    assert_false(replicas_open_change(replicas, &leader, false));
+    written(5010);
+    fetched(3, 5000, 3); /* the end at its previous fetch */
+    assert_true(replicas_open_change(replicas, &leader, false));
+    replicas_drop_change(replicas);
+    fetched(3, 5001, 30003);
+    assert_false(replicas_open_change(replicas, &leader, false));
+}
+
 static void a_new_epoch_forgets_positions(void **state)
 {
     fetched(2, 100, 1);
@@ -206,6 +224,7 @@ int main(void)
         RULE(who_lags_too_long_leaves),
         RULE(who_has_all_of_a_quiet_log_stays),
         RULE(who_caught_up_joins),
+        RULE(below_the_minimum_a_follower_joins_only_with_the_records_above_the_high_watermark),
         RULE(a_new_epoch_forgets_positions),
         RULE(other_replicas_leave_positions_as_they_are),
         RULE(deleted_records_are_gone_when_all_have_moved_their_start),
