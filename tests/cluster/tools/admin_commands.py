@@ -6,6 +6,7 @@ import json
 import re
 import subprocess
 import tarfile
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from tests.harness.nodes import STABLE_LEADERS, Cluster, wait_for
@@ -116,6 +117,31 @@ def administration_needs_no_kafka_scripts(cluster: Cluster) -> list[str]:
         words = ["top", "--count", "1", "--interval", "10", "--timeout", "30000", "--bootstrap", address]
         done = subprocess.run([cluster.binary, *words], capture_output=True, text=True, timeout=200)
         commands.expect(f"top shows node {node.id} {done.stderr}", f"node {node.id} " in done.stdout, True)
+    return commands.problems
+
+
+@scenario(Tier.ALL, nodes="Rbc", settings=SMALL, start=False)
+def a_move_from_a_directory_that_fails_is_no_success(cluster: Cluster) -> list[str]:
+    node, commands = cluster.node(1), Commands(cluster)
+    failing = node.folder / "second"
+    node.settings["log.dirs"] = f"{node.data},{failing}"
+    cluster.start()
+    cluster.create("orders", "--config", "segment.bytes=1048576", replicas=1)
+    commands.run(f"log-dirs move orders --to {failing}")
+    records = ("x" * 1000 + "\n") * 4000
+    commands.run("produce orders", text=records)
+    commands.run("config alter broker 1 --set replica.alter.log.dirs.io.max.bytes.per.second=1000")
+
+    def is_copying() -> bool:
+        return any(replica["future"] for found in commands.run("log-dirs describe") for replica in found["replicas"])
+
+    with ThreadPoolExecutor() as pool:
+        move = pool.submit(commands.shows, f"log-dirs move orders --to {node.data} --timeout 10000", "are not being moved", 1)
+        commands.expect("a future replica", wait_for(is_copying, 60), True)
+        failing.rename(node.folder / "gone")
+        failing.touch()
+        cluster.run("produce", "orders", "--timeout", "3000", text=records, seconds=200)  # cannot create the next segment
+        move.result()
     return commands.problems
 
 

@@ -28,6 +28,7 @@ struct dirs {
     struct describe_log_dirs_response response;
     struct dirs_replica *replicas;
     int32_t replica_count;
+    int32_t requested_count; /* of the replicas that the move has named */
 };
 
 static int dirs_compare_replicas(const void *a, const void *b)
@@ -241,6 +242,7 @@ static bool dirs_start_move(struct dirs *dirs)
             topic.partitions.items[topic.partitions.count++] = dirs->replicas[i].of->partition_index;
     if (topic.partitions.count == 0)
         return cli_error("Broker %d has no online replica of the selected partitions.", (int)dirs->broker);
+    dirs->requested_count = topic.partitions.count;
     return cli_call(&dirs->cli, (int32_t)dirs->broker, API_ALTER_REPLICA_LOG_DIRS, &request, &response) &&
            dirs_check_move(&response);
 }
@@ -250,11 +252,14 @@ struct dirs_progress {
     int64_t left_bytes;
 };
 
+/* A replica whose directory has failed is no longer listed, and has not been moved either. */
 static struct dirs_progress dirs_progress_of(const struct dirs *dirs)
 {
     struct dirs_progress progress = {0};
+    int32_t unlisted_count = dirs->requested_count;
     for (const struct dirs_replica *one = dirs->replicas; one < dirs->replicas + dirs->replica_count; one++) {
         bool is_there = dirs_is_target(dirs, one->dir);
+        unlisted_count -= !one->of->is_future_key;
         if (is_there && one->of->is_future_key) {
             progress.copying++;
             progress.left_bytes -= one->of->partition_size;
@@ -263,6 +268,7 @@ static struct dirs_progress dirs_progress_of(const struct dirs *dirs)
             progress.left_bytes += one->of->partition_size;
         }
     }
+    progress.left += MAX(unlisted_count, 0);
     return progress;
 }
 
@@ -281,8 +287,8 @@ static bool dirs_await_move(struct dirs *dirs)
             return true;
         copying_ns = progress.copying > 0 ? now_ns : copying_ns;
         if (now_ns - copying_ns > client->timeout_ms * NS_PER_MS)
-            return cli_error("%d replicas are not being moved. The move was canceled or has failed; see the log of "
-                             "broker %d.",
+            return cli_error("%d replicas are not being moved. The move was canceled or has failed, or they have "
+                             "left the broker; see the log of broker %d.",
                              progress.left, (int)dirs->broker);
         if (now_ns - reported_ns >= DIRS_REPORT_MS * NS_PER_MS) {
             reported_ns = now_ns;
