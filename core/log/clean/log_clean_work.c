@@ -293,6 +293,17 @@ static bool clean_ends_group(const struct log_clean *clean, const struct batch_h
            clean->_pos + (int64_t)header->size == clean->_sources[clean->_source].size;
 }
 
+/* A batch without records or a producer, which keeps the end offset of a group. */
+static enum err clean_add_empty(struct log_clean *clean, struct additions *more, const struct batch_header *header,
+                                int64_t max_timestamp)
+{
+    uint8_t empty[BATCH_HEADER_BYTES];
+    struct batch_header empty_header;
+    batch_make_empty(empty, header->base_offset, batch_last_offset(header) + 1, header->leader_epoch, &empty_header);
+    batch_set_max_timestamp(empty, sizeof(empty), max_timestamp);
+    return add_batch(clean, more, slice_of(empty, sizeof(empty)));
+}
+
 struct clean_old_filter {
     struct old_messages_filter filter;
     const struct log_clean *clean;
@@ -317,10 +328,7 @@ static enum err clean_copy_old(struct log_clean *clean, const struct batch_heade
     }
     if (err != ERR_OK || !clean_ends_group(clean, header) || clean->_output.end_offset > header->base_offset)
         return err;
-    uint8_t empty[BATCH_HEADER_BYTES];
-    struct batch_header empty_header;
-    batch_make_empty(empty, header->base_offset, header->base_offset + 1, header->leader_epoch, &empty_header);
-    return add_batch(clean, more, slice_of(empty, sizeof(empty)));
+    return clean_add_empty(clean, more, header, BATCH_NO_TIMESTAMP);
 }
 
 static enum err copy_batch(struct log_clean *clean, const struct batch_header *header, struct slice batch,
@@ -345,7 +353,12 @@ static enum err copy_batch(struct log_clean *clean, const struct batch_header *h
     if (filter.discards && !filter.retain.keep_empty)
         return ERR_OK;
     enum err err = batch_retain(&filter.retain, batch, header, scratch, &kept);
-    return err == ERR_OK && kept.length > 0 ? add_batch(clean, more, kept) : err;
+    if (err != ERR_OK || kept.length == 0)
+        return err;
+    /* aiokafka, kafka-python and ruby-kafka fail at a control batch without a record, and Kafka keeps none here. */
+    if (control && filter.retain.kept_count == 0 && !is_of_window(clean, header))
+        return clean_add_empty(clean, more, header, header->max_timestamp);
+    return add_batch(clean, more, kept);
 }
 
 static enum err append_file(struct fs *fs, io_file file, const struct compress_buffer *bytes, int64_t *size)

@@ -221,6 +221,33 @@ static void aborted_records_go_at_once_and_markers_when_nothing_needs_them(void 
     close_log(log);
 }
 
+/* aiokafka, kafka-python and ruby-kafka fail at a control batch without a record. */
+static void a_marker_that_only_ends_a_segment_leaves_no_empty_control_batch(void **state)
+{
+    begin();
+    struct log *log = open_log(true, 0, NULL);
+    int64_t first = add(log, (struct batch_plan){.records = 1, .producer = 100, .transactional = true, .value = 1});
+    int64_t marker = end_transaction(log, 100, true, first);
+    int64_t timestamp = header.max_timestamp;
+    assert_int_equal(log_roll(log), ERR_OK);
+    add(log, (struct batch_plan){.records = 1, .producer = -1, .value = 2});
+    assert_int_equal(log_roll(log), ERR_OK);
+    save(log);
+    config.segment_bytes = 150; /* no two segments are merged */
+    for (int i = 0; i < 4; i++)
+        clean_all(log, NOW_MS + i * HORIZON_MS);
+    log_is_as_the_model(log, clean.end_offset, false);
+    assert_int_equal(marker_count, 0);
+    assert_int_equal(bare_marker_count, 0);
+    struct log_read read;
+    struct batch_header kept = read_at(log, marker, 1, &read);
+    assert_int_equal(kept.base_offset, marker);
+    assert_int_equal(kept.attributes, 0);
+    assert_int_equal(kept.producer_id, BATCH_NO_PRODUCER_ID);
+    assert_int_equal(kept.max_timestamp, timestamp); /* retention needs it */
+    close_log(log);
+}
+
 enum { LINES_MAX = 64 };
 
 static int aborted_lines(struct log *log, struct log_aborted lines[LINES_MAX])
@@ -365,6 +392,7 @@ int main(void)
         ON_DISK(a_segment_that_would_reach_2_gib_ends_the_compaction_and_leaves_the_log_whole),
         ON_DISK(the_window_of_a_producer_stays_as_headers_for_its_sequences),
         ON_DISK(aborted_records_go_at_once_and_markers_when_nothing_needs_them),
+        ON_DISK(a_marker_that_only_ends_a_segment_leaves_no_empty_control_batch),
         ON_DISK(nested_transactions_are_told_apart_and_so_are_their_lines_in_the_index),
         ON_DISK(a_search_by_time_finds_every_record_that_stayed),
         ON_DISK(the_time_index_of_a_new_segment_ends_with_its_largest_timestamp),
