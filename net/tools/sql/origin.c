@@ -24,6 +24,35 @@ static bool sql_origin_is_needed(struct sql_query *query, enum frame_part which,
     return is_needed;
 }
 
+static bool sql_origin_find_target(struct sql_query *query, enum frame_part which, struct registry_value *target)
+{
+    if (registry_client_find(query->registry, NULL, &query->encoders[which].selector, target) == REGISTRY_DONE)
+        return true;
+    return query->client->interrupts > 0
+               ? sql_fail_client(query)
+               : sql_fail(query, "Cannot read the schema of the %s: %s.", registry_part_name(which), target->why);
+}
+
+/* A response may or may not name the default context. */
+static struct slice sql_origin_context(const struct registry_found *schema)
+{
+    return slice_equal_string(schema->context, ":.:") ? SLICE_LITERAL("") : schema->context;
+}
+
+/* An imported id can name a different schema in each context. */
+static bool sql_origin_compare_schemas(struct sql_query *query, enum frame_part which, struct sql_part *part,
+                                       const struct registry_found *schema)
+{
+    const struct registry_selector *selector = &query->encoders[which].selector;
+    struct registry_value target;
+    if (!selector->has_id || part->schema_id != selector->id)
+        return true;
+    if (!sql_origin_find_target(query, which, &target))
+        return false;
+    part->has_target_schema = slice_equal(sql_origin_context(schema), sql_origin_context(target.schema));
+    return true;
+}
+
 bool sql_origin_keep(struct sql_row *row, struct sql_part *part, const struct registry_found *schema)
 {
     struct sql_query *query = row->query;
@@ -31,6 +60,8 @@ bool sql_origin_keep(struct sql_row *row, struct sql_part *part, const struct re
     const struct schema_format *format = schema_format_of(schema->type);
     const struct fetched_record *record = &row->record.data;
     struct frame frame;
+    if (!sql_origin_compare_schemas(query, which, part, schema))
+        return false;
     if (!sql_query_encodes(query) || format->decode_types == NULL ||
         !frame_read(which, which == FRAME_KEY ? record->key : record->value, record->headers, &frame))
         return true;
@@ -41,10 +72,8 @@ bool sql_origin_keep(struct sql_row *row, struct sql_part *part, const struct re
     if (!may_be_sorted || !query->encoders[which].selector.has_id || query->needs_origin[which])
         return true;
     struct registry_value target;
-    if (registry_client_find(query->registry, NULL, &query->encoders[which].selector, &target) != REGISTRY_DONE)
-        return query->client->interrupts > 0
-                   ? sql_fail_client(query)
-                   : sql_fail(query, "Cannot read the schema of the %s: %s.", registry_part_name(which), target.why);
+    if (!sql_origin_find_target(query, which, &target))
+        return false;
     query->needs_origin[which] = sql_origin_is_needed(query, which, sql_origin_of(part));
     return true;
 }

@@ -108,7 +108,7 @@ bool sql_part_decode(struct sql_row *row, struct sql_part *part)
         return true;
     part->state = SQL_PART_DECODED;
     part->bytes = part == &row->key ? row->record.data.key : row->record.data.value;
-    part->is_decoded = part->is_undecodable = part->may_be_number = part->is_json = false;
+    part->is_decoded = part->is_undecodable = part->may_be_number = part->is_json = part->has_target_schema = false;
     part->schema_id = -1;
     json_writer_reset(&part->types);
     part->error[0] = '\0';
@@ -179,7 +179,7 @@ static bool sql_row_keep_original(struct sql_row *row, const struct sql_part *pa
         return true;
     buffer_reset(&original->text);
     buffer_reset(&original->bytes);
-    if (part->schema_id != encoder->selector.id || !frame_begins_with_id(bytes, part->schema_id))
+    if (!part->has_target_schema || !frame_begins_with_id(bytes, part->schema_id))
         return true;
     original->row = row;
     buffer_append(&original->text, text);

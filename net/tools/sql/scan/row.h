@@ -71,6 +71,7 @@ struct sql_part {
     struct slice bytes; /* from SQL_PART_DECODED on */
     bool is_decoded;    /* by the schema registry, or as a record of an internal topic */
     bool is_undecodable, may_be_number, is_json;
+    bool has_target_schema; /* it was decoded with the schema that the INSERT encodes it with */
     int64_t schema_id;
     char error[320]; /* empty: there is none so far */
     struct buffer decoded;

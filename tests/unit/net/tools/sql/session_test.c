@@ -3,6 +3,7 @@
  * failed. */
 #include "io/base/duration.h"
 #include "net/client/produce/sender.h"
+#include "net/client/registry_exchange.h"
 #include "net/tools/sql/format.h"
 #include "net/tools/sql/session.h"
 #include "tests/support/sim_broker.h"
@@ -497,13 +498,18 @@ struct copy_case {
     const char *from, *payload, *to, *columns, *order, *result; /* a payload and a line break, or an error */
 };
 
+static void open_registry(void)
+{
+    const char *why;
+    session.options.registry = registry_client_open(test_mem(), &(struct registry_options){.client = &client}, &why);
+    session.options.registry_use = SQL_REGISTRY_IF_ENABLED;
+}
+
 static void expect_copies(const struct copy_case *cases, size_t count)
 {
     static size_t number;
     char text[256];
-    const char *why;
-    session.options.registry = registry_client_open(test_mem(), &(struct registry_options){.client = &client}, &why);
-    session.options.registry_use = SQL_REGISTRY_IF_ENABLED;
+    open_registry();
     for (size_t i = 0; i < count; i++) {
         number++;
         register_value("to", number, cases[i].to);
@@ -620,6 +626,35 @@ static void milliseconds_are_not_stored_as_microseconds(void **state)
     expect_copies(cases, COUNT_OF(cases));
 }
 
+static void import_schema(const char *subject, int id, const char *type, const char *text)
+{
+    char target[64];
+    struct json_writer body;
+    struct registry_query query = {IO_HTTP_PUT, target, SLICE_LITERAL("{\"mode\":\"IMPORT\"}")};
+    snprintf(target, sizeof target, "/mode/%s", subject);
+    assert_int_equal(registry_client_call(session.options.registry, &query, 20000)->status, 200);
+    json_writer_init(&body, test_mem(), 4096);
+    json_write_open(&body, '{');
+    json_put_int(&body, "id", id);
+    json_put_text(&body, "schemaType", type);
+    json_put_text(&body, "schema", text);
+    json_write_close(&body, '}');
+    snprintf(target, sizeof target, "/subjects/%s/versions", subject);
+    query = (struct registry_query){IO_HTTP_POST, target, json_writer_text(&body)};
+    assert_int_equal(registry_client_call(session.options.registry, &query, 20000)->status, 200);
+    json_writer_fini(&body);
+}
+
+static void a_record_is_encoded_again_if_its_id_is_of_another_context(void **state)
+{
+    open_registry();
+    import_schema(":.eu:eu-value", 0x1000, "AVRO", WITH_A("[\"int\",\"null\",\"long\"]"));
+    import_schema("us-value", 0x1000, "AVRO", WITH_A("[\"long\",\"null\",\"int\"]"));
+    expect("INSERT INTO eu (value) VALUES (x'00000010000002')", "1\n");
+    expect("INSERT INTO us SELECT * FROM eu", "1\n");
+    expect("SELECT hex(substr(raw_value, 6)) FROM us", "0402\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -648,6 +683,7 @@ int main(void)
         cmocka_unit_test_teardown(a_field_keeps_its_bytes_when_it_is_renamed_sorted_or_grouped, close_registry),
         cmocka_unit_test_teardown(a_blob_is_not_stored_in_a_string_as_base64, close_registry),
         cmocka_unit_test_teardown(milliseconds_are_not_stored_as_microseconds, close_registry),
+        cmocka_unit_test_teardown(a_record_is_encoded_again_if_its_id_is_of_another_context, close_registry),
     };
     return cmocka_run_group_tests(tests, open_session, close_session);
 }
