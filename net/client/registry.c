@@ -486,9 +486,9 @@ bool registry_encode_text(struct registry_client *registry, struct slice message
     struct json_span root;
     struct json_fault fault;
     struct slice source = value->origin.json;
-    bool is_unchanged = registry_is_copy(value) && source.length > 0 &&
-                        (source.data[0] == '"' ? json_scan(source, &root, &fault) && json_span_equals(root, text)
-                                               : slice_equal(source, text));
+    bool is_unchanged =
+        source.length > 0 && (source.data[0] == '"' ? json_scan(source, &root, &fault) && json_span_equals(root, text)
+                                                    : slice_equal(source, text));
     if (is_unchanged && registry_encode(registry, message, source, arena, value))
         return true;
     bool is_json = json_scan(text, &root, &fault), is_container = is_json && root.kind >= JSON_KIND_ARRAY;

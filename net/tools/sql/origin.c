@@ -100,8 +100,7 @@ struct schema_origin sql_origin_find(struct sql_query *query, enum frame_part wh
     struct schema_origin origin = {0};
     LIST_EACH_ENTRY (struct sql_scan, scan, &query->scans, link) {
         const struct sql_part *part = sql_origin_current(scan, which);
-        if (part != NULL && part->types.buffer.length > 0 &&
-            (origin.json.length == 0 || slice_equal(part->bytes, text)))
+        if (part != NULL && part->is_decoded && (origin.types.length == 0 || slice_equal(part->bytes, text)))
             origin = sql_origin_of(part);
     }
     return origin;

@@ -655,6 +655,18 @@ static void a_record_is_encoded_again_if_its_id_is_of_another_context(void **sta
     expect("SELECT hex(substr(raw_value, 6)) FROM us", "0402\n");
 }
 
+static void a_copy_between_json_schemas_keeps_the_type_of_a_value(void **state)
+{
+    open_registry();
+    import_schema("any-value", 0x1001, "JSON", "{}");
+    import_schema("titled-value", 0x1002, "JSON", "{\"title\":\"any\"}");
+    expect("INSERT INTO any (partition, value) VALUES (0, x'000000100135'), (0, x'0000001001223522'), "
+           "(0, x'000000100174727565'), (0, x'0000001001227B7D22')",
+           "4\n");
+    expect("INSERT INTO titled SELECT * FROM any", "4\n");
+    expect("SELECT json_type(value) FROM titled", "integer\ntext\ntrue\ntext\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -684,6 +696,7 @@ int main(void)
         cmocka_unit_test_teardown(a_blob_is_not_stored_in_a_string_as_base64, close_registry),
         cmocka_unit_test_teardown(milliseconds_are_not_stored_as_microseconds, close_registry),
         cmocka_unit_test_teardown(a_record_is_encoded_again_if_its_id_is_of_another_context, close_registry),
+        cmocka_unit_test_teardown(a_copy_between_json_schemas_keeps_the_type_of_a_value, close_registry),
     };
     return cmocka_run_group_tests(tests, open_session, close_session);
 }
