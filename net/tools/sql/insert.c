@@ -309,7 +309,8 @@ static bool sql_insert_partition(struct sql_insert *insert, const struct sql_val
     return true;
 }
 
-/* Encoded bytes are a blob in a statement with a schema registry. Without one, `key` and `value` are those bytes. */
+/* Encoded bytes are a blob in a statement with a schema registry. Without one, `key` and `value` are those bytes.
+ * A field or a JSON function decodes them even if the column does not. */
 static bool sql_insert_is_converted(const struct sql_insert *insert, const struct sql_value *values, enum sql_role role)
 {
     const struct sql_query *query = insert->query;
@@ -317,7 +318,10 @@ static bool sql_insert_is_converted(const struct sql_insert *insert, const struc
     enum frame_part part = role == SQL_ROLE_KEY ? FRAME_KEY : FRAME_VALUE;
     if (query->topic_count == 0 && !query->encoders[part].selector.has_id)
         return false;
-    return insert->columns[role] < 0 || (query->shows_decoded[part] && type != SQL_BLOB && type != SQL_NULL);
+    if (insert->columns[role] < 0)
+        return true;
+    bool is_from_json = query->registry != NULL && query->json_columns[insert->columns[role]] >= 0;
+    return (query->shows_decoded[part] || is_from_json) && type != SQL_BLOB && type != SQL_NULL;
 }
 
 /* A header that names the schema of a key or value no longer applies once that has been decoded or replaced. */

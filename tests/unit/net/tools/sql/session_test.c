@@ -667,6 +667,18 @@ static void a_copy_between_json_schemas_keeps_the_type_of_a_value(void **state)
     expect("SELECT json_type(value) FROM titled", "integer\ntext\ntrue\ntext\n");
 }
 
+static void json_from_a_decoded_value_loses_the_header_with_its_schema(void **state)
+{
+    open_registry();
+    import_schema("named-value", 0x1003, "AVRO", WITH_A("\"int\""));
+    expect("INSERT INTO named (partition, value, headers) VALUES (0, x'02', '{\"__value_schema_id\":[0,0,0,16,3]}')",
+           "1\n");
+    expect("INSERT INTO edited SELECT partition, headers, value FROM named", "1\n");
+    expect("INSERT INTO edited SELECT partition, headers, json_set(value, '$.a', 2) AS value FROM named", "1\n");
+    expect("INSERT INTO edited SELECT partition, headers, value->'$' AS value FROM named", "1\n");
+    expect("SELECT value->>'a', json_array_length(headers) FROM edited", "1,1\n2,0\n1,0\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -697,6 +709,7 @@ int main(void)
         cmocka_unit_test_teardown(milliseconds_are_not_stored_as_microseconds, close_registry),
         cmocka_unit_test_teardown(a_record_is_encoded_again_if_its_id_is_of_another_context, close_registry),
         cmocka_unit_test_teardown(a_copy_between_json_schemas_keeps_the_type_of_a_value, close_registry),
+        cmocka_unit_test_teardown(json_from_a_decoded_value_loses_the_header_with_its_schema, close_registry),
     };
     return cmocka_run_group_tests(tests, open_session, close_session);
 }
