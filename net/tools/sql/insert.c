@@ -34,7 +34,7 @@ struct sql_insert {
     bool is_field[SQL_ROLE_COUNT]; /* the value's schema has a field of that name, which the column fills too */
     struct sender *sender;
     struct transaction transaction;
-    bool has_uncommitted;
+    bool has_uncommitted, has_warned_of_keys;
     struct arena requests, encoded;
     struct json_writer value, types;
     struct buffer headers;
@@ -286,6 +286,19 @@ static struct slice sql_insert_object(struct sql_insert *insert, const struct sq
     return json_writer_text(&insert->value);
 }
 
+/* Producers hash the encoded key, which begins with its schema's id. */
+static void sql_insert_warn_of_new_key(struct sql_insert *insert, const struct sql_value *values, struct slice key)
+{
+    struct sql_query *query = insert->query;
+    if (insert->has_warned_of_keys || !query->encoders[FRAME_KEY].selector.has_id || slice_is_null(key) ||
+        sql_insert_column(insert, values, SQL_ROLE_KEY).type == SQL_BLOB ||
+        slice_equal(key, buffer_slice(&query->originals[FRAME_KEY].bytes)))
+        return;
+    insert->has_warned_of_keys = true;
+    sql_notice(query, "The keys are encoded for the target but keep their partitions, so producers may write the same "
+                      "keys to other partitions. To let the keys decide, select only timestamp, key, value, headers.");
+}
+
 /* A copied record, which has an offset, keeps its partition only if both topics have equally many. */
 static bool sql_insert_partition(struct sql_insert *insert, const struct sql_value *values, struct slice key,
                                  int32_t *partition)
@@ -305,6 +318,8 @@ static bool sql_insert_partition(struct sql_insert *insert, const struct sql_val
     if (wanted.type != SQL_INTEGER || wanted.integer < 0 || wanted.integer >= count)
         return sql_fail(query, "The partition of row %lld is not a number from 0 to %d.",
                         (long long)query->session->totals.row_count, count - 1);
+    if (insert->columns[SQL_ROLE_OFFSET] >= 0 && count > 1)
+        sql_insert_warn_of_new_key(insert, values, key);
     *partition = (int32_t)wanted.integer;
     return true;
 }

@@ -679,6 +679,19 @@ static void json_from_a_decoded_value_loses_the_header_with_its_schema(void **st
     expect("SELECT value->>'a', json_array_length(headers) FROM edited", "1,1\n2,0\n1,0\n");
 }
 
+static void keys_that_are_encoded_again_in_their_old_partitions_get_a_warning(void **state)
+{
+    open_registry();
+    import_schema("keyed-key", 0x1004, "AVRO", STRING);
+    import_schema("alike-key", 0x1004, "AVRO", STRING);
+    notice[0] = '\0';
+    expect("INSERT INTO keyed SELECT key, value FROM t LIMIT 2", "2\n");
+    expect("INSERT INTO alike SELECT * FROM keyed", "2\n");
+    assert_string_equal(notice, "");
+    expect("INSERT INTO keyed SELECT * FROM t LIMIT 2", "2\n");
+    assert_non_null(strstr(notice, "partition"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -710,6 +723,7 @@ int main(void)
         cmocka_unit_test_teardown(a_record_is_encoded_again_if_its_id_is_of_another_context, close_registry),
         cmocka_unit_test_teardown(a_copy_between_json_schemas_keeps_the_type_of_a_value, close_registry),
         cmocka_unit_test_teardown(json_from_a_decoded_value_loses_the_header_with_its_schema, close_registry),
+        cmocka_unit_test_teardown(keys_that_are_encoded_again_in_their_old_partitions_get_a_warning, close_registry),
     };
     return cmocka_run_group_tests(tests, open_session, close_session);
 }
