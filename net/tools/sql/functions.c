@@ -10,7 +10,7 @@
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 
-enum { SQL_JSON_SUBTYPE = 'J', SQL_REGEXP_HEAP_KIB = 4096 };
+enum { SQL_REGEXP_HEAP_KIB = 4096 };
 
 /* After sql_fail, which has the message. */
 static void sql_function_fail(sqlite3_context *context)

@@ -34,6 +34,7 @@ struct sql_insert {
     bool is_field[SQL_ROLE_COUNT]; /* the value's schema has a field of that name, which the column fills too */
     struct sender *sender;
     struct transaction transaction;
+    bool has_parts; /* VALUES or UNION; query->json_columns then describes only the first row or SELECT */
     bool has_uncommitted, has_warned_of_keys;
     struct arena requests, encoded;
     struct json_writer value, types;
@@ -178,7 +179,8 @@ bool sql_insert_open(struct sql_query *query)
                                           (unsigned long long)statement->hash);
     if (insert == NULL || name == NULL)
         return sql_fail_memory(query);
-    *insert = (struct sql_insert){.query = query, .name = name};
+    *insert = (struct sql_insert){
+        .query = query, .name = name, .has_parts = sql_token_find(&statement->tokens, "VALUES UNION") >= 0};
     arena_init(&insert->requests, query->mem, SIZE_MAX / 2);
     arena_init(&insert->encoded, query->mem, SIZE_MAX / 2);
     json_writer_init(&insert->value, query->mem, SIZE_MAX / 2);
@@ -274,6 +276,8 @@ static struct slice sql_insert_object(struct sql_insert *insert, const struct sq
         if (!sql_insert_is_member(insert, i))
             continue;
         column.is_json |= query->json_columns[i] >= 0;
+        if (insert->has_parts && value.type == SQL_TEXT)
+            column.is_json |= sqlite.value_subtype(sqlite.column_value(query->prepared, i)) == SQL_JSON_SUBTYPE;
         if (query->json_columns[i] > i &&
             !sql_value_from(sqlite.column_value(query->prepared, query->json_columns[i]), &value))
             insert->value.buffer.failed = true;

@@ -692,6 +692,13 @@ static void keys_that_are_encoded_again_in_their_old_partitions_get_a_warning(vo
     assert_non_null(strstr(notice, "partition"));
 }
 
+static void json_in_a_later_row_or_select_stays_json(void **state)
+{
+    expect("INSERT INTO later (a) VALUES (NULL), (json_array(1)), ('[1]')", "3\n");
+    expect("INSERT INTO later SELECT NULL AS a UNION ALL SELECT value->'$' FROM t LIMIT 2", "2\n");
+    expect("SELECT json_type(value, '$.a') FROM later ORDER BY 1", "array\nnull\nnull\nobject\ntext\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -724,6 +731,7 @@ int main(void)
         cmocka_unit_test_teardown(a_copy_between_json_schemas_keeps_the_type_of_a_value, close_registry),
         cmocka_unit_test_teardown(json_from_a_decoded_value_loses_the_header_with_its_schema, close_registry),
         cmocka_unit_test_teardown(keys_that_are_encoded_again_in_their_old_partitions_get_a_warning, close_registry),
+        cmocka_unit_test(json_in_a_later_row_or_select_stays_json),
     };
     return cmocka_run_group_tests(tests, open_session, close_session);
 }
