@@ -9,6 +9,7 @@
 #include "core/log/recovery/log_verify.h"
 #include "core/machine/batch_limit.h"
 #include "core/partition/follower/follow.h"
+#include "core/partition/repair.h"
 #include "core/wire/batch.h"
 #include "core/wire/compress.h"
 #include "core/wire/old_messages.h"
@@ -18,6 +19,8 @@
 enum { UNPACKED_MAX = BATCH_LIMIT_UNPACKED_BYTES, PAUSE_MS = 5, PAUSE_MAX_MS = 640 };
 
 static const char NO_MEMORY[] = "not enough memory; raise ringmain.memory.bytes";
+static const char CORRUPT[] = "a batch is corrupt; if no other replica has it, accept the loss with "
+                              "unclean.leader.election.enable=true on the topic";
 
 struct coordinator_load {
     struct io_msg msg;
@@ -33,7 +36,9 @@ struct coordinator_load {
     int32_t pause_ms;                /* the next one; grows while nothing comes */
     struct io_timer pause;
     bool is_paused;
-    bool has_met_corruption; /* at next_offset; one more read has the log verify that batch, and the load fails */
+    bool has_met_corruption; /* at next_offset; one more read has the log verify that batch */
+    bool may_skip;           /* corrupt offsets: no other replica is in sync, and their loss is accepted */
+    bool has_skipped;
     int16_t error;
     struct partition_read read;
     struct io_op op;
@@ -83,6 +88,19 @@ static void place_found(struct partition_read *read)
     io_read(load->owner_io, &load->op, read->file, load->buffer, MIN(read->length, load->capacity), read->pos);
 }
 
+static void load_skip_known_corruption(struct coordinator_load *load, const struct log *log)
+{
+    for (int i = 0; load->may_skip && i < log_damage_count(log); i++) {
+        const struct log_damage *corruption = log_damage_at(log, i);
+        if (!corruption->is_hole && corruption->offset <= load->next_offset &&
+            load->next_offset < corruption->end_offset) {
+            load->next_offset = corruption->end_offset;
+            load->has_met_corruption = false;
+            load->has_skipped = true;
+        }
+    }
+}
+
 static void load_arrives(struct io_msg *msg, struct io *io)
 {
     struct coordinator_load *load = CONTAINER_OF(msg, struct coordinator_load, msg);
@@ -93,10 +111,12 @@ static void load_arrives(struct io_msg *msg, struct io *io)
     if (load->error == KAFKA_ERROR_NONE && partition_follow_is_busy(partition))
         load->error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER; /* the last it got as a follower is on its way into the log */
     if (load->error == KAFKA_ERROR_NONE) {
+        load->may_skip = partition->isr_count <= 1 && repair_allows_unclean(partition);
         if (load->end_offset < 0)
             load->end_offset = partition_log_end(partition);
         if (load->next_offset < partition_log_start(partition))
             load->next_offset = partition_log_start(partition);
+        load_skip_known_corruption(load, partition->log);
         load->committed_offset =
             MIN(partition->high_watermark, load->end_offset);
         if (load->coordinator->options.kind->replay == NULL)
@@ -237,8 +257,11 @@ static enum err replay_piece(struct coordinator_load *load)
             return err;
         bool is_old = header.magic == 0 || header.magic == 1;
         if (is_old ? !old_message_crc_matches(load->buffer + at, &header)
-                   : header.magic != BATCH_MAGIC || !batch_crc_matches(load->buffer + at, &header))
+                   : header.magic != BATCH_MAGIC || !batch_crc_matches(load->buffer + at, &header)) {
+            if (header.base_offset < load->committed_offset) /* compaction may have left a long gap before it */
+                load->next_offset = MAX(header.base_offset, load->next_offset);
             return ERR_CORRUPT;
+        }
         err = is_old ? replay_old_messages(load, &header, load->buffer + at)
                      : replay_batch(load, load->buffer + at, &header);
         if (err != ERR_OK)
@@ -260,6 +283,9 @@ static void free_load(struct coordinator_load *load)
 static void finish(struct coordinator_load *load, const char *why_not)
 {
     struct coordinator_partition *partition = load->partition;
+    if (why_not == NULL && load->has_skipped)
+        DIAG(load->coordinator->io, DIAG_WARN, "a coordinator partition was loaded without its corrupt records",
+             "topic=%s partition=%d", load->coordinator->options.kind->topic, load->index);
     free_load(load);
     coordinator_loaded(partition, why_not);
 }
@@ -327,6 +353,19 @@ static bool load_leaves_memory(const struct mem *mem)
     return mem->used <= mem->limit - mem->limit / 8;
 }
 
+/* The header of a corrupt batch may be wrong too, so offsets are skipped one by one until the log knows its end. */
+static void load_skip_or_fail(struct coordinator_load *load)
+{
+    if (!load->may_skip) {
+        finish(load, CORRUPT);
+        return;
+    }
+    load->has_met_corruption = false;
+    load->next_offset++;
+    load->has_skipped = true;
+    send_out(load);
+}
+
 static void load_is_back(struct io_msg *msg, struct io *io)
 {
     struct coordinator_load *load = CONTAINER_OF(msg, struct coordinator_load, msg);
@@ -340,12 +379,12 @@ static void load_is_back(struct io_msg *msg, struct io *io)
         pause_load(load);
         return;
     }
-    if (load->error != KAFKA_ERROR_NONE) {
+    if (load->error != KAFKA_ERROR_NONE && load->error != KAFKA_ERROR_CORRUPT_MESSAGE) {
         finish(load, kafka_error_text(load->error));
         return;
     }
-    if (load->has_met_corruption) {
-        finish(load, err_text(ERR_CORRUPT));
+    if (load->has_met_corruption || load->error == KAFKA_ERROR_CORRUPT_MESSAGE) {
+        load_skip_or_fail(load);
         return;
     }
     if (load->got > 0) {

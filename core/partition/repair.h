@@ -37,6 +37,7 @@ bool repair_is_withdrawn(const struct partition *partition);
 bool repair_is_pending(const struct partition *partition);
 /* Whether it may lack records after its end, because its journal was lost, and has neither led nor fetched since. */
 bool repair_has_unknown_end(const struct partition *partition);
+bool repair_allows_unclean(const struct partition *partition); /* the operator has accepted the loss of records */
 
 /* ---- reads; only for partitions whose `_repair` is not NULL ------------------------------------------------------ */
 

@@ -85,7 +85,7 @@ void repair_note_source(struct partition *partition, int32_t broker_id, struct r
     repair->sources[index] = (struct repair_source){broker_id, range.offset, end_offset};
 }
 
-static bool repair_allows_unclean(const struct partition *partition)
+bool repair_allows_unclean(const struct partition *partition)
 {
     const struct controller controller = {.image = partition->_context->image};
     const struct image_topic *topic = image_topic_by_id(controller.image, partition->topic_id);
