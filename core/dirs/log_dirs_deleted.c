@@ -220,17 +220,28 @@ enum err log_dirs_write_offsets(struct fs *fs, const char *path, const struct lo
     return log_dirs_path_of(path, OFFSETS_FILE, file) ? fs_write_file(fs, file, text, (size_t)length) : ERR_INVALID;
 }
 
-enum err log_dirs_keep(struct fs *fs, const char *path, struct log_dirs_stamp stamp,
-                       const struct log_dirs_offsets *offsets, char kept[FS_PATH_MAX])
+enum err log_dirs_prepare_keep(struct fs *fs, const char *path, struct log_dirs_stamp stamp,
+                               const struct log_dirs_offsets *offsets)
 {
+    char kept[FS_PATH_MAX];
     enum err err = deleted_kept_path(path, stamp, kept);
     if (err == ERR_OK)
         err = log_dirs_write_offsets(fs, path, offsets);
     if (err == ERR_OK) /* a copy from an earlier deletion, whose log directory was offline at the undelete */
         err = log_dirs_remove(fs, kept);
-    if (err == ERR_OK)
-        err = log_dirs_retire(fs, path, (const uint64_t[2]){(uint64_t)stamp.deleted_ms, stamp.key}, kept);
     return err;
+}
+
+enum err log_dirs_finish_keep(struct fs *fs, const char *path, struct log_dirs_stamp stamp, char kept[FS_PATH_MAX])
+{
+    return log_dirs_retire(fs, path, (const uint64_t[2]){(uint64_t)stamp.deleted_ms, stamp.key}, kept);
+}
+
+enum err log_dirs_keep(struct fs *fs, const char *path, struct log_dirs_stamp stamp,
+                       const struct log_dirs_offsets *offsets, char kept[FS_PATH_MAX])
+{
+    enum err err = log_dirs_prepare_keep(fs, path, stamp, offsets);
+    return err == ERR_OK ? log_dirs_finish_keep(fs, path, stamp, kept) : err;
 }
 
 enum err log_dirs_read_offsets(struct fs *fs, const char *path, struct log_dirs_offsets *offsets)

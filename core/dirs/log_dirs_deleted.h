@@ -45,6 +45,11 @@ struct log_dirs_offsets {
     int64_t recovery_point, high_watermark; /* -1: unknown */
 };
 
+/* The first step of log_dirs_keep. It must not be repeated once the second has begun, which can itself be repeated. */
+enum err log_dirs_prepare_keep(struct fs *fs, const char *path, struct log_dirs_stamp stamp,
+                               const struct log_dirs_offsets *offsets) MUST_CHECK;
+enum err log_dirs_finish_keep(struct fs *fs, const char *path, struct log_dirs_stamp stamp,
+                              char kept[FS_PATH_MAX]) MUST_CHECK;
 /* Like log_dirs_retire, but the log can be restored. After an error it may still have its name. */
 enum err log_dirs_keep(struct fs *fs, const char *path, struct log_dirs_stamp stamp,
                        const struct log_dirs_offsets *offsets, char kept[FS_PATH_MAX]) MUST_CHECK;

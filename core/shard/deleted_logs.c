@@ -6,6 +6,7 @@
  * lifecycle.c runs these steps. */
 #include "core/meta/deleted_topics.h"
 #include "core/shard/internal.h"
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 
 static struct log_dirs_stamp deleted_logs_stamp(const struct deleted_topic *topic)
@@ -56,11 +57,43 @@ bool deleted_logs_end_flush(struct partition_task *task)
 /* Only a lack of space gives up the log. After another error it keeps its name, and the next start finds it. */
 enum err deleted_logs_rename(struct partition_task *task, struct fs *fs)
 {
+    if (task->keep_err == ERR_OK && !task->is_prepared) {
+        task->keep_err = log_dirs_prepare_keep(fs, task->path, task->stamp, &task->offsets);
+        task->is_prepared = task->keep_err == ERR_OK;
+    }
     if (task->keep_err == ERR_OK)
-        task->keep_err = log_dirs_keep(fs, task->path, task->stamp, &task->offsets, task->retired);
+        task->keep_err = log_dirs_finish_keep(fs, task->path, task->stamp, task->retired);
     if (task->keep_err != ERR_NO_SPACE)
         return task->keep_err;
     return log_dirs_retire(fs, task->path, task->random, task->retired);
+}
+
+static void deleted_logs_rename_again(struct io_timer *timer)
+{
+    struct partition_task *task = CONTAINER_OF(timer, struct partition_task, retry_timer);
+    task->keep_err = ERR_OK;
+    io_job_start(partition_io(task->partition), &task->job);
+}
+
+/* The image waits meanwhile, as it does for the fsync and the checkpoints, which need file descriptors too. */
+bool deleted_logs_retry_rename(struct partition_task *task)
+{
+    enum { RETRY_MS = 100 };
+    struct shard_data *data = shard_of(task->partition);
+    bool is_short = task->keep_err == ERR_NO_DESCRIPTOR || task->keep_err == ERR_NO_MEMORY;
+    if (!task->is_restorable || task->err == ERR_OK)
+        return false;
+    data->budget.lacks_descriptors |= task->err == ERR_NO_DESCRIPTOR;
+    task->retry_timer.fire = deleted_logs_rename_again;
+    bool retries = is_short && data->stop == NULL &&
+                   io_timer_start(data->io, &task->retry_timer, io_now_ns(data->io) + RETRY_MS * NS_PER_MS) == ERR_OK;
+    if (!retries)
+        DIAG(data->io, DIAG_WARN, "a replica of a deleted topic cannot be kept for an undelete",
+             "directory=\"%s\" error=\"%s\"", task->path, err_text(task->err));
+    else if (task->failure_count++ == 0)
+        DIAG(data->io, DIAG_WARN, "cannot rename the log of a deleted topic; retrying",
+             "directory=\"%s\" reason=\"%s\"", task->path, err_text(task->err));
+    return retries;
 }
 
 static void deleted_logs_hand_over_done(struct log_dirs_handover *handover)

@@ -151,6 +151,8 @@ struct partition_task {
     bool is_delayed;    /* the watch removes the files */
     bool is_restorable; /* its topic can be undeleted, or is being undeleted */
     bool awaits_flush;
+    bool is_prepared; /* log_dirs_prepare_keep has succeeded */
+    struct io_timer retry_timer;
     enum err keep_err; /* why it cannot be restored after all */
     struct log_dirs_stamp stamp;
     struct log_dirs_offsets offsets;
@@ -183,6 +185,7 @@ void create_dirs_fail(struct shard_data *data, uint64_t dirs, enum err err); /* 
 void deleted_logs_begin(struct partition_task *task, const struct image *image); /* which has deleted its topic */
 bool deleted_logs_end_flush(struct partition_task *task) MUST_CHECK;             /* false: not yet */
 enum err deleted_logs_rename(struct partition_task *task, struct fs *fs) MUST_CHECK;
+bool deleted_logs_retry_rename(struct partition_task *task) MUST_CHECK; /* true: its job runs again later */
 void deleted_logs_hand_over(struct partition_task *task); /* instead of its job's work */
 /* *dir has the log of a partition that was undeleted; -1: there is none to restore. ERR_NOT_FOUND: it has lost its
  * files, and an empty log must not take their place. */

@@ -216,8 +216,7 @@ static void come_online(struct partition *partition, struct shard_data_apply *ap
 {
     if (err == ERR_NO_SPACE)
         log_dirs_note_no_space(partition->_context->dirs, partition->_dir);
-    if (err == ERR_NO_DESCRIPTOR)
-        shard_of(partition)->budget.lacks_descriptors = true;
+    shard_of(partition)->budget.lacks_descriptors |= err == ERR_NO_DESCRIPTOR;
     if (err_is_shortage(err)) { /* tried again when there may be some */
         DIAG(partition->_context->io, DIAG_WARN, "cannot open the log of a partition; retrying",
              "topic=%s partition=%d reason=\"%s\"", partition->topic, partition->index, err_text(err));
@@ -276,8 +275,7 @@ static struct partition_task *task_new(struct shard_data *data, const char *path
         return NULL;
     *task = (struct partition_task){.random = {io_random(data->io), io_random(data->io)}};
     task->path = mem_copy_string(data->mem, path, strlen(path));
-    if (goes)
-        task->retired = mem_alloc(data->mem, FS_PATH_MAX);
+    task->retired = goes ? mem_alloc(data->mem, FS_PATH_MAX) : NULL;
     if (task->path != NULL && (!goes || task->retired != NULL))
         return task;
     shard_free_task(data, task);
@@ -624,6 +622,8 @@ static void retire_done(struct io_job *job)
     struct partition_task *task = CONTAINER_OF(job, struct partition_task, job);
     struct partition *partition = task->partition;
     struct shard_data *data = shard_of(partition);
+    if (deleted_logs_retry_rename(task))
+        return;
     if (task->err == ERR_IO)
         log_dirs_fail(data->context.dirs, partition->_dir);
     data->context.jobs--;

@@ -253,6 +253,38 @@ static void a_topic_comes_back_as_it_was_whenever_the_power_fails(void **state)
     assert_int_equal(deleted_dirs("t-"), 0);
 }
 
+/* A lack of file descriptors that lasts for a few operations of the disk. */
+struct shortage {
+    struct sim_disk_watch watch;
+    int begins_in;
+};
+
+static void shortage_advance(struct sim_disk_watch *watch, struct sim_disk *of)
+{
+    int begins_in = CONTAINER_OF(watch, struct shortage, watch)->begins_in--;
+    sim_disk_faults(of)->no_descriptors = begins_in <= 0 && begins_in > -6;
+}
+
+static void a_topic_comes_back_whenever_descriptors_were_short(void **state)
+{
+    static struct shortage shortage;
+    open_with(UNDELETE);
+    shortage = (struct shortage){.watch.before = shortage_advance};
+    for (int start = 0; shortage.begins_in <= 0; start++) { /* until it would begin after the undelete */
+        produce(&topic, 1);
+        shortage.begins_in = start;
+        sim_disk_set_watch(sim_node_disk(handler.host.node), &shortage.watch);
+        delete (&topic);
+        assert_int_equal(undelete(&topic), NONE);
+        sim_disk_set_watch(sim_node_disk(handler.host.node), NULL);
+        sim_disk_faults(sim_node_disk(handler.host.node))->no_descriptors = false;
+        pass(2000);
+        expect_log(&topic, 0, 0, 6 + start);
+        expect_log(&topic, 1, 0, 6 + start);
+        assert_int_equal(deleted_dirs("t-"), 0);
+    }
+}
+
 static void a_successor_is_not_overwritten_and_keeps_its_own_offsets(void **state)
 {
     open_with(UNDELETE);
@@ -519,6 +551,7 @@ int main(void)
         UNDELETE_TEST(the_oldest_files_are_given_up_before_a_producer_is_refused),
         UNDELETE_TEST(old_deleted_files_do_not_hide_that_a_successor_has_lost_its_directory),
         UNDELETE_TEST(a_topic_comes_back_as_it_was_whenever_the_power_fails),
+        UNDELETE_TEST(a_topic_comes_back_whenever_descriptors_were_short),
         UNDELETE_TEST(a_successor_is_not_overwritten_and_keeps_its_own_offsets),
         UNDELETE_TEST(an_offset_without_a_topic_id_belongs_to_the_next_deleted_topic_of_its_name),
         UNDELETE_TEST(offsets_that_need_several_batches_hold_up_their_group_only_briefly),
