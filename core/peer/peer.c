@@ -26,6 +26,16 @@ static bool peer_expects_node(const struct peer *peer)
     return peer->node_id >= 0 && peer->cluster_id != NULL;
 }
 
+/* A large buffer is freed at once, because the next request may never come. */
+static void peer_clear_buffer(struct peer *peer, struct wire_writer *buffer)
+{
+    wire_writer_clear(buffer);
+    if (buffer->capacity > KEPT_BYTES) {
+        wire_writer_fini(buffer);
+        wire_writer_init(buffer, io_mem(peer->_io));
+    }
+}
+
 static void peer_end(struct peer *peer, enum err why)
 {
     ASSERT(why != ERR_OK);
@@ -99,9 +109,9 @@ void peer_finish_closing(struct peer *peer)
     stream_close(&peer->_stream);
     peer->_frame = NULL;
     peer->_head_length = 0;
-    wire_writer_clear(&peer->_out);
-    wire_writer_clear(&peer->_next);
-    wire_writer_clear(&peer->_held);
+    peer_clear_buffer(peer, &peer->_out);
+    peer_clear_buffer(peer, &peer->_next);
+    peer_clear_buffer(peer, &peer->_held);
     /* Some servers close the connection at an ApiVersions that they do not know. No node of a KRaft cluster does, and
      * the oldest version would skip the check of its id. */
     bool is_lost = peer->_why == ERR_CLOSED || peer->_why == ERR_RESET;
@@ -263,14 +273,9 @@ static void peer_send_next(struct peer *peer)
 {
     if (peer->_sending || peer->_next.length == 0 || peer->state == PEER_CLOSING)
         return;
-    struct wire_writer sent = peer->_out;
+    struct wire_writer empty = peer->_out;
     peer->_out = peer->_next;
-    peer->_next = sent;
-    wire_writer_clear(&peer->_next);
-    if (peer->_next.capacity > KEPT_BYTES) {
-        wire_writer_fini(&peer->_next);
-        wire_writer_init(&peer->_next, io_mem(peer->_io));
-    }
+    peer->_next = empty;
     list_splice(&peer->_silent_out, &peer->_silent_next);
     peer->_piece = (struct io_piece){.data = peer->_out.data, .length = peer->_out.length};
     peer->_send.pieces = &peer->_piece;
@@ -291,6 +296,7 @@ static void peer_sent(struct io_send *send)
         peer_finish_closing(peer);
         return;
     }
+    peer_clear_buffer(peer, &peer->_out);
     list_splice(&silent, &peer->_silent_out);
     peer_send_next(peer);
     peer_complete_calls(&silent, ERR_OK);
@@ -313,6 +319,8 @@ static enum err peer_encode(struct peer *peer, struct wire_writer *out, struct p
     if (err != ERR_OK) { /* what stands before it still goes out */
         out->length = start;
         out->failed = false;
+        if (start == 0)
+            peer_clear_buffer(peer, out);
         return err;
     }
     ASSERT(out->splice_count == 0); /* requests are memory only */

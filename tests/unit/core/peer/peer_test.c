@@ -31,7 +31,7 @@ struct far_end {
     bool is_silent, is_ringmain;
 
     size_t in_length, out_length, out_sent;
-    uint8_t in[8192], out[MANY_BYTES + 4096];
+    uint8_t in[MANY_BYTES + 8192], out[MANY_BYTES + 4096];
 };
 
 static struct sim *sim;
@@ -513,6 +513,39 @@ static void a_produce_without_acks_is_told_when_it_is_sent(void **state)
     close_room();
 }
 
+static enum err send_large_produce(void)
+{
+    static const uint8_t records[MANY_BYTES];
+    struct produce_request_partition_produce_data partition = {.records.data = slice_of(records, sizeof records)};
+    struct produce_request_topic_produce_data topic = {.name = SLICE_LITERAL("t"), .partition_data = {&partition, 1}};
+    struct produce_request request = {.topic_data = {&topic, 1}};
+    asked[0].call = (struct peer_call){.done = told, .arena = &asked[0].arena};
+    return peer_send(&peer, &asked[0].call, API_PRODUCE, 9, &request);
+}
+
+/* Dead letters leave from the control shard, whose coordinators refuse new groups while it uses much memory. */
+static void a_large_request_keeps_no_memory_once_it_is_sent_refused_or_canceled(void **state)
+{
+    open_room(9, NULL);
+    connect_peer();
+    struct mem *mem = io_mem(sim_node_io(near_node, 0));
+    size_t most_bytes = mem->used + MANY_BYTES / 2, limit = mem->limit;
+    assert_int_equal(send_large_produce(), ERR_OK);
+    wait_a(SECOND_NS);
+    assert_int_equal(asked[0].told, 1);
+    assert_true(mem->used < most_bytes);
+
+    mem->limit = mem->used + (size_t)2 * MANY_BYTES; /* the buffer cannot grow for the fields after the records */
+    assert_int_equal(send_large_produce(), ERR_NO_MEMORY);
+    mem->limit = limit;
+    assert_true(mem->used < most_bytes);
+
+    assert_int_equal(send_large_produce(), ERR_OK);
+    close_peer();
+    assert_true(mem->used < most_bytes);
+    close_room();
+}
+
 /* ---- connections that end ---------------------------------------------------------------------------------------- */
 
 static void expect_all_told(int count, enum err err)
@@ -699,6 +732,7 @@ int main(void)
         cmocka_unit_test(answers_in_pieces_of_any_size_are_whole),
         cmocka_unit_test(a_large_answer_stays_where_it_was_received),
         cmocka_unit_test(a_produce_without_acks_is_told_when_it_is_sent),
+        cmocka_unit_test(a_large_request_keeps_no_memory_once_it_is_sent_refused_or_canceled),
         cmocka_unit_test(a_connection_lost_in_the_middle_fails_what_has_no_answer_yet),
         cmocka_unit_test(an_answer_longer_than_allowed_ends_the_connection),
         cmocka_unit_test(lengths_that_are_none_end_the_connection),
