@@ -157,12 +157,26 @@ static enum err join_assume(const struct bootstrap_run *run, const char *path)
     return err == ERR_OK ? join_apply(run, &assumed) : err;
 }
 
+static bool join_is_saved(const struct bootstrap_run *run, const char *path, const char *text)
+{
+    void *data;
+    size_t length;
+    if (fs_read_file(io_fs(run->io), io_mem(run->io), path, BOOTSTRAP_FILE_LIMIT, &data, &length) != ERR_OK)
+        return false;
+    bool is_same = slice_equal_string(slice_of(data, length), text);
+    mem_free(io_mem(run->io), data, length + 1);
+    return is_same;
+}
+
+/* An unchanged file is not written again, so that the broker also starts on a full disk. */
 static enum err join_save(const struct bootstrap_run *run, const char *directory, const char *name, const char *text)
 {
     char path[FS_PATH_MAX];
     if (text == NULL)
         return ERR_NO_MEMORY;
     snprintf(path, sizeof path, "%.900s/%s", directory, name);
+    if (join_is_saved(run, path, text))
+        return ERR_OK;
     enum err err = fs_make_directories(io_fs(run->io), directory);
     if (err == ERR_OK)
         err = fs_write_file(io_fs(run->io), path, text, strlen(text));

@@ -68,6 +68,18 @@ def join_adopts_the_shared_settings_and_keeps_them(cluster: Cluster) -> list[str
     return []
 
 
+@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS, start=False)
+def a_joined_broker_restarts_without_space_for_its_settings(cluster: Cluster) -> list[str]:
+    first, second = cluster.nodes
+    first.settings = dict(SHARED)
+    start([first], "--cluster", first.host)
+    start([second], "--join", first.address)
+    (second.data / "joined.properties.tmp").symlink_to("/dev/full")
+    restart(second)
+    expect_settings(second, ADOPTED)
+    return []
+
+
 @scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS, start=False)
 def a_restart_follows_the_cluster_but_never_shortens_retention(cluster: Cluster) -> list[str]:
     first, second = cluster.nodes
