@@ -31,22 +31,44 @@ bool log_clean_holds(const struct log *log, const struct segment *segment)
 
 /* ---- what may be cleaned ----------------------------------------------------------------------------------------- */
 
+static bool clean_read_first_header(struct log *log, struct segment *segment, struct batch_header *header)
+{
+    uint8_t bytes[BATCH_HEADER_BYTES];
+    size_t got;
+    return log_segment_file(log, segment) == ERR_OK &&
+           fs_read(log_fs(log), segment->file, bytes, sizeof(bytes), 0, &got) == ERR_OK &&
+           batch_read_stored(bytes, got, header) == ERR_OK;
+}
+
 /* When its first batch was made; 0: it has none or does not say. */
 static bool first_timestamp(struct log *log, struct segment *segment, int64_t *timestamp)
 {
-    uint8_t bytes[BATCH_HEADER_BYTES];
     struct batch_header header;
-    size_t got;
     *timestamp = 0;
     if (segment->first_timestamp < 0 && segment->size > 0) {
-        if (log_segment_file(log, segment) != ERR_OK ||
-            fs_read(log_fs(log), segment->file, bytes, sizeof(bytes), 0, &got) != ERR_OK ||
-            batch_read_stored(bytes, got, &header) != ERR_OK)
+        if (!clean_read_first_header(log, segment, &header))
             return false;
         segment->first_timestamp = batch_known_timestamp(&header);
     }
     *timestamp = segment->first_timestamp;
     return true;
+}
+
+/* As in Kafka's largestTimestamp, records without timestamps are as old as their file. Each compaction renews that
+ * time, so it is ignored for empty batches, and for the old formats, whose logs are compacted again from the start. */
+static bool clean_is_recent_by_file(struct log *log, struct segment *segment, int64_t since_ms)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct fs_info info;
+    struct batch_header header;
+    if (segment->max_timestamp >= 0 || segment->size == 0)
+        return false;
+    if (log_is_stalled(log) || !segment_path(log->directory, segment->base_offset, ".log", path) ||
+        fs_info(log_fs(log), path, &info) != ERR_OK)
+        return true;
+    if (info.modified_ms <= since_ms)
+        return false;
+    return !clean_read_first_header(log, segment, &header) || (header.magic == BATCH_MAGIC && header.record_count > 0);
 }
 
 /* The first segment that is too young by min.compaction.lag.ms ends what may be cleaned. */
@@ -65,7 +87,8 @@ static bool limit_by_lag(struct log *log, int64_t now_ms, struct log_dirt *dirt)
             MAYBE(ignored == ERR_OK);
             return false;
         }
-        if (segment->max_timestamp > now_ms - lag_ms || untimed_may_be_recent(log, segment, now_ms - lag_ms)) {
+        if (segment->max_timestamp > now_ms - lag_ms || untimed_may_be_recent(log, segment, now_ms - lag_ms) ||
+            clean_is_recent_by_file(log, segment, now_ms - lag_ms)) {
             dirt->below_offset = segment->base_offset;
             return true;
         }

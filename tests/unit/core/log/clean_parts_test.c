@@ -202,6 +202,20 @@ static void dirt_ends_with_the_last_whole_segment_that_is_durable_stable_and_old
     close_log(log);
 }
 
+static void records_without_timestamps_are_as_old_as_their_file(void **state)
+{
+    enum { HOUR_MS = 3600000 };
+    struct log *log = open_log(true, 0, NULL);
+    append(log, 1, 200, BATCH_NO_TIMESTAMP);
+    assert_int_equal(log_roll(log), ERR_OK);
+    flush(log);
+    config.max_compaction_lag_ms = INT64_MAX;
+    config.min_compaction_lag_ms = HOUR_MS;
+    assert_int_equal(dirt_of(log, 0, 1, io_wall_ms(io)).below_offset, 0);
+    assert_int_equal(dirt_of(log, 0, 1, io_wall_ms(io) + 2 * HOUR_MS).below_offset, 1);
+    close_log(log);
+}
+
 static void dirt_is_overdue_when_its_oldest_record_has_waited_too_long(void **state)
 {
     struct log *log = ten_segments();
@@ -242,6 +256,7 @@ int main(void)
         cmocka_unit_test(what_was_over_before_the_first_batch_does_not_make_a_later_transaction_aborted),
         cmocka_unit_test(a_marker_that_is_only_a_header_is_of_no_use),
         ON_DISK(dirt_ends_with_the_last_whole_segment_that_is_durable_stable_and_old_enough),
+        ON_DISK(records_without_timestamps_are_as_old_as_their_file),
         ON_DISK(dirt_is_overdue_when_its_oldest_record_has_waited_too_long),
         ON_DISK(a_damaged_log_is_left_alone),
     };
