@@ -257,10 +257,12 @@ static void attempt_create_done(struct dead_letter_produce *produce)
     attempt_retry(CONTAINER_OF(produce, struct attempt, produce), "the queue has not been created");
 }
 
-static size_t attempt_max_bytes(const struct topic_config *queue)
+/* Encoding the request takes three times its size on the control shard, which may use half of the memory. */
+static size_t attempt_max_bytes(const struct attempt *attempt, const struct topic_config *queue)
 {
     int32_t most = MIN(queue->max_message_bytes, queue->segment_bytes);
-    return (size_t)MIN(most, BATCH_MAX_BYTES);
+    size_t affordable = mem_node_bytes(io_mem(attempt_io(attempt))) / 8;
+    return MIN((size_t)MIN(most, BATCH_MAX_BYTES), affordable);
 }
 
 static void attempt_find_queue(struct attempt *attempt, struct partition *log)
@@ -279,7 +281,7 @@ static void attempt_find_queue(struct attempt *attempt, struct partition *log)
         produce->topic_id = queue->id;
         produce->partition = attempt->key.partition % queue->partition_count;
         produce->leader = queue->partitions[produce->partition].leader;
-        attempt->batch.max_bytes = attempt_max_bytes(&queue->config);
+        attempt->batch.max_bytes = attempt_max_bytes(attempt, &queue->config);
         if (attempt->batch.has_copies)
             attempt_read(attempt, log);
         else

@@ -166,6 +166,27 @@ static void a_large_record_is_copied_only_if_it_fits_with_its_headers(void **sta
     assert_int_equal(counted(METRIC_DEAD_LETTERS_UNCOPIED), 1);
 }
 
+static int open_group_with_little_memory(void **state)
+{
+    struct sim_node_options usual = sim_broker_machine;
+    sim_broker_machine.memory_bytes = 32 << 20;
+    int result = open_group(state);
+    sim_broker_machine = usual;
+    return result;
+}
+
+static void a_record_that_the_broker_has_no_memory_to_copy_does_not_stop_its_partition(void **state)
+{
+    enum { BYTES = 6 << 20 };
+    handler_configure(&topic, "max.message.bytes", "10000000");
+    handler_configure(&queue, "max.message.bytes", "10000000");
+    reject_one(SLICE_LITERAL("k"), slice_of(arena_alloc(&handler.arena, BYTES), BYTES));
+    assert_int_equal(finished_count(), 1);
+    assert_int_equal(read_letters(), 1);
+    expect_letter(0, 0, 1, REJECTED, NULL);
+    assert_int_equal(counted(METRIC_DEAD_LETTERS_UNCOPIED), 1);
+}
+
 static void a_record_that_the_queue_refuses_is_the_only_one_dropped(void **state)
 {
     handler_configure(&queue, "cleanup.policy", "compact");
@@ -281,6 +302,8 @@ int main(void)
         GROUP_TEST(share_version_1_writes_no_dead_letters),
         GROUP_TEST(compressed_records_are_copied_in_batches_that_fit_the_queue),
         GROUP_TEST(a_large_record_is_copied_only_if_it_fits_with_its_headers),
+        cmocka_unit_test_setup_teardown(a_record_that_the_broker_has_no_memory_to_copy_does_not_stop_its_partition,
+                                        open_group_with_little_memory, handler_close),
         GROUP_TEST(a_record_that_the_queue_refuses_is_the_only_one_dropped),
         GROUP_TEST(a_misconfigured_queue_is_not_written_and_the_loss_is_counted),
         GROUP_TEST(a_missing_queue_is_created_on_request),
