@@ -1,6 +1,7 @@
 /* Fetch: the partitions that a request and its session ask for (KIP-227, KIP-320, KIP-516, KIP-595). */
 #include "net/handlers/data/fetch.h"
 
+#include "core/controller/recovery_offset.h"
 #include "core/wire/error.h"
 #include "core/wire/fetch_codec.h"
 #include "net/broker/endpoints.h"
@@ -63,6 +64,10 @@ static bool is_denied(struct fetch *fetch, const struct fetch_part *part, const 
     int64_t image_offset = fetch->request->shard->image->offset;
     bool is_same_resource = fetch->replica_id >= 0 || topic == fetch->allowed_topic; /* a follower's is the cluster */
     if (fetch->allowed_topic != NULL && is_same_resource && image_offset == fetch->allowed_image_offset)
+        return false;
+    /* A controller that compares the logs needs only the right of a follower, like the nodes of Apache Kafka. */
+    if (part->position.fetch_offset == RECOVERY_FETCH_OFFSET &&
+        !authorize_hides(fetch->request, ACL_CLUSTER, ACL_CLUSTER_ACTION, SLICE_NULL))
         return false;
     if (fetch->replica_id >= 0 ? authorize_denies(fetch->request, ACL_CLUSTER, ACL_CLUSTER_ACTION, SLICE_NULL)
                                : !slice_is_null(name) && authorize_denies(fetch->request, ACL_TOPIC, ACL_READ, name))

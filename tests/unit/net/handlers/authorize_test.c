@@ -1,6 +1,7 @@
 /* Goal: one authorizer function decides for every API, and each denial is answered with Kafka's error code.
  * Method: authorizers are plugged into a simulated broker; generated requests walk over every row and version of the
  * table, and the special cases have their own tests. The expected codes are written down here, apart from the table. */
+#include "core/controller/recovery_offset.h"
 #include "tests/support/wire_random.h"
 #include "tests/unit/net/handlers/pipeline_fixture.h"
 
@@ -323,6 +324,25 @@ static void a_created_topic_shows_its_settings_only_to_who_may_describe_them(voi
     assert_int_equal(response->topics.items[1].configs.count, 0);
 }
 
+static int16_t error_of_secret_fetch(int64_t offset)
+{
+    struct fetch_request request;
+    struct fetch_response response;
+    handler_fetch_request(&topics[1], 0, offset, 0, &request);
+    handler_ask(API_FETCH, &request, &response);
+    return response.responses.items[0].partitions.items[0].error_code;
+}
+
+/* Apache Kafka's nodes need no right to read topics. */
+static void cluster_action_is_enough_for_the_query_of_a_leader_recovery(void **state)
+{
+    plug(deny_secret, 1 << ACL_READ);
+    assert_int_equal(error_of_secret_fetch(RECOVERY_FETCH_OFFSET), KAFKA_ERROR_OFFSET_OUT_OF_RANGE);
+    assert_int_equal(error_of_secret_fetch(0), TOPIC_DENIED);
+    plug(deny_secret, 1 << ACL_READ | 1 << ACL_CLUSTER_ACTION);
+    assert_int_equal(error_of_secret_fetch(RECOVERY_FETCH_OFFSET), TOPIC_DENIED);
+}
+
 static void a_fetch_session_loses_a_topic_when_the_right_is_withdrawn(void **state)
 {
     struct fetch_request request;
@@ -419,6 +439,7 @@ int main(void)
         PIPELINE_TEST(metadata_hides_whether_a_topic_exists_and_creates_none),
         PIPELINE_TEST(delete_topics_reveals_a_topic_only_to_who_may_describe_it),
         PIPELINE_TEST(a_created_topic_shows_its_settings_only_to_who_may_describe_them),
+        PIPELINE_TEST(cluster_action_is_enough_for_the_query_of_a_leader_recovery),
         PIPELINE_TEST(a_fetch_session_loses_a_topic_when_the_right_is_withdrawn),
         PIPELINE_TEST(followers_and_producers_need_their_own_rights),
         PIPELINE_TEST(settings_are_authorized_by_their_resource_type),
