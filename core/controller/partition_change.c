@@ -149,6 +149,11 @@ static bool is_established(const struct choosing *choosing, int32_t id)
     return is_acceptable(choosing, id) && !controller_is_being_filled(choosing->now, id);
 }
 
+static bool was_last_in_sync(const struct choosing *choosing, int32_t id)
+{
+    return is_acceptable(choosing, id) && controller_was_in_sync(choosing->now, id);
+}
+
 static bool choose_first(struct choosing *choosing, bool (*may)(const struct choosing *choosing, int32_t id))
 {
     for (int32_t i = 0; i < choosing->replicas.count; i++)
@@ -168,7 +173,7 @@ static bool choose_unclean(struct choosing *choosing)
     if (change->election != ELECT_UNCLEAN && (change->election != ELECT_UNCLEAN_ALONE || alive_count > 1))
         return false;
     choosing->leader = change->most_complete;
-    return is_acceptable(choosing, change->most_complete) ||
+    return is_acceptable(choosing, change->most_complete) || choose_first(choosing, was_last_in_sync) ||
            choose_first(choosing, change->election == ELECT_UNCLEAN ? is_acceptable : is_established);
 }
 

@@ -124,6 +124,26 @@ static void an_offline_partition_keeps_its_last_known_isr_when_the_minimum_chang
     assert_memory_equal(partition->last_known_elr, ((int32_t[]){3, 1, 2}), 3 * sizeof(int32_t));
 }
 
+/* A firewall or an ACL can keep the controller from comparing the logs. */
+static void an_unclean_election_without_reports_prefers_the_last_known_isr(void **state)
+{
+    struct cluster *cluster = *state;
+    for (int32_t id = 1; id <= 3; id++) {
+        cluster_heartbeat(cluster, id, true, false);
+        cluster->now_ms += 10000;
+        assert_int_equal(cluster_register(cluster, id, 2, -1), 0);
+    }
+    for (int32_t id = 1; id <= 3; id++)
+        cluster_heartbeat(cluster, id, false, false);
+    assert_int_equal(topic_of(cluster)->partitions->leader, -1);
+    struct controller controller = cluster_controller(cluster);
+    struct elect_leaders_request request = {.election_type = 1, .topic_partitions.count = -1, .timeout_ms = 1000};
+    struct elect_leaders_response response;
+    assert_int_equal(controller_elect_leaders(&controller, &request, &response), ERR_OK);
+    cluster_commit(cluster, &controller.records);
+    assert_int_equal(topic_of(cluster)->partitions->leader, 3);
+}
+
 int main(void)
 {
 #define DIRECTORIES_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, cluster_tear_down)
@@ -132,6 +152,7 @@ int main(void)
         DIRECTORIES_TEST(a_replica_that_was_moved_by_hand_leads_once_it_is_reported),
         DIRECTORIES_TEST(a_replica_that_may_have_been_created_again_is_not_eligible),
         DIRECTORIES_TEST(an_offline_partition_keeps_its_last_known_isr_when_the_minimum_changes),
+        DIRECTORIES_TEST(an_unclean_election_without_reports_prefers_the_last_known_isr),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
