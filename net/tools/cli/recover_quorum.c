@@ -125,8 +125,9 @@ static bool recovery_force_voter(struct recovery *recovery, struct quorum *quoru
            summary->kraft_version > 0
                ? "Start it, then the other nodes. Controllers that run with --cluster\nadd themselves as voters; add "
                  "others with `ringmain cluster add-voter NODE HOST:PORT`."
-               : "The voters are static, so start every node with the new\n--cluster list or controller.quorum.voters. "
-                 "The list may name this node alone, or this node and\nempty controllers.");
+               : "The voters are static, so start every node with the new\ncontroller.quorum.voters, which may name "
+                 "this node alone, or this node and empty controllers.\nWith --cluster, keep the list and add "
+                 "--override controller.quorum.voters=ID@HOST:PORT.");
     return true;
 }
 
