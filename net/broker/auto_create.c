@@ -1,6 +1,7 @@
 #include "net/broker/auto_create.h"
 
 #include "core/controller/controller.h"
+#include "core/tier/catalog/record.h"
 #include "core/wire/error.h"
 #include "core/wire/text.h"
 #include "io/base/hash.h"
@@ -75,6 +76,20 @@ static void changed(struct metadata_change *change)
     create_next(CONTAINER_OF(change, struct creation, change));
 }
 
+/* The field of the log line that names the key from which the topic has its replication factor. */
+static const char *creation_factor_setting(struct slice name)
+{
+    if (slice_equal_string(name, CONTROLLER_GROUP_TOPIC))
+        return " setting=offsets.topic.replication.factor";
+    if (slice_equal_string(name, CONTROLLER_TRANSACTION_TOPIC))
+        return " setting=transaction.state.log.replication.factor";
+    if (slice_equal_string(name, CONTROLLER_SHARE_TOPIC))
+        return " setting=share.coordinator.state.topic.replication.factor";
+    if (slice_equal_string(name, CATALOG_TOPIC))
+        return " setting=rlmm.config.remote.log.metadata.topic.replication.factor";
+    return " setting=default.replication.factor";
+}
+
 /* A Metadata response has no place for the reason. */
 static void tell_refused(struct creation *creation, const struct create_topics_response *response)
 {
@@ -87,12 +102,7 @@ static void tell_refused(struct creation *creation, const struct create_topics_r
         return;
     if (error == KAFKA_ERROR_POLICY_VIOLATION)
         creation_refuse_rest(creation);
-    const char *setting = "";
-    if (error == KAFKA_ERROR_INVALID_REPLICATION_FACTOR)
-        setting = slice_equal_string(name, CONTROLLER_GROUP_TOPIC) ? " setting=offsets.topic.replication.factor"
-                  : slice_equal_string(name, CONTROLLER_TRANSACTION_TOPIC)
-                      ? " setting=transaction.state.log.replication.factor"
-                      : " setting=default.replication.factor";
+    const char *setting = error == KAFKA_ERROR_INVALID_REPLICATION_FACTOR ? creation_factor_setting(name) : "";
     struct slice message = response->topics.items[0].error_message;
     struct diag_subject subject = {.kind = (uint32_t)error, .thing = (uint32_t)hash_bytes(name.data, name.length, 0)};
     diag_say_of(io, &site, subject, "topic=\"%s\" error=%s reason=\"%s\"%s %s",

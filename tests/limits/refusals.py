@@ -114,6 +114,8 @@ def wrong_factors_and_limits(broker: Watched) -> None:
     expect(broker, "a group without a coordinator", call(10, 1, string("g") + b"\0"),
            "INVALID_REPLICATION_FACTOR", "offsets.topic.replication.factor")
     expect(broker, "a topic on demand", call(3, 1, metadata), 'topic="on-demand"', "default.replication.factor")
+    expect(broker, "a share group without a coordinator", call(3, 1, struct.pack(">i", 1) + string("__share_group_state")),
+           'topic="__share_group_state"', "setting=share.coordinator.state.topic.replication.factor")
     with accepted(broker), accepted(broker):
         expect(broker, "one connection too many", lambda s: s.recv(1), "a connection was refused", "max.connections.per.ip")
 
@@ -123,7 +125,8 @@ def main() -> None:
                     "transaction.abort.timed.out.transaction.cleanup.interval.ms=100", "message.max.bytes=2000",
                    "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
     wrong = Watched(binary, work / "wrong", "ringmain.shards=1",
-                    "offsets.topic.replication.factor=3", "default.replication.factor=3", "max.connections.per.ip=2")
+                    "offsets.topic.replication.factor=3", "default.replication.factor=3",
+                    "share.coordinator.state.topic.replication.factor=3", "max.connections.per.ip=2")
     with usual, wrong:
         usual_refusals(usual)
         wrong_factors_and_limits(wrong)
