@@ -103,8 +103,7 @@ static bool config_review(struct cli *cli, const struct config_change *change, i
     return !may_delete || change->is_dry_run || change->is_confirmed || confirm_prompt(cli, "Apply the change?");
 }
 
-static void config_print_change(struct cli *cli, const struct config_change *change,
-                                const struct retention_loss *loss)
+static void config_print_change(struct cli *cli, const struct config_change *change, const struct retention_loss *loss)
 {
     int count = change->set_count + change->delete_count;
     if (!cli->json) {
@@ -148,7 +147,7 @@ static bool config_check_deleted(struct cli *cli, const struct config_change *ch
                          "changed.",
                          key);
     /* A topic from Apache Kafka 3 may have a key that has since been removed, and that no broker lists. */
-    cli_error("Warning: The broker does not know the key '%s', so its deletion has no effect.", key);
+    cli_error("Warning: The broker does not know the key '%s'. It has no effect, and is deleted if it is stored.", key);
     return true;
 }
 

@@ -606,7 +606,7 @@ static void the_deletion_of_a_mistyped_key_fails(void **state)
             fail_msg("%s: code %d, %s", lines[i], got->code, got->err);
     }
     expect_done("config alter topic t --delete message.format.version", NULL);
-    assert_non_null(strstr(got->err, "has no effect"));
+    assert_non_null(strstr(got->err, "It has no effect, and is deleted if it is stored."));
     expect_done("config alter topic t --delete segment.ms", NULL);
     assert_string_equal(got->err, "");
     expect_done("config alter group g --delete consumer.session.timeout.ms", NULL);
