@@ -315,6 +315,7 @@ def preflight_reports_security_settings_that_apache_does_not_apply(cluster: Clus
     upper_case = "listener.name.SASL_PLAINTEXT.plain.sasl.jaas.config"
     login = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_former="secret";'
     node.settings = apache_settings(node, f"{node.host}:{free_port(node.host)}") | {upper_case: login}
+    node.settings["delegation.token.master.key"] = node.settings.pop("delegation.token.secret.key")  # Kafka 3 accepts both names
     cluster.start()
     must(cluster, "config", "alter", "broker", "1", "--set", f"{dynamic}={login}")
     read = {"ResourceType": 2, "ResourceName": "t", "ResourcePatternType": 3, "Principal": "User:a", "Operation": 3, "PermissionType": 3}
@@ -323,6 +324,7 @@ def preflight_reports_security_settings_that_apache_does_not_apply(cluster: Clus
     wait_for(lambda: "::1" in cluster.run("acl", "list").stdout, 30, 0.5)
     reported = sorted(re.findall(r"has the host (\S+),", cluster.run("cluster", "preflight").stdout))
     expected = {"broker": [f"{upper_case} has upper-case", f"{dynamic} is set dynamically"], "acl": ["User:a"]}
+    expected["broker"].append("delegation.token.master.key is set")
     return check_preflight(cluster, expected) + difference("the hosts that preflight reports", reported, list(hosts[3:]))
 
 

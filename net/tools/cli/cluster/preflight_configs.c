@@ -23,6 +23,8 @@ static const struct {
     {"alter.config.policy.class.name", "", "Java plugins are not loaded. Replace it with the keys ringmain.policy.*."},
     {"create.topic.policy.class.name", "", "Java plugins are not loaded. Replace it with the keys ringmain.policy.*."},
     {"client.quota.callback.class", "", "Java plugins are not loaded. Only the quotas in the metadata are enforced."},
+    {"delegation.token.master.key", "",
+     "Kafka 4 has removed this name, so delegation tokens would be disabled. Rename it delegation.token.secret.key."},
     {"group.streams.topology.description.plugin.class", "",
      "Java plugins are not loaded, so topology descriptions would be neither stored, shown nor deleted."},
     {"principal.builder.class", "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
