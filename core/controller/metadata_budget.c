@@ -162,11 +162,24 @@ static int64_t budget_lowest_memory(const struct metadata_budget *budget, const 
 
 /* ---- checking a change ------------------------------------------------------------------------------------------- */
 
+/* Each deletion turns a topic and its settings into an entry, and so would make their reserve available again. */
+static bool budget_is_shared_with_deleted(const struct budget_usage *usage, enum budget_kind kind, int64_t limit)
+{
+    return (kind == BUDGET_TOPICS || kind == BUDGET_TOPIC_SETTINGS) &&
+           usage->deleted_bytes > limit / BUDGET_DELETED_PART;
+}
+
+static const char *budget_name_of(const struct budget_usage *usage, enum budget_kind kind, int64_t limit)
+{
+    return budget_is_shared_with_deleted(usage, kind, limit) ? "topics and the deleted topics that can be undeleted"
+                                                             : budget_kind_names[kind];
+}
+
 /* No kind can keep the others out. Topics end an eighth before the limit, so that the settings of the existing ones can
  * still be changed, and the kinds that do not belong to topics end at half of it. */
 static bool budget_has_room(const struct budget_usage *usage, enum budget_kind kind, int64_t limit)
 {
-    if (usage->bytes[kind] <= limit / BUDGET_RESERVED_PART)
+    if (usage->bytes[kind] <= limit / BUDGET_RESERVED_PART && !budget_is_shared_with_deleted(usage, kind, limit))
         return true;
     int64_t total_bytes = usage->total_bytes - MIN(usage->deleted_bytes, limit / BUDGET_DELETED_PART);
     if (kind == BUDGET_TOPICS)
@@ -184,7 +197,8 @@ static struct metadata_excess budget_check_bytes(const struct metadata_budget *b
     struct budget_usage usage = budget_measure(after);
     for (enum budget_kind kind = 0; kind < BUDGET_KIND_COUNT; kind++)
         if (!budget_has_room(&usage, kind, limit) && usage.bytes[kind] > budget_measure(before).bytes[kind])
-            return (struct metadata_excess){budget_kind_names[kind], "ringmain.metadata.max.bytes", limit, -1};
+            return (struct metadata_excess){budget_name_of(&usage, kind, limit), "ringmain.metadata.max.bytes", limit,
+                                            -1};
     return (struct metadata_excess){0};
 }
 

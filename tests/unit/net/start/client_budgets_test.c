@@ -257,6 +257,23 @@ static void topics_that_are_kept_for_an_undelete_leave_their_room_to_others(void
     assert_int_equal(configure(CONFIG_RESOURCE_BROKER, cluster, "max.connections.per.ip", "500"), KAFKA_ERROR_NONE);
 }
 
+static void topics_that_are_created_and_deleted_one_by_one_stay_within_the_limit(void **state)
+{
+    struct slice cluster = SLICE_LITERAL("");
+    int count = 0;
+    assert_int_equal(configure(CONFIG_RESOURCE_BROKER, cluster, "ringmain.metadata.max.bytes", "40000"), 0);
+    assert_int_equal(configure(CONFIG_RESOURCE_BROKER, cluster, "ringmain.topic.undelete.ms", "86400000"), 0);
+    for (; create_topics(0, 1, 1, false) == KAFKA_ERROR_NONE; count++) {
+        assert_int_equal(delete_topic(0), KAFKA_ERROR_NONE);
+        assert_in_range(count, 0, 100); /* an entry takes more than 500 bytes */
+    }
+    assert_in_range(count, 20, 100);
+    assert_limit_is_logged("topics and the deleted topics that can be undeleted", "ringmain.metadata.max.bytes");
+    assert_int_equal(configure(CONFIG_RESOURCE_BROKER, cluster, "ringmain.topic.undelete.ms", "0"), KAFKA_ERROR_NONE);
+    client_pause(&handler.client, 5000);
+    assert_int_equal(create_topics(0, 1, 1, false), KAFKA_ERROR_NONE);
+}
+
 static void a_broker_gets_no_more_replicas_than_its_limit(void **state)
 {
     assert_int_equal(create_topics(0, 1, MEMORY_BYTES / 16384 + 1, false), KAFKA_ERROR_POLICY_VIOLATION);
@@ -672,6 +689,7 @@ int main(void)
         cmocka_unit_test_prestate_setup_teardown(topics_are_refused_before_they_cannot_be_loaded, set_up, handler_close,
                                                  many_replicas),
         BUDGET_TEST(topics_that_are_kept_for_an_undelete_leave_their_room_to_others),
+        BUDGET_TEST(topics_that_are_created_and_deleted_one_by_one_stay_within_the_limit),
         BUDGET_TEST(a_broker_gets_no_more_replicas_than_its_limit),
         BUDGET_TEST(each_kind_of_metadata_is_bounded_and_leaves_room_for_the_others),
         cmocka_unit_test_prestate_setup_teardown(a_long_log_of_additions_and_removals_loads, set_up, handler_close,
