@@ -129,6 +129,21 @@ def last_in_sync_replica_starts_without_its_disk(cluster: Cluster) -> list[str]:
     return problems + compare(cluster, "kept")
 
 
+@scenario(Tier.ALL, nodes="Rc,Rb")
+def an_election_says_what_to_do_if_the_only_replica_has_lost_its_disk(cluster: Cluster) -> list[str]:
+    (node,) = cluster.brokers
+    cluster.assign("t", [node.id])
+    cluster.run("produce", "t", text="lost\n")
+    node.stop()
+    node.lose_disk()
+    node.format()
+    node.start()
+    if not wait_for(lambda: cluster.alive() == [node.id] and cluster.leader("t") is None, 30, 0.2):
+        return [f"the partition is not offline: {cluster.partition('t')}"]
+    refusal = cluster.run("cluster", "elect", "--unclean").stderr
+    return [] if "its only replica has lost its log" in refusal else [f"the refusal has no advice: {refusal}"]
+
+
 @scenario(Tier.CI, settings=STABLE_LEADERS)
 def corrupt_replica_is_repaired_without_a_restart(cluster: Cluster) -> list[str]:
     """A reader meets the damage, in a segment that no start looks at."""
