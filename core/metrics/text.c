@@ -678,17 +678,25 @@ static void build_info_lines(struct out *out, const struct metrics_view *view)
     say(out, "\",node=\"%d\"} 1\n", (int)view->node_id);
 }
 
-size_t metrics_text_starting(const struct metrics_view *view, int broker_state, char *text, size_t capacity)
+static void starting_lines(struct out *out, enum metric which, int number)
+{
+    const struct metric_row *row = &metric_rows[which];
+    const char *const names[] = {row->name, row->kafka};
+    for (size_t i = 0; i < COUNT_OF(names) && names[i] != NULL; i++) {
+        family(out, name_of(names[i]), "gauge", row->help);
+        say(out, "%s %d\n", names[i], number);
+    }
+}
+
+size_t metrics_text_starting(const struct metrics_view *view, int broker_state, int active_controller_count, char *text,
+                             size_t capacity)
 {
     struct out out = {.text = text, .capacity = capacity};
-    const struct metric_row *state = &metric_rows[METRIC_BROKER_STATE], *ready = &metric_rows[METRIC_READY];
     build_info_lines(&out, view);
-    family(&out, name_of(ready->name), "gauge", ready->help);
-    say(&out, "%s 0\n", ready->name);
-    family(&out, name_of(state->name), "gauge", state->help);
-    say(&out, "%s %d\n", state->name, broker_state);
-    family(&out, name_of(state->kafka), "gauge", state->help);
-    say(&out, "%s %d\n", state->kafka, broker_state);
+    starting_lines(&out, METRIC_READY, 0);
+    starting_lines(&out, METRIC_BROKER_STATE, broker_state);
+    if (active_controller_count >= 0)
+        starting_lines(&out, METRIC_ACTIVE_CONTROLLER, active_controller_count);
     return out.length;
 }
 

@@ -82,7 +82,9 @@ size_t metrics_lag_bytes(size_t group_bytes, size_t topic_length, bool is_first_
 
 /* Writes at most `capacity` bytes, without a NUL. Returns the length; above `capacity`, one that suffices. */
 size_t metrics_text(struct metrics_view *view, char *text, size_t capacity);
-/* What a node exports until it is ready: its identity and its broker state. Returns the length likewise. */
-size_t metrics_text_starting(const struct metrics_view *view, int broker_state, char *text, size_t capacity);
+/* What a node exports until it is ready: its identity, its broker state and, unless that is negative, whether it is the
+ * active controller. Returns the length likewise. */
+size_t metrics_text_starting(const struct metrics_view *view, int broker_state, int active_controller_count, char *text,
+                             size_t capacity);
 
 #endif

@@ -60,6 +60,13 @@ void probes_respond(const struct probes_node *node, struct http_exchange *exchan
     probes_respond_to(node, exchange, exchange->path);
 }
 
+/* -1: the node is not in a quorum yet, or is alone and so waits for no election. */
+static int probes_active_controller_count(const struct probes_node *node)
+{
+    const struct quorum *quorum = node->control == NULL ? NULL : metadata_quorum(node->control->metadata);
+    return quorum == NULL || quorum_cluster_id(quorum) == NULL ? -1 : quorum_role(quorum) == QUORUM_LEADER;
+}
+
 void probes_respond_starting(const struct probes_node *node, struct http_exchange *exchange)
 {
     if (strcmp(exchange->path, "/metrics") != 0) {
@@ -73,7 +80,8 @@ void probes_respond_starting(const struct probes_node *node, struct http_exchang
                                       .cluster_id =
                                           node->control == NULL ? "" : node->control->shard->broker->cluster_id,
                                       .node_id = node->config->node};
-    size_t length = metrics_text_starting(&view, (int)health.state, body, sizeof body);
+    size_t length =
+        metrics_text_starting(&view, (int)health.state, probes_active_controller_count(node), body, sizeof body);
     ASSERT(length <= sizeof body); /* it has a few series */
     http_exchange_respond(exchange, 200, HTTP_METRICS, slice_of(body, length));
 }

@@ -47,6 +47,8 @@ def health_checks_follow_the_state_of_a_broker(cluster: Cluster) -> list[str]:
         node.format()
     broker.launch()
     problems = expect_state(broker, "starting", 503, 1)
+    if metrics(broker).get("ringmain_active_controller") != 0:
+        problems.append("RingmainNoActiveController cannot fire while all nodes wait for a controller")
     controller.launch()
     problems += expect_state(broker, "ok", 200, 3) + expect_state(controller, "ok", 200, 0)
     controller.pause()
