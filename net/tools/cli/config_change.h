@@ -24,6 +24,7 @@ int config_alter(struct cli *cli, const struct config_change *change);
 struct retention_loss {
     bool is_lowered;   /* some partition would retain less, or that could not be ruled out */
     bool is_estimated; /* from the average size of a record, because retention.bytes is lowered */
+    bool ends_tiering; /* the records that are only in remote storage count as deleted */
     int32_t topic_count;
     int64_t total_count;     /* the records of the partitions that would retain less */
     int64_t deleted_count;   /* those that exceed the new limits */

@@ -6,6 +6,7 @@
 #include "core/controller/controller.h"
 #include "core/tier/catalog/record.h"
 #include "io/base/array.h"
+#include "io/base/words.h"
 #include "net/tools/cli/config_change.h"
 #include "net/client/offsets.h"
 
@@ -19,8 +20,9 @@ enum loss_key { LOSS_MS, LOSS_BYTES, LOSS_POLICY, LOSS_KEY_COUNT };
 enum loss_offset { LOSS_START, LOSS_END, LOSS_CUTOFF, LOSS_LOCAL_START, LOSS_OFFSET_COUNT };
 enum { LOSS_TOPICS_AT_ONCE = 500, LOSS_EARLIEST_LOCAL = -4 };
 
-static const char *const loss_topic_keys[] = {"retention.ms", "retention.bytes", "cleanup.policy",
-                                              "remote.storage.enable"};
+#define LOSS_TIERED_KEY "remote.storage.enable"
+
+static const char *const loss_topic_keys[] = {"retention.ms", "retention.bytes", "cleanup.policy", LOSS_TIERED_KEY};
 static const char *const loss_broker_keys[] = {"log.retention.ms", "log.retention.bytes", "log.cleanup.policy",
                                                "log.retention.minutes", "log.retention.hours"};
 
@@ -38,7 +40,7 @@ struct loss_limits {
 struct loss_partition {
     struct slice topic;
     int32_t index, leader;
-    bool is_tiered;
+    bool is_tiered, loses_remote;
     struct loss_limits limits;          /* only those that the change lowers */
     int64_t offsets[LOSS_OFFSET_COUNT]; /* -1: unknown */
     int64_t size_bytes;                 /* on the leader's disk; -1: unknown */
@@ -75,9 +77,8 @@ static bool loss_call(struct loss_survey *survey, int32_t node, int16_t api_key,
 /* ---- settings ---------------------------------------------------------------------------------------------------- */
 
 /* Whether the change names the key. *value becomes NULL if it is deleted. */
-static bool loss_is_changed(const struct config_change *change, enum loss_key key, const char **value)
+static bool loss_names_key(const struct config_change *change, const char *name, const char **value)
 {
-    const char *name = change->type == CONFIG_RESOURCE_TOPIC ? loss_topic_keys[key] : loss_broker_keys[key];
     size_t length = strlen(name);
     for (int i = 0; i < change->set_count; i++)
         if (strncmp(change->sets[i], name, length) == 0 && change->sets[i][length] == '=') {
@@ -92,13 +93,27 @@ static bool loss_is_changed(const struct config_change *change, enum loss_key ke
     return false;
 }
 
+static bool loss_is_changed(const struct config_change *change, enum loss_key key, const char **value)
+{
+    return loss_names_key(change, change->type == CONFIG_RESOURCE_TOPIC ? loss_topic_keys[key] : loss_broker_keys[key],
+                          value);
+}
+
+/* That deletes the remote segments, or is refused. */
+static bool loss_ends_tiering(const struct config_change *change)
+{
+    const char *value;
+    return change->type == CONFIG_RESOURCE_TOPIC && loss_names_key(change, LOSS_TIERED_KEY, &value) &&
+           (value == NULL || !words_equal(slice_trim(slice_from_string(value)), "true"));
+}
+
 bool retention_loss_is_possible(const struct config_change *change)
 {
     const char *value;
     for (enum loss_key key = 0; key < LOSS_KEY_COUNT && change->type != CONFIG_RESOURCE_GROUP; key++)
         if (loss_is_changed(change, key, &value))
             return true;
-    return false;
+    return loss_ends_tiering(change);
 }
 
 static bool loss_needs_defaults(const struct config_change *change)
@@ -244,7 +259,7 @@ static void loss_add_topic(struct loss_survey *survey, const loss_topic *topic, 
             settings.values[key][is_own ? CONFIG_SOURCE_TOPIC : CONFIG_SOURCE_DEFAULT] =
                 loss_text(survey, entry->value);
     }
-    const loss_entry *tiered = loss_find_entry(described, "remote.storage.enable");
+    const loss_entry *tiered = loss_find_entry(described, LOSS_TIERED_KEY);
     int32_t first = survey->partition_count;
     for (int32_t p = 0; p < topic->partitions.count; p++) {
         const struct metadata_response_metadata_response_partition *state = &topic->partitions.items[p];
@@ -257,7 +272,10 @@ static void loss_add_topic(struct loss_survey *survey, const loss_topic *topic, 
                                            .size_bytes = -1};
         for (int32_t r = 0; r < state->replica_nodes.count; r++)
             loss_compare_replica(survey, &settings, state->replica_nodes.items[r], &partition.limits);
-        if (partition.limits.ms < INT64_MAX || partition.limits.bytes < INT64_MAX || partition.limits.compacts)
+        partition.loses_remote = partition.is_tiered && loss_ends_tiering(survey->change);
+        survey->loss.ends_tiering |= partition.loses_remote;
+        if (partition.limits.ms < INT64_MAX || partition.limits.bytes < INT64_MAX || partition.limits.compacts ||
+            partition.loses_remote)
             ARRAY_APPEND(&survey->cli->arena, survey->partitions, survey->partition_count, &partition);
     }
     survey->loss.topic_count += survey->partition_count > first;
@@ -295,7 +313,8 @@ static bool loss_read_topics(struct loss_survey *survey)
 static bool loss_needs_offset(const struct loss_partition *partition, enum loss_offset which)
 {
     if (which == LOSS_LOCAL_START)
-        return partition->leader >= 0 && partition->is_tiered && partition->limits.bytes < INT64_MAX;
+        return partition->leader >= 0 && partition->is_tiered &&
+               (partition->limits.bytes < INT64_MAX || partition->loses_remote);
     return partition->leader >= 0 && (which != LOSS_CUTOFF || partition->limits.ms < INT64_MAX);
 }
 
@@ -381,7 +400,8 @@ static void loss_count_partition(struct loss_survey *survey, const struct loss_p
     int64_t start = partition->offsets[LOSS_START], end = partition->offsets[LOSS_END];
     int64_t by_time = partition->limits.ms == INT64_MAX ? 0 : partition->offsets[LOSS_CUTOFF];
     int64_t by_size = start < 0 || end < 0 ? -1 : loss_start_by_size(partition);
-    if (start < 0 || end < 0 || by_time < 0 || by_size < 0) {
+    int64_t by_tier = partition->loses_remote ? partition->offsets[LOSS_LOCAL_START] : 0;
+    if (start < 0 || end < 0 || by_time < 0 || by_size < 0 || by_tier < 0) {
         char why[WHY_SIZE];
         bool is_remote = partition->is_tiered && start >= 0 && end >= 0 && by_time >= 0 &&
                          partition->offsets[LOSS_LOCAL_START] >= end;
@@ -393,8 +413,9 @@ static void loss_count_partition(struct loss_survey *survey, const struct loss_p
     }
     end = MAX(end, start);
     int64_t kept_from = MAX(by_time, by_size);
+    kept_from = MAX(kept_from, by_tier);
     kept_from = kept_from < start ? start : kept_from > end ? end : kept_from;
-    survey->loss.is_estimated |= by_size > by_time && by_size > start;
+    survey->loss.is_estimated |= by_size > by_time && by_size > by_tier && by_size > start;
     survey->loss.total_count += end - start;
     survey->loss.deleted_count += kept_from - start;
     survey->loss.compacted_count += partition->limits.compacts ? end - kept_from : 0;
@@ -439,7 +460,8 @@ void retention_loss_print(const struct retention_loss *loss)
 {
     const char *plural = loss->topic_count == 1 ? "" : "s";
     if (loss->deleted_count > 0 || (loss->unknown == NULL && loss->compacted_count == 0))
-        cli_error("The lower retention would delete %s%lld of %lld records in %d topic%s%s.",
+        cli_error("%s would delete %s%lld of %lld records in %d topic%s%s.",
+                  loss->ends_tiering ? "Turning tiered storage off" : "The lower retention",
                   loss->deleted_count > 0 ? "up to " : "", (long long)loss->deleted_count, (long long)loss->total_count,
                   loss->topic_count, plural, loss->is_estimated ? ", estimated from their average size" : "");
     if (loss->compacted_count > 0)

@@ -180,6 +180,10 @@ def remote_records_are_counted(cluster: Cluster) -> list[str]:
         for setting, count in (("retention.bytes=1300000", 3), ("retention.ms=1", 5)):
             found = commands.run(f"topic alter orders --config {setting} --dry-run --timeout 30000")
             commands.expect(setting, found["deleted_records"], count)
+        alter = "topic alter orders --dry-run --timeout 30000 --config remote.log.delete.on.disable=true"
+        commands.expect("still tiered", commands.run(f"{alter} --config remote.storage.enable=TRUE")["deleted_records"], 0)
+        commands.expect("no longer tiered", commands.run(f"{alter} --config remote.storage.enable=false")["deleted_records"], 4)
+        commands.shows(f"{alter} --delete-config remote.storage.enable", "Turning tiered storage off would delete up to 4 of 5 records")
     return commands.problems
 
 
