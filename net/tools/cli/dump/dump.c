@@ -44,10 +44,14 @@ static int64_t base_offset_of(const char *path)
     return MAX(offset, 0);
 }
 
+/* A metadata snapshot is named after the log offset at which it ends. Its own offsets begin at 0, and its first and
+ * its last batch are control batches (KIP-630). */
 static bool dump_batches(const struct dump *dump)
 {
     size_t pos = 0;
     int64_t next = base_offset_of(dump->path);
+    bool is_snapshot = next > 0 && string_ends_with(dump->path, ".checkpoint"), has_footer = false;
+    next = is_snapshot ? 0 : next;
     while (pos < dump->bytes.length) {
         struct batch_header header;
         const uint8_t *at = dump->bytes.data + pos;
@@ -71,9 +75,10 @@ static bool dump_batches(const struct dump *dump)
         if (header.base_offset < next)
             return broken(dump, pos, "the offsets do not increase");
         next = batch_last_offset(&header) + 1;
+        has_footer = pos > 0 && (header.attributes & BATCH_CONTROL) != 0;
         pos += header.size;
     }
-    return true;
+    return !is_snapshot || has_footer || broken(dump, pos, "the snapshot has no footer");
 }
 
 /* Apache Kafka preallocates the indexes of an active segment, which may have no entry yet. */
@@ -185,7 +190,7 @@ static bool dump_checkpoint(const struct dump *dump)
         lines++;
         line = at + 1;
     }
-    return expected == lines - 2 ||
+    return dump->bytes.length == 0 /* as Apache Kafka creates it */ || expected == lines - 2 ||
            broken(dump, dump->bytes.length, "the number of entries differs from the count in the header");
 }
 

@@ -3,6 +3,7 @@
  * Method: a simulated broker with a topic, a group and transactions; from there each run of a command is a fork, in
  * which one write, read, allocation, operation of the disk or connection goes wrong. */
 #include "core/wire/batch.h"
+#include "core/wire/crc32c.h"
 #include "net/tools/cli/bundle/bundle.h"
 #include "net/tools/cli/cli.h"
 #include "net/tools/cli/security/access.h"
@@ -694,6 +695,30 @@ static void a_renamed_segment_is_verified_among_many_files(void **state)
     mem_free(mem, data, length + 1);
 }
 
+static void a_whole_metadata_snapshot_and_an_empty_checkpoint_are_not_corrupt(void **state)
+{
+    static const char path[] = "/copy/00000000000000000051-0000000001.checkpoint";
+    static const char line[] = "dump --verify /copy/00000000000000000051-0000000001.checkpoint";
+    struct fs *fs = sim_disk_fs(sim_node_disk(host.other));
+    uint8_t batches[2][BATCH_HEADER_BYTES] = {0}; /* its header and its footer, without their records */
+    fault = (struct fault){0};
+    for (int i = 0; i < 2; i++) {
+        put_i64(batches[i], i);
+        put_i32(batches[i] + 8, BATCH_HEADER_BYTES - 12);
+        batches[i][16] = BATCH_MAGIC;
+        put_i16(batches[i] + 21, BATCH_CONTROL);
+        put_u32(batches[i] + 17, crc32c(0, batches[i] + 21, BATCH_HEADER_BYTES - 21));
+    }
+    assert_int_equal(fs_write_file(fs, path, batches, sizeof batches), ERR_OK);
+    expect_done(line, NULL);
+    assert_int_equal(fs_write_file(fs, path, batches, sizeof batches[0]), ERR_OK);
+    run_here(line, NULL);
+    assert_int_equal(got->code, CLI_FAILED);
+    assert_non_null(strstr(got->err, "no footer"));
+    assert_int_equal(fs_write_file(fs, "/copy/cleaner-offset-checkpoint", "", 0), ERR_OK);
+    expect_done("dump --verify /copy/cleaner-offset-checkpoint", NULL);
+}
+
 static void a_bundle_hides_a_password_that_has_become_part_of_another_value(void **state)
 {
     const struct slice key = SLICE_LITERAL("ssl.keystore.location");
@@ -720,6 +745,7 @@ int main(void)
         cmocka_unit_test(added_partitions_are_placed_as_assigned),
         cmocka_unit_test(a_time_in_microseconds_deletes_no_records),
         cmocka_unit_test(a_renamed_segment_is_verified_among_many_files),
+        cmocka_unit_test(a_whole_metadata_snapshot_and_an_empty_checkpoint_are_not_corrupt),
         cmocka_unit_test(a_bundle_hides_a_password_that_has_become_part_of_another_value),
     };
     return cmocka_run_group_tests(tests, open_room, NULL);
