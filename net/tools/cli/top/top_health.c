@@ -40,8 +40,17 @@ int top_health_doubt_ms(const struct top_health *health, const struct top_sample
     return !health->_has_advanced || stall_ms >= TOP_OVERDUE_MS ? TOP_RECHECK_MS : 0;
 }
 
+/* Such a node exports no metrics of its shards. */
+static bool top_is_starting(const struct top_sample *sample)
+{
+    return top_build_info(sample).length > 0 && top_value(sample, "ringmain_loop_turns_total{shard=\"0\"}") == 0;
+}
+
 const char *top_health_problem(const struct top_health *health, const struct top_sample *sample)
 {
+    if (top_is_starting(sample))
+        return "The node is starting, and does not report its activity yet. /ready on\n"
+               "its metrics port says what it waits for.";
     if (top_value(sample, "ringmain_metadata_failed") > 0)
         return "A write to this node's metadata log has failed, so it has left the\n"
                "controller quorum. The cluster state that it reports is out of date.";

@@ -1,5 +1,5 @@
 /* What `ringmain top` makes of two readings of a broker's metrics, and of answers that are none. */
-#include "net/tools/cli/top/top_sample.h"
+#include "net/tools/cli/top/top_health.h"
 #include "net/client/http.h"
 #include "tests/support/test.h"
 
@@ -89,6 +89,17 @@ static void a_text_that_is_none_is_refused_and_leaks_nothing(void **state)
     assert_int_equal(mem->used, 0);
 }
 
+static void a_node_that_is_starting_is_not_shown_as_idle_and_healthy(void **state)
+{
+    struct top_sample sample;
+    struct top_health health = {0};
+    read_text(&sample, test_mem(), "ringmain_build_info{node=\"1\"} 1\nringmain_ready 0\n");
+    top_health_note(&health, &sample);
+    assert_non_null(top_health_problem(&health, &sample));
+    assert_non_null(strstr(top_health_problem(&health, &sample), "is starting"));
+    top_sample_fini(&sample);
+}
+
 static void answers_over_http_are_whole_or_refused(void **state)
 {
     static const char good[] = "HTTP/1.1 200 OK\r\nDate: x\r\ncontent-length: 5\r\n\r\nhello";
@@ -108,6 +119,7 @@ int main(void)
         cmocka_unit_test(quantiles_lie_within_the_bucket_that_holds_them),
         cmocka_unit_test(labels_are_found_by_their_whole_name),
         cmocka_unit_test(a_text_that_is_none_is_refused_and_leaks_nothing),
+        cmocka_unit_test(a_node_that_is_starting_is_not_shown_as_idle_and_healthy),
         cmocka_unit_test(answers_over_http_are_whole_or_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
