@@ -116,6 +116,7 @@ bool boot_is_idle(const struct boot *boot);                        /* the contro
 
 /* ---- single_start.c ---- */
 
+enum err boot_check_alone(const struct boot *boot, struct fs *fs, char why[WHY_SIZE]) MUST_CHECK;
 void boot_register_alone(struct boot *boot);
 
 /* ---- cluster_start.c ---- */

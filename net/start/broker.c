@@ -327,6 +327,9 @@ static enum err open_metadata(struct boot *boot, const struct broker_options *op
     if (err != ERR_OK)
         return err;
     control_begin(&boot->control, boot->datas);
+    err = boot->is_joining ? ERR_OK : boot_check_alone(boot, io_fs(io), why);
+    if (err != ERR_OK)
+        return err;
     boot->control.member.channel.find_api = handler_controller_api;
     boot->control.member.active.initial_users = boot->initial_users;
     err = boot_read_levels(boot, io, why);

@@ -4,6 +4,8 @@
 #include "net/start/boot.h"
 #include "net/start/initial_users.h"
 
+#include <stdio.h>
+
 enum { REGISTRATION_BYTES = 64 << 20 }; /* a missing drive changes each of its partitions */
 
 static void registered(struct metadata_change *change)
@@ -75,6 +77,30 @@ static enum err registration_records(struct boot *boot, struct controller *contr
     if (err == ERR_OK)
         err = initial_users_after_registration(controller, &boot->initial_users);
     return err == ERR_OK ? meta_records_append(&controller->records, controller->arena, &boot->credentials) : err;
+}
+
+/* A single node keeps its leader epochs across a crash. Followers would truncate what it has lost, or diverge from it.
+ * Only a node that has had a controller listener has a quorum-state file. */
+enum err boot_check_alone(const struct boot *boot, struct fs *fs, char why[WHY_SIZE])
+{
+    const struct image *image = metadata_latest(boot->control.metadata);
+    char path[FS_PATH_MAX];
+    struct fs_info info;
+    snprintf(path, sizeof path, "%.900s/__cluster_metadata-0/quorum-state", boot->config->metadata_dir);
+    if (image->broker_count < 2 || fs_info(fs, path, &info) != ERR_OK)
+        return ERR_OK;
+    for (int32_t t = 0; t < image->topic_count; t++)
+        for (int32_t p = 0; p < image->topics[t]->partition_count; p++) {
+            const struct image_partition *partition = &image->topics[t]->partitions[p];
+            if (partition->leader != image->node_id || partition->isr_count < 2)
+                continue;
+            why_set(why,
+                    "this node cannot start without its controller listener, because other brokers replicate %s-%d "
+                    "from it. Start it as before, with --cluster or with controller.listener.names",
+                    image->topics[t]->name, p);
+            return ERR_INVALID;
+        }
+    return ERR_OK;
 }
 
 void boot_register_alone(struct boot *boot)

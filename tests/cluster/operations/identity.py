@@ -236,6 +236,22 @@ def identity_joining_brokers_get_one_id_each(cluster: Cluster) -> list[str]:
     return []
 
 
+@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS, start=False)
+def identity_only_voter_does_not_lead_its_followers_as_a_single_node(cluster: Cluster) -> list[str]:
+    first, second = cluster.nodes
+    start([first], "--cluster", first.host)
+    start([second], "--join", first.address)
+    fill(cluster, [1, int(identity(second, "node.id"))])
+    require(wait_for(lambda: len(cluster.partition("orders")["isr"]) == 2, SECONDS), "both replicas are in sync")
+    require(wait_for(lambda: cluster.run("cluster", "elect").returncode == 0, SECONDS, 0.3), "the voter leads")
+    first.kill()
+    launch([first], "--override", f"listeners=PLAINTEXT://{first.address}")
+    expect_refusal(first, "cannot start without its controller listener")
+    start([first], "--cluster", first.host)
+    expect_records(cluster, 2)
+    return []
+
+
 @scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS, start=False)
 @scenario(Tier.ALL, nodes="Abc,Rb", start=False)
 def identity_join_takes_the_listener_names(cluster: Cluster) -> list[str]:
