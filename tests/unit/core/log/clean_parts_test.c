@@ -3,6 +3,7 @@
 #include "core/log/clean/clean_map.h"
 #include "core/log/clean/clean_txns.h"
 #include "core/log/clean/log_clean.h"
+#include "core/log/log_internal.h"
 #include "core/wire/marker.h"
 #include "io/base/hash.h"
 #include "tests/unit/core/log/fixture.h"
