@@ -399,6 +399,23 @@ def image_does_not_choose_between_two_retentions(checks: Results, binary: str, w
 
 
 @test(Tier.ALL)
+def image_compares_retentions_in_different_units(checks: Results, binary: str, work: Path) -> None:
+    """The broker takes the smallest unit, which the other image may have ignored."""
+    engine = Engine(Image(binary, work), work)
+    node = engine.create("variables", bitnami(log_retention_hours=720) | kafka(log_retention_ms=60000))
+    (node.data / "ringmain-trial-0").mkdir()  # a partition does not show that Ringmain has run
+    check_refused(checks, node, "KAFKA_LOG_RETENTION_MS and KAFKA_CFG_LOG_RETENTION_HOURS")
+    mounted = engine.create("file", bitnami(log_retention_minutes=1))
+    mounted.write("/bitnami/kafka/config/server.properties", "log.retention.hours=720\n")
+    check_refused(checks, mounted, "KAFKA_CFG_LOG_RETENTION_MINUTES and /bitnami/kafka/config/server.properties")
+    for hours, milliseconds in ((720, 720 * 3600000), (-1, -1)):
+        node = engine.create(f"same{hours}", bitnami(log_retention_hours=hours) | kafka(log_retention_ms=milliseconds))
+        check_starts(checks, node)
+        checks.check(f"{hours} hours cause no warning", not node.logged("different values"), node.log())
+        node.kill()
+
+
+@test(Tier.ALL)
 def image_takes_the_id_from_bitnamis_older_variable(checks: Results, binary: str, work: Path) -> None:
     variables = bitnami(controller_quorum_voters="0@localhost:9093") | {"BROKER_ID_COMMAND": "echo ${HOSTNAME##*-}"}
     del variables["KAFKA_CFG_NODE_ID"]
