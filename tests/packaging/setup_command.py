@@ -203,6 +203,39 @@ def new_first_directory_does_not_hide_the_metadata_log(checks: Results, binary: 
 
 
 @test(Tier.ALL)
+def edited_log_directory_does_not_start_a_new_cluster(checks: Results, binary: str, work: Path) -> None:
+    enter_new_installation(binary, work)
+    broker = Process([*AS_NOBODY, RINGMAIN, "start", str(CONFIG)], Path("/tmp/service"))
+    run("install", "-d", "-o", "nobody", "/var/lib/ringmain").check_returncode()
+    with broker:
+        broker.stop()
+    for old, new in (("/var/lib/ringmain", "/srv/a"), ("/srv/a", "/srv/b")):  # without and with a drop-in
+        CONFIG.write_text(f"log.dirs={new}\n")
+        done = setup("--user", "nobody")
+        checks.check(f"{new} is refused", f"{old} has the broker's data" in done.stderr and not Path(new).exists(),
+                     done)
+        run("cp", "-aT", old, new).check_returncode()
+        checks.check("a copy is accepted", setup("--user", "nobody").returncode == 0)
+    CONFIG.write_text("log.dirs=/srv/c, /srv/d\n")
+    shutil.rmtree("/srv/b")
+    done = setup()
+    checks.check("so is a new start, with a blank in the list", values("log.dirs") == ["/srv/c,/srv/d"], done)
+
+
+@test(Tier.ALL)
+def new_directory_that_the_service_cannot_use_is_refused(checks: Results, binary: str, work: Path) -> None:
+    enter_new_installation(binary, work)
+    Path("/home/large").mkdir(parents=True)
+    Path("/srv/link").symlink_to("/home/large")
+    for line, reason in (("metadata.log.dir=/home/metadata", "hides the home"),
+                         ("metadata.log.dir=metadata", "not an absolute"),
+                         ("log.dirs=/srv/link/data", "hides the home")):
+        CONFIG.write_text(f"log.dirs=/srv/data\n{line}\n")
+        done = setup("--user", "nobody")
+        checks.check(line, done.returncode == 1 and reason in done.stderr, done)
+
+
+@test(Tier.ALL)
 def log_directory_is_not_created_in_place_of_its_drive(checks: Results, binary: str, work: Path) -> None:
     enter_new_installation(binary, work)
     for drive, directory in (("/srv/a", "/srv/a/ringmain"), ("/srv/b", "/srv/b")):

@@ -186,7 +186,7 @@ static bool setup_has_metadata_log(const struct setup *setup, const char *direct
     return !setup_is_empty(io_fs(setup->io), path);
 }
 
-static bool setup_check_log_dir(const struct setup *setup, const char *directory, struct owner owner)
+static bool setup_check_path(const char *directory)
 {
     static const char *const hidden[] = {"/home/*", "/root/*", "/run/user/*"}; /* ProtectHome= */
     if (directory[0] != '/')
@@ -194,7 +194,36 @@ static bool setup_check_log_dir(const struct setup *setup, const char *directory
     for (size_t i = 0; i < COUNT_OF(hidden); i++)
         if (fnmatch(hidden[i], directory, 0) == 0)
             return cli_error("The service cannot use %s, because its unit hides the home directories.", directory);
-    if (!setup_check_mount(setup, directory))
+    return true;
+}
+
+/* A directory that is in use is not checked, because the operator may have changed the unit for it. */
+static bool setup_check_new_dir(const struct setup *setup, const char *directory)
+{
+    struct sysfs sysfs = {.root = "", .arena = setup->arena};
+    return !setup_is_empty(io_fs(setup->io), directory) ||
+           (setup_check_path(directory) && setup_check_path(sysfs_resolve(&sysfs, directory)));
+}
+
+/* After an edit of log.dirs, only the drop-in shows where the data was. A cluster's node gets it from the others. */
+static bool setup_check_previous_dir(const struct setup *setup, const struct broker_config *config)
+{
+    struct fs *fs = io_fs(setup->io);
+    bool has_data = setup_has_data(fs, config->metadata_dir);
+    for (int i = 0; i < config->log_dir_count; i++)
+        has_data |= setup_has_data(fs, config->log_dirs_parsed[i]);
+    if (has_data || setup->chosen.cluster != NULL || setup->chosen.join != NULL || config->names_others ||
+        !setup_has_data(fs, setup->metadata_dir))
+        return true;
+    return cli_error("%s has the broker's data, but log.dirs names only directories without data, so the broker would "
+                     "start as a new cluster. Correct log.dirs, or stop the broker and move the data there. If you do "
+                     "not need the data, empty that directory or unmount its drive.",
+                     setup->metadata_dir);
+}
+
+static bool setup_check_log_dir(const struct setup *setup, const char *directory, struct owner owner)
+{
+    if (!setup_check_path(directory) || !setup_check_new_dir(setup, directory) || !setup_check_mount(setup, directory))
         return false;
     if (ownership_belongs_to(directory, owner) || setup_is_empty(io_fs(setup->io), directory))
         return true;
@@ -234,7 +263,8 @@ static bool setup_check_log_dirs(const struct setup *setup, const struct broker_
                              "that directory first in the list, or set metadata.log.dir to it.",
                              old, config->metadata_dir);
     }
-    return setup_check_mount(setup, config->metadata_dir);
+    return setup_check_new_dir(setup, config->metadata_dir) && setup_check_mount(setup, config->metadata_dir) &&
+           setup_check_previous_dir(setup, config);
 }
 
 /* ---- the command ------------------------------------------------------------------------------------------------- */

@@ -39,6 +39,7 @@ struct setup {
     struct setup_choices current, chosen;
     struct setup_choices edited; /* in the unit's other drop-ins; NULL members are not set there */
     const char *mounts;          /* of the previous run: " DIRECTORY=MOUNT-POINT" for each that was not on /; or NULL */
+    const char *metadata_dir;    /* of the previous run, or that of the packaged unit */
     struct owner owner;          /* chosen.user */
     const char *node_file;       /* NULL: none */
     const char *node_text;       /* its content */
@@ -52,7 +53,7 @@ int setup_command(int argc, char **argv);
 bool setup_read_text(const struct setup *setup, const char *path, const char **text);
 /* What follows the prefix, up to a line end or a double quote. NULL: the text does not have it. */
 const char *setup_value_after(struct arena *arena, const char *text, const char *prefix);
-/* Fills in config_text, settings, current, edited and mounts. */
+/* Fills in config_text, settings, current, edited, mounts and metadata_dir. */
 bool setup_read_files(struct setup *setup);
 /* Whether the directory, which need not exist, is now on the file system below its previous mount. */
 bool setup_has_lost_its_mount(const struct setup *setup, const char *directory);

@@ -11,6 +11,7 @@
 #include <errno.h>
 
 #define SETUP_DEFAULT_USER   "ringmain"
+#define SETUP_DEFAULT_DIR    "/var/lib/ringmain"
 #define SETUP_STAGED         SETUP_CONFIG ".new"
 #define SETUP_BACKUP         SETUP_CONFIG ".bak"
 #define SETUP_TUNER_FOLDER   "/etc/systemd/system/ringmain-tune.service.d"
@@ -71,6 +72,22 @@ static bool setup_read_other_drop_ins(const struct setup *setup, const char **al
     return *all != NULL || cli_out_of_memory();
 }
 
+/* The list without the blanks that a properties file may have around its commas. NULL: no memory. */
+static const char *setup_trim_items(struct arena *arena, const char *list)
+{
+    char *trimmed = arena_string(arena, list, strlen(list)), *end = trimmed;
+    if (trimmed == NULL)
+        return NULL;
+    for (const char *c = list; *c != '\0'; c++) {
+        char next = c[strspn(c, " \t")];
+        bool is_at_comma = end == trimmed || end[-1] == ',' || next == ',' || next == '\0';
+        if (!isblank((unsigned char)*c) || !is_at_comma)
+            *end++ = *c;
+    }
+    *end = '\0';
+    return trimmed;
+}
+
 /* systemd reads drop-ins in the order of their names, so setup.conf takes precedence over override.conf. */
 bool setup_read_files(struct setup *setup)
 {
@@ -88,7 +105,9 @@ bool setup_read_files(struct setup *setup)
     setup->mounts = setup_value_after(setup->arena, drop_in, SETUP_MOUNTS_PREFIX);
     setup->edited = setup_parse_drop_in(setup->arena, edited);
     *current = setup_parse_drop_in(setup->arena, drop_in);
-    current->log_dirs = log_dirs != NULL ? log_dirs : "/var/lib/ringmain";
+    current->log_dirs = log_dirs != NULL ? setup_trim_items(setup->arena, log_dirs) : SETUP_DEFAULT_DIR;
+    const char *required = setup_value_after(setup->arena, drop_in, "\nRequiresMountsFor=");
+    setup->metadata_dir = required != NULL ? required : SETUP_DEFAULT_DIR;
     if (current->cluster == NULL && current->join == NULL) {
         current->cluster = setup->edited.cluster;
         current->join = setup->edited.join;
