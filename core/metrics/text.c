@@ -312,6 +312,7 @@ static void sum_topics(struct metrics_view *view)
     for (int32_t i = 0; i < view->topic_count; i++)
         view->topics[i] = (struct metrics_topic){.name = view->topics[i].name,
                                                  .partition_count = view->topics[i].partition_count,
+                                                 .totals = view->topics[i].totals,
                                                  .is_omitted = view->topics[i].is_omitted};
     for (int32_t i = 0; i < view->now->partition_count; i++) {
         const struct metrics_partition *partition = &view->now->partitions[i];
@@ -375,20 +376,28 @@ size_t metrics_lag_bytes(size_t group_bytes, size_t topic_length, bool is_first_
 
 /* ---- Kafka's names ----------------------------------------------------------------------------------------------- */
 
+/* Repeating it with the same sum changes nothing, as when a text has not fit. */
+static uint64_t totals_advance(struct metrics_totals *totals, int at, uint64_t sum)
+{
+    totals->shown[at] += sum - MIN(sum, totals->sums[at]);
+    totals->sums[at] = sum;
+    return totals->shown[at];
+}
+
 static void kafka_topics(struct out *out, const struct metrics_view *view, enum metric metric)
 {
-    if (metric != METRIC_BYTES_IN && metric != METRIC_RECORDS_IN && metric != METRIC_BYTES_OUT &&
-        metric != METRIC_PRODUCE_PARTS && metric != METRIC_FETCH_PARTS)
-        return;
-    for (int32_t i = 0; i < view->topic_count; i++) {
+    static const enum metric counters[METRICS_TOPIC_COUNTERS] = {METRIC_BYTES_IN, METRIC_RECORDS_IN, METRIC_BYTES_OUT,
+                                                                 METRIC_PRODUCE_PARTS, METRIC_FETCH_PARTS};
+    int at = 0;
+    while (at < METRICS_TOPIC_COUNTERS && counters[at] != metric)
+        at++;
+    for (int32_t i = 0; at < METRICS_TOPIC_COUNTERS && i < view->topic_count; i++) {
         const struct metrics_topic *topic = &view->topics[i];
         if (topic->is_omitted)
             continue;
-        uint64_t number = metric == METRIC_BYTES_IN        ? topic->bytes_in
-                          : metric == METRIC_RECORDS_IN    ? topic->records_in
-                          : metric == METRIC_PRODUCE_PARTS ? topic->produce_count
-                          : metric == METRIC_FETCH_PARTS   ? topic->fetch_count
-                                                           : topic->bytes_out;
+        const uint64_t sums[METRICS_TOPIC_COUNTERS] = {topic->bytes_in, topic->records_in, topic->bytes_out,
+                                                       topic->produce_count, topic->fetch_count};
+        uint64_t number = topic->totals == NULL ? sums[at] : totals_advance(topic->totals, at, sums[at]);
         say(out, "%s{topic=\"%s\"} %" PRIu64 "\n", metric_rows[metric].kafka, topic->name, number);
     }
 }

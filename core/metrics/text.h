@@ -28,6 +28,14 @@ struct metrics_group {
     int32_t member_count;
 };
 
+enum { METRICS_TOPIC_COUNTERS = 5 };
+
+/* A topic's counters from one scrape to the next. The sums over its replicas fall when one of them leaves the node, and
+ * Prometheus would take that for a restart and count the whole rest as new. */
+struct metrics_totals {
+    uint64_t sums[METRICS_TOPIC_COUNTERS], shown[METRICS_TOPIC_COUNTERS];
+};
+
 struct metrics_topic {
     const char *name;
     int32_t partition_count;
@@ -35,6 +43,7 @@ struct metrics_topic {
     bool is_tiered;                                                       /* likewise */
     int32_t replica_count;                                                /* likewise: on this node */
     struct metrics_remote remote;
+    struct metrics_totals *totals; /* the caller's, which metrics_text updates; NULL: the sums are shown */
     bool is_omitted; /* it has no series of its own, and neither have its partitions */
 };
 

@@ -24,6 +24,12 @@ struct partition_place {
     int32_t at;
 };
 
+struct scrape_totals {
+    struct scrape_totals *next;
+    struct uuid topic_id;
+    struct metrics_totals totals;
+};
+
 struct scrape {
     struct control *control;
     struct io *io;
@@ -62,6 +68,8 @@ struct scrape {
     struct metrics_group *groups; /* in it, like all of the view */
     struct metrics_lag *lags;
     struct partition_place *places;
+    struct arena totals_arena;
+    struct scrape_totals *totals; /* in it; they outlast the scrape */
     struct metrics_directory directories[LOG_DIRS_MAX];
     struct metrics_base bases[2]; /* the newer one first */
     int64_t base_ns;
@@ -423,6 +431,35 @@ static void omit_series(struct scrape *scrape)
     scrape->series_bytes = 0;
 }
 
+/* Only topics with traffic and several replicas here get new totals. Without memory, a topic shows its sums. */
+static void scrape_renew_totals(struct scrape *scrape, const struct image *image)
+{
+    struct metrics_topic *topics = scrape->view.topics;
+    struct scrape_totals *first = NULL;
+    struct arena arena;
+    arena_init(&arena, &scrape->memory.mem, scrape->memory.mem.limit);
+    for (struct scrape_totals *old = scrape->totals; old != NULL; old = old->next) {
+        const struct image_topic *topic = image_topic_by_id(image, old->topic_id);
+        if (topic != NULL)
+            topics[topic_place(image, topic)].totals = &old->totals;
+    }
+    for (int32_t i = 0; i < scrape->view.topic_count; i++) {
+        struct metrics_topic *topic = &topics[i];
+        bool is_needed = !topic->is_omitted && topic->produce_count + topic->fetch_count > 0 &&
+                         (topic->replica_count > 1 || topic->totals != NULL);
+        struct scrape_totals *kept = is_needed ? ARENA_NEW(&arena, struct scrape_totals) : NULL;
+        if (kept != NULL) {
+            *kept = (struct scrape_totals){.next = first, .topic_id = image->topics[i]->id};
+            kept->totals = topic->totals == NULL ? kept->totals : *topic->totals;
+            first = kept;
+        }
+        topic->totals = kept == NULL ? NULL : &kept->totals;
+    }
+    arena_fini(&scrape->totals_arena);
+    scrape->totals_arena = arena;
+    scrape->totals = first;
+}
+
 /* The series whose labels clients choose get half of the memory that monitoring has left. Quotas may take an eighth of
  * that, topics three quarters of the rest, and groups what remains. */
 static void choose_series(struct scrape *scrape, const struct image *image)
@@ -442,7 +479,9 @@ static void choose_series(struct scrape *scrape, const struct image *image)
         values[METRIC_OMITTED_GROUPS] = (uint64_t)copy_groups(scrape, image);
     }
     scrape->series_bytes = room - scrape->room_bytes;
-    if (!has_names)
+    if (has_names)
+        scrape_renew_totals(scrape, image);
+    else
         omit_series(scrape);
 }
 
@@ -689,6 +728,7 @@ enum err scrape_open(struct control *control, struct scrape **opened)
     scrape->started_wall_ms = io_wall_ms(io);
     scrape->node_capacity = TEXT_FIRST_BYTES;
     mem_monitoring_init(&scrape->memory, io_mem(io));
+    arena_init(&scrape->totals_arena, &scrape->memory.mem, 0);
     list_init(&scrape->waiting);
     list_init(&scrape->served);
     struct broker *broker = control->shard->broker;
@@ -722,6 +762,7 @@ void scrape_close(struct scrape *scrape)
             if (scrape->bases[i].apis[key] != NULL)
                 MEM_DELETE(&scrape->memory.mem, scrape->bases[i].apis[key]);
     scrape_text_release(scrape->spare);
+    arena_fini(&scrape->totals_arena);
     metrics_reading_fini(&scrape->reading);
     MEM_DELETE(mem, scrape);
 }

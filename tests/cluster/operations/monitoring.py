@@ -14,7 +14,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from tests.harness import frames
+from tests.harness import frames, wire
 from tests.harness.monitoring import PATIENCE_S, SMALL, commit_offset, get, metrics, open_metrics_ports
 from tests.harness.nodes import STABLE_LEADERS, TOP, Cluster, Node, wait_for
 from tests.harness.scenario import Need, Tier, scenario
@@ -85,6 +85,26 @@ def a_stuck_shard_fails_the_liveness_check(cluster: Cluster) -> list[str]:
     is_reported = wait_for(lambda: get(node, "/live") == (503, "stuck: shard 0 has not responded for 10 seconds\n"), PATIENCE_S, 0.5)
     libc.ptrace(ptrace_detach, thread, None, None)
     return ([] if is_reported else ["/live does not report the shard"]) + expect_state(node, "ok", 200, 3)
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rb", start=False, settings=SMALL | STABLE_LEADERS)
+def a_topics_counters_do_not_fall_when_a_replica_leaves(cluster: Cluster) -> list[str]:
+    """Prometheus would take that for a restart, and count all that is left as new traffic."""
+    node, name = cluster.node(1), 'kafka_server_brokertopicmetrics_messagesin_total{topic="events"}'
+    open_metrics_ports(cluster)
+    cluster.start()
+    cluster.run("topic", "create", "events", "--replica-assignment", "1,1")
+    for partition, count in (("0", 100), ("1", 10)):
+        cluster.run("produce", "events", "--partition", partition, text="x\n" * count)
+    counts = [metrics(node).get(name)]
+    move = {"TimeoutMs": 60000, "Topics": [{"Name": "events", "Partitions": [{"PartitionIndex": 1, "Replicas": [2]}]}]}
+    wire.call((node.host, node.port), "AlterPartitionReassignments", move, 0)
+    if not wait_for(lambda: 'kafka_log_log_size{topic="events",partition="1"}' not in metrics(node), PATIENCE_S, 0.2):
+        return ["the replica was not moved"]
+    counts.append(metrics(node).get(name))
+    cluster.run("produce", "events", "--partition", "0", text="x\n" * 5)
+    counts.append(metrics(node).get(name))
+    return [] if counts == [110, 110, 115] else [f"the counter was {counts}"]
 
 
 def old_batch(age_s: int) -> bytes:
