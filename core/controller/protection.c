@@ -31,7 +31,7 @@ struct verdict protection_check_deletion(const struct controller *controller, co
 {
     struct config_settings overrides = guards_overrides_of(topic);
     const struct protection_state *state = protection_state_of(controller, topic, &overrides);
-    if (state != NULL)
+    if (state != NULL && !controller->has_empty_state_topics)
         return refuse(controller->arena, KAFKA_ERROR_POLICY_VIOLATION,
                       "%s cannot be deleted, because it holds %s." PROTECTION_REMEDY, topic->name, state->content);
     if (topic->config.is_protected)

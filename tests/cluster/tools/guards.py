@@ -160,6 +160,22 @@ def mistakes_are_counted_or_refused(cluster: Cluster) -> list[str]:
     return commands.problems
 
 
+@scenario(Tier.CI, nodes="Rbc", settings=groups.SMALL | STABLE_LEADERS)
+@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings=groups.SMALL | STABLE_LEADERS)
+def only_an_empty_offsets_topic_can_be_deleted(cluster: Cluster) -> list[str]:
+    commands = Commands(cluster)
+    change(commands, f"topic create {groups.GROUPS} --partitions 4 --replication-factor 1")
+    change(commands, f"topic delete {groups.GROUPS}")
+    cluster.assign(groups.GROUPS, [cluster.brokers[-1].id], partitions=4)
+    change(commands, "topic create orders --replication-factor 1")
+    commands.run("group reset-offsets g --topic orders --to-earliest")
+    commands.shows(f"topic delete {groups.GROUPS}", "POLICY_VIOLATION", 1)
+    if len(cluster.brokers) > 1:
+        cluster.brokers[-1].kill()
+        commands.shows(f"topic delete {groups.GROUPS}", "POLICY_VIOLATION", 1)
+    return commands.problems
+
+
 @scenario(Tier.ALL, nodes="Abc", settings=SETTINGS)
 def records_are_counted_on_apache_kafka(cluster: Cluster) -> list[str]:
     commands = Commands(cluster)

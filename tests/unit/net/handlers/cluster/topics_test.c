@@ -89,6 +89,14 @@ static void a_deleted_topic_is_gone(void **state)
     assert_int_equal(delete (topic.name), KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION);
 }
 
+static void a_coordinators_topic_without_records_can_be_deleted_unless_it_is_marked(void **state)
+{
+    struct topic topic = handler_topic("__consumer_offsets", 2, "ringmain.protected=true");
+    assert_int_equal(delete (topic.name), KAFKA_ERROR_POLICY_VIOLATION);
+    topic = handler_topic("__transaction_state", 2, NULL);
+    assert_int_equal(delete (topic.name), KAFKA_ERROR_NONE);
+}
+
 static void a_topic_only_grows(void **state)
 {
     struct topic topic = handler_topic("t", 2, NULL);
@@ -123,6 +131,7 @@ int main(void)
         HANDLER_TEST(a_topic_that_is_only_validated_is_not_made),
         HANDLER_TEST(topics_that_cannot_be_are_refused),
         HANDLER_TEST(a_deleted_topic_is_gone),
+        HANDLER_TEST(a_coordinators_topic_without_records_can_be_deleted_unless_it_is_marked),
         HANDLER_TEST(a_topic_only_grows),
         HANDLER_TEST(a_change_that_cannot_be_written_is_refused),
     };
