@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import signal
 import socket
 import subprocess
 import threading
@@ -10,7 +11,7 @@ import time
 from typing import Any
 
 from tests.harness.gateway import Gateway
-from tests.harness.nodes import LATE_FENCING, Cluster, Node, wait_for
+from tests.harness.nodes import LATE_FENCING, Cluster, Node, pause_process, wait_for
 from tests.harness.ports import free_port
 from tests.harness.scenario import Tier, scenario
 from tests.harness.stalls import TimingProblem
@@ -345,3 +346,22 @@ def both_clients_skip_silent_and_closed_bootstrap_addresses(cluster: Cluster) ->
         with Gateway(cluster, "--timeout", "600000", bootstrap=addresses) as gateway:
             assert "orders" in gateway.call("GET", "/topics").expect(200)
     return []
+
+
+@scenario(Tier.ALL, nodes="Rbc")
+def consume_says_where_records_were_deleted_before_it_read_them(cluster: Cluster) -> list[str]:
+    cluster.create("events", replicas=1)
+    cluster.run("produce", "events", text="first\n")
+    command = [cluster.binary, "consume", "events", "--timeout", "600000", "--bootstrap", cluster.bootstrap]
+    consumer = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    cluster.loads.append(consumer)
+    assert consumer.stdout is not None
+    consumer.stdout.readline()
+    pause_process(consumer)
+    for _ in range(3):  # a fetch in flight may still get the first of them
+        cluster.run("produce", "events", text="more\n")
+    cluster.run("topic", "delete-records", "events", "--all")
+    consumer.send_signal(signal.SIGCONT)
+    errors = consumer.communicate(timeout=120)[1]
+    is_right = consumer.returncode == 1 and "OFFSET_OUT_OF_RANGE" in errors and "partition 0" in errors and "--beginning" not in errors
+    return [] if is_right else [f"consume ended with {consumer.returncode}: {errors}"]

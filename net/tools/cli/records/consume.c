@@ -277,6 +277,10 @@ static bool report_failure(struct consumer *consumer)
                          "--partition %d --to-offset %lld`.",
                          SLICE_ARG(consumer->topic), failure->range->partition, SLICE_ARG(consumer->topic),
                          failure->range->partition, (long long)failure->range->next_offset);
+    if (failure->error == KAFKA_ERROR_OFFSET_OUT_OF_RANGE && failure->range->next_offset != consumer->offset)
+        return cli_error("Cannot fetch from topic '%.*s': OFFSET_OUT_OF_RANGE: partition %d no longer has offset %lld. "
+                         "Retention or DeleteRecords has probably deleted records that had not been read yet.",
+                         SLICE_ARG(consumer->topic), failure->range->partition, (long long)failure->range->next_offset);
     cli_refused("Cannot fetch from topic", consumer->topic, failure->error, SLICE_NULL);
     return failure->is_retriable && !consumer->exit_at_end;
 }
