@@ -93,7 +93,7 @@ static void value(struct out *out, enum metric_unit unit, uint64_t number)
     switch (unit) {
     case METRIC_UNIT_COUNT:
     case METRIC_UNIT_BYTES:
-        say(out, " %" PRIu64 "\n", number);
+        say(out, " %" PRId64 "\n", (int64_t)number); /* a node id or an offset may be -1 */
         break;
     case METRIC_UNIT_NS:
         say(out, " %.9f\n", (double)number / 1e9);

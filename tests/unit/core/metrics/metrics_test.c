@@ -178,6 +178,7 @@ static void groups_and_listeners_have_labels_of_their_own(void **state)
     reading.listeners[1 * 2 + 1] = (struct metrics_listener){.connections = 4, .accepted = 9, .closed = 5};
     reading.shards[0].values[METRIC_CLEANER_IDLE] = 700;
     reading.shards[1].values[METRIC_CLEANER_IDLE] = 1500;
+    reading.shards[SHARDS - 1].values[METRIC_QUORUM_LEADER] = (uint64_t)-1;
     view = (struct metrics_view){.now = &reading,
                                  .error_name = error_name,
                                  .topics = topics,
@@ -191,6 +192,8 @@ static void groups_and_listeners_have_labels_of_their_own(void **state)
                                  .cluster_id = "c"};
     text[metrics_text(&view, text, sizeof text - 1)] = '\0';
     const char *const expected[] = {
+        "\nringmain_quorum_leader -1\n",
+        "\nkafka_server_raft_metrics_current_leader -1\n",
         "\nkafka_server_socket_server_metrics_connection_count{listener=\"INTERNAL\",networkprocessor=\"1\"} 4\n",
         "\nkafka_server_socket_server_metrics_connection_creation_total{listener=\"INTERNAL\",networkprocessor=\"1\"} "
         "9\n",
