@@ -314,17 +314,18 @@ def logs_in(node: Container, port: int, mechanism: str, user: str, password: str
 
 @scenario
 def image_has_the_users_of_bitnami(checks: Results, engine: Engine) -> None:
+    bob = "bob@example.com"  # not a word in a JAAS file
     variables = bitnami(
         listeners="CLIENT://:9092,CONTROLLER://:9093,INTERNAL://:9094", inter_broker_listener_name="INTERNAL",
         listener_security_protocol_map="CLIENT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT,INTERNAL:SASL_PLAINTEXT",
         sasl_mechanism_inter_broker_protocol="PLAIN", sasl_mechanism_controller_protocol="PLAIN",
         controller_quorum_voters="1@users:9093") | {"KAFKA_KRAFT_CLUSTER_ID": CLUSTER_ID} | kafka(
-        client_users="ann,bob", client_passwords_file="/tmp/passwords", inter_broker_user="node",
+        client_users=f"ann,{bob}", client_passwords_file="/tmp/passwords", inter_broker_user="node",
         inter_broker_password="n", controller_user="voter", controller_password="v",
         opts="-Djava.security.auth.login.config=/opt/bitnami/kafka/config/kafka_jaas.conf")
     node = engine.create("users", variables, entrypoint=["/opt/bitnami/scripts/kafka/entrypoint.sh", "/run.sh"])
     node.write("/tmp/passwords", "a,b\n")
-    cases = [(9092, "PLAIN", "ann", "a", True), (9092, "SCRAM-SHA-256", "bob", "b", True),
+    cases = [(9092, "PLAIN", "ann", "a", True), (9092, "SCRAM-SHA-256", bob, "b", True),
              (9092, "SCRAM-SHA-512", "ann", "a", True), (9094, "PLAIN", "node", "n", True),
              (9092, "PLAIN", "ann", "b", False), (9092, "PLAIN", "user", "bitnami", False),
              (9092, "PLAIN", "node", "n", False), (9094, "PLAIN", "voter", "v", False)]
@@ -342,8 +343,8 @@ def image_has_the_users_of_bitnami(checks: Results, engine: Engine) -> None:
         second.write("/tmp/passwords", "a,b\n")
         second.write("/opt/bitnami/kafka/config/server.properties", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512\n")
         with second:
-            checks.check("a broker logs in to the controller", logs_in(second, 9092, "SCRAM-SHA-512", "bob", "b"))
-            checks.check("its file limits the mechanisms", not logs_in(second, 9092, "SCRAM-SHA-256", "bob", "b"))
+            checks.check("a broker logs in to the controller", logs_in(second, 9092, "SCRAM-SHA-512", bob, "b"))
+            checks.check("its file limits the mechanisms", not logs_in(second, 9092, "SCRAM-SHA-256", bob, "b"))
     names = ("LISTENERS", "PROTOCOL_MAP", "INTER_BROKER_LISTENER_NAME")
     aliases = {name.replace("_CFG", "") if name.endswith(names) else name: value for name, value in variables.items()}
     node = engine.create("aliases", aliases | kafka(cfg_controller_quorum_voters="1@aliases:9093"))
