@@ -109,6 +109,7 @@ struct quorum_server {   /* serve.c */
     struct list fetches; /* parked */
     struct quorum_observer *observers;
     int fetch_count, observer_count;
+    int64_t drain_until_ms; /* the only voter is about to stop, and waits for its observers; 0: it is not */
 };
 
 struct quorum_changes {              /* change.c */
@@ -412,6 +413,7 @@ void quorum_take_piece(struct quorum *quorum, struct raft_point id, int64_t size
 void quorum_drop_load(struct quorum *quorum);
 void quorum_truncate(struct quorum *quorum);
 void quorum_serve_parked(struct quorum *quorum, bool at_stop);
+bool quorum_drain_observers(struct quorum *quorum); /* before a stop, until it says true */
 int64_t quorum_next_patience_ns(const struct quorum *quorum); /* of parked fetches; -1: none */
 
 /* ---- repair.c ---- */

@@ -327,8 +327,10 @@ bool quorum_hand_over(struct quorum *quorum)
 {
     enum { PATIENCE_MS = 1000 };
     const struct raft *raft = &quorum->raft;
-    if (!quorum->is_started || raft->voters.count < 2)
+    if (!quorum->is_started)
         return true;
+    if (raft->voters.count < 2) /* no successor tells the brokers of its controlled shutdown */
+        return raft->state != RAFT_LEADER || quorum_drain_observers(quorum);
     if (raft->state == RAFT_LEADER)
         resign(quorum, PATIENCE_MS);
     return !raft->is_stopping || raft->state == RAFT_FOLLOWER ||

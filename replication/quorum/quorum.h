@@ -91,7 +91,8 @@ enum err quorum_open(struct io *io, struct fs *fs, const struct quorum_options *
                      char why[WHY_SIZE]) MUST_CHECK;
 void quorum_start(struct quorum *quorum); /* the loop turns: elections, fetches */
 /* Before a stop, until it says true: a leader resigns and goes on to vote until another one leads, a second at most.
- * Apache's followers refuse each other's pre-votes then, and a voter may be away. */
+ * Apache's followers refuse each other's pre-votes then, and a voter may be away. The only voter waits up to half a
+ * second until its observers know all that is committed. */
 bool quorum_hand_over(struct quorum *quorum);
 void quorum_stop(struct quorum *quorum); /* begins nothing by itself any more; what is under way ends */
 void quorum_note_committed(struct quorum *quorum, struct fs *fs); /* blocking; before quorum_close at a clean stop */

@@ -129,6 +129,21 @@ int quorum_replicas(const struct quorum *quorum, struct quorum_replica *to, int 
     return count;
 }
 
+/* A fetch stays parked only if its observer has all records and knows the high watermark. */
+bool quorum_drain_observers(struct quorum *quorum)
+{
+    enum { PATIENCE_MS = 500, RECENT_MS = 1000 };
+    struct quorum_server *server = &quorum->server;
+    int64_t now_ms = quorum_now_ms(quorum);
+    int recent_count = 0;
+    if (server->drain_until_ms == 0)
+        server->drain_until_ms = now_ms + PATIENCE_MS;
+    for (int i = 0; i < server->observer_count; i++)
+        recent_count += now_ms - server->observers[i].fetched_ms < RECENT_MS;
+    bool are_current = server->fetch_count >= recent_count && !quorum->raft.todo.wake_fetches;
+    return recent_count == 0 || are_current || now_ms >= server->drain_until_ms;
+}
+
 /* ---- fetches ---------------------------------------------------------------------------------------------------- */
 
 /* Captures the state while the election is durable. A change during the log read could be lost in a crash. */

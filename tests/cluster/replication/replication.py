@@ -218,6 +218,20 @@ def follower_killed_under_load(cluster: Cluster) -> list[str]:
     return load.stop() + compare(cluster, "follower")
 
 
+@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings=STABLE_LEADERS)
+def the_only_controller_leaves_the_isr_before_it_stops(cluster: Cluster) -> list[str]:
+    """Afterwards nothing can shrink the ISR, so acks=all would wait for its return."""
+    controller = cluster.node(1)
+    cluster.assign("orders", [2, 3, 1], "--config", "min.insync.replicas=2")
+    for _ in range(10):
+        cluster.wait_for_isr("orders", 3)
+        controller.stop()
+        if not wait_for(lambda: sorted(cluster.partition("orders")["isr"]) == [2, 3], 3):
+            return [f"the other brokers still wait for it: {cluster.partition('orders')}"]
+        controller.start()
+    return []
+
+
 @scenario(Tier.ALL, needs=[Need.LIBRDKAFKA])
 def follower_with_an_empty_disk(cluster: Cluster) -> list[str]:
     leader, follower = cluster.brokers[:2]
