@@ -16,6 +16,40 @@ struct records_deletion {
     int64_t offset, timestamp; /* -1: not given */
 };
 
+static bool records_are_all_older(const struct records_deletion *deletion, int32_t i)
+{
+    const struct group_position *one = &deletion->view.items[i];
+    return one->chosen == GROUP_NO_RECORD && one->end > deletion->old_starts[i];
+}
+
+/* A search by time finds no record that has no timestamp, however new it is. Such a partition keeps its start. */
+static bool records_keep_untimed(struct records_deletion *deletion)
+{
+    struct group_view *view = &deletion->view, any_time = *view;
+    bool is_in_doubt = false;
+    for (int32_t i = 0; i < view->count; i++)
+        is_in_doubt |= records_are_all_older(deletion, i);
+    if (!is_in_doubt)
+        return true;
+    any_time.items = arena_copy(&view->cli->arena, view->items, (size_t)view->count * sizeof *view->items);
+    if (any_time.items == NULL)
+        return cli_out_of_memory();
+    for (int32_t i = 0; i < view->count; i++)
+        any_time.items[i].chosen = GROUP_NOT_TOLD;
+    if (!group_ask_offsets(&any_time, 0, true))
+        return false;
+    for (int32_t i = 0; i < view->count; i++) {
+        struct group_position *one = &view->items[i];
+        if (!records_are_all_older(deletion, i) || any_time.items[i].chosen >= 0)
+            continue;
+        one->chosen = any_time.items[i].chosen == GROUP_NO_RECORD ? deletion->old_starts[i] : GROUP_NOT_TOLD;
+        if (one->chosen >= 0)
+            cli_error("Warning: %.*s-%d has no record with a timestamp, so it is left as it is. Use --before-offset.",
+                      SLICE_ARG(one->topic), one->partition);
+    }
+    return true;
+}
+
 static bool records_read_partitions(struct records_deletion *deletion, const char *topic, int32_t partition)
 {
     struct group_view *view = &deletion->view;
@@ -39,7 +73,8 @@ static bool records_read_partitions(struct records_deletion *deletion, const cha
         deletion->old_starts[i] = view->items[i].chosen;
         view->items[i].chosen = GROUP_NOT_TOLD;
     }
-    return deletion->timestamp < 0 || group_ask_offsets(view, deletion->timestamp, true);
+    return deletion->timestamp < 0 ||
+           (group_ask_offsets(view, deletion->timestamp, true) && records_keep_untimed(deletion));
 }
 
 /* Nothing is deleted unless every partition has a valid target. */
@@ -47,8 +82,7 @@ static bool records_choose(struct records_deletion *deletion)
 {
     for (int32_t i = 0; i < deletion->view.count; i++) {
         struct group_position *one = &deletion->view.items[i];
-        if (deletion->timestamp >= RECORDS_MICROSECONDS_FROM && one->chosen == GROUP_NO_RECORD &&
-            one->end > deletion->old_starts[i])
+        if (deletion->timestamp >= RECORDS_MICROSECONDS_FROM && records_are_all_older(deletion, i))
             return cli_error("--before-timestamp takes milliseconds, and %lld would delete all records of %.*s-%d. "
                              "Use --all for that. Nothing was deleted.",
                              (long long)deletion->timestamp, SLICE_ARG(one->topic), one->partition);

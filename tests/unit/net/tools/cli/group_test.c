@@ -1,4 +1,5 @@
-/* Goal: a change of a group's offsets that is refused in one topic says what it has changed in the others. */
+/* Goal: a change of a group's offsets that is refused in one topic says what it has changed in the others, and a
+ * deletion of records by time keeps those whose time is unknown. */
 #include "net/tools/cli/cli.h"
 #include "net/tools/cli/security/access.h"
 #include "tests/support/handler_test.h"
@@ -72,10 +73,30 @@ static void a_partial_reset_or_deletion_says_what_it_has_changed(void **state)
     assert_null(strstr(printed, "nevertheless"));
 }
 
+static void a_deletion_by_time_keeps_a_partition_without_timestamps(void **state)
+{
+    struct topic topic = handler_topic("mixed", 2, "retention.ms=-1");
+    uint8_t bytes[BATCH_HEADER_BYTES + BATCH_RECORD_OVERHEAD + 1];
+    struct batch_builder builder;
+    for (int32_t partition = 0; partition < 2; partition++) {
+        batch_builder_init(&builder, bytes, sizeof bytes);
+        assert_true(
+            batch_builder_add(&builder, partition == 0 ? -1 : 1000, SLICE_NULL, SLICE_LITERAL("x"), SLICE_NULL, 0));
+        assert_int_equal(handler_produce(&topic, partition, batch_builder_finish(&builder, NULL), -1)->error_code,
+                         KAFKA_ERROR_NONE);
+    }
+    assert_int_equal(run(topic_command, "topic delete-records mixed --before-timestamp 2000"), CLI_OK);
+    assert_int_equal(handler_fetch(&topic, 0, 0, 0)->error_code, KAFKA_ERROR_NONE);
+    assert_int_equal(handler_fetch(&topic, 1, 0, 0)->error_code, KAFKA_ERROR_OFFSET_OUT_OF_RANGE);
+    assert_non_null(strstr(printed, "mixed-0 has no record with a timestamp"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_partial_reset_or_deletion_says_what_it_has_changed, open_broker,
+                                        handler_close),
+        cmocka_unit_test_setup_teardown(a_deletion_by_time_keeps_a_partition_without_timestamps, open_broker,
                                         handler_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
