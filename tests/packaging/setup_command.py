@@ -223,6 +223,26 @@ def edited_log_directory_does_not_start_a_new_cluster(checks: Results, binary: s
 
 
 @test(Tier.ALL)
+def secured_node_gets_no_defaults_in_place_of_its_configuration(checks: Results, binary: str, work: Path) -> None:
+    enter_new_installation(binary, work)
+    run(RINGMAIN, "secure", "localhost", "--directory", "/tmp/security").check_returncode()
+    setup("--user", "nobody", "--node-file", "/tmp/security/node-localhost.properties").check_returncode()
+    with Process([*AS_NOBODY, RINGMAIN, "start", str(CONFIG), "--cluster", "localhost"], Path("/tmp/service")) as node:
+        node.stop()
+    secured = CONFIG.read_text()
+    CONFIG.unlink()
+    CONFIG.symlink_to("/run/secrets/not-mounted-yet")
+    done = setup()
+    checks.check("a missing file is refused", "is missing or empty" in done.stderr and CONFIG.is_symlink(), done)
+    CONFIG.unlink()
+    CONFIG.write_text(secured.replace("log.dirs=/var/lib/ringmain", "log.dirs=/srv/new"))
+    done = setup()
+    checks.check("a cluster of one does not lose its directory", "has the broker's data" in done.stderr, done)
+    CONFIG.write_text(secured)
+    checks.check("the restored file is accepted", setup().returncode == 0)
+
+
+@test(Tier.ALL)
 def new_directory_that_the_service_cannot_use_is_refused(checks: Results, binary: str, work: Path) -> None:
     enter_new_installation(binary, work)
     Path("/home/large").mkdir(parents=True)

@@ -205,20 +205,31 @@ static bool setup_check_new_dir(const struct setup *setup, const char *directory
            (setup_check_path(directory) && setup_check_path(sysfs_resolve(&sysfs, directory)));
 }
 
-/* After an edit of log.dirs, only the drop-in shows where the data was. A cluster's node gets it from the others. */
+/* After an edit of log.dirs, only the drop-in shows where the data was. One of several nodes gets it again. */
 static bool setup_check_previous_dir(const struct setup *setup, const struct broker_config *config)
 {
     struct fs *fs = io_fs(setup->io);
     bool has_data = setup_has_data(fs, config->metadata_dir);
     for (int i = 0; i < config->log_dir_count; i++)
         has_data |= setup_has_data(fs, config->log_dirs_parsed[i]);
-    if (has_data || setup->chosen.cluster != NULL || setup->chosen.join != NULL || config->names_others ||
-        !setup_has_data(fs, setup->metadata_dir))
+    const char *cluster = setup->chosen.cluster;
+    bool has_others =
+        cluster != NULL ? strchr(cluster, ',') != NULL : setup->chosen.join != NULL || config->names_others;
+    if (has_data || has_others || !setup_has_data(fs, setup->metadata_dir))
         return true;
     return cli_error("%s has the broker's data, but log.dirs names only directories without data, so the broker would "
                      "start as a new cluster. Correct log.dirs, or stop the broker and move the data there. If you do "
                      "not need the data, empty that directory or unmount its drive.",
                      setup->metadata_dir);
+}
+
+/* The defaults have no TLS, logins or authorizer, and a service that waits for its file would start with them. */
+static bool setup_check_has_config(const struct setup *setup)
+{
+    return setup->config_text[0] != '\0' || !setup_has_data(io_fs(setup->io), setup->metadata_dir) ||
+           cli_error("%s is missing or empty, but %s has a broker's data, which would be served without its security "
+                     "settings. Restore the file, or write a new one that sets log.dirs.",
+                     SETUP_CONFIG, setup->metadata_dir);
 }
 
 static bool setup_check_log_dir(const struct setup *setup, const char *directory, struct owner owner)
@@ -301,7 +312,8 @@ static bool setup_run(struct setup *setup)
 {
     struct setup_choices *chosen = &setup->chosen;
     const struct broker_config *config;
-    if (!setup_read_files(setup) || (setup->node_file != NULL && !setup_read_node_file(setup)) ||
+    if (!setup_read_files(setup) || !setup_check_has_config(setup) ||
+        (setup->node_file != NULL && !setup_read_node_file(setup)) ||
         (console_input_is_terminal() && !setup_ask_all(setup)))
         return false;
     chosen->log_dirs = chosen->log_dirs != NULL ? chosen->log_dirs : setup->current.log_dirs;
