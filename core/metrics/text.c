@@ -404,10 +404,15 @@ static void kafka_topics(struct out *out, const struct metrics_view *view, enum 
 
 static void kafka_tiered_topics(struct out *out, const struct metrics_view *view, enum metric metric)
 {
-    for (int32_t i = 0; metrics_is_remote(metric) && i < view->topic_count; i++)
-        if (view->topics[i].is_tiered && !view->topics[i].is_omitted)
-            say(out, "%s{topic=\"%s\"} %" PRIu64 "\n", metric_rows[metric].kafka, view->topics[i].name,
-                *metrics_remote_at(&view->topics[i].remote, metric));
+    for (int32_t i = 0; metrics_is_remote(metric) && i < view->topic_count; i++) {
+        struct metrics_topic *topic = &view->topics[i];
+        if (!topic->is_tiered || topic->is_omitted)
+            continue;
+        uint64_t number = *metrics_remote_at(&topic->remote, metric);
+        if (topic->totals != NULL && metric_rows[metric].type == METRIC_COUNTER)
+            number = totals_advance(topic->totals, METRICS_TOPIC_COUNTERS + (int)metric - METRIC_REMOTE_FIRST, number);
+        say(out, "%s{topic=\"%s\"} %" PRIu64 "\n", metric_rows[metric].kafka, topic->name, number);
+    }
 }
 
 static void kafka_values(struct out *out, const struct metrics_view *view)

@@ -28,12 +28,13 @@ struct metrics_group {
     int32_t member_count;
 };
 
-enum { METRICS_TOPIC_COUNTERS = 5 };
+enum { METRICS_TOPIC_COUNTERS = 5 }; /* those of tiered storage follow them in metrics_totals */
+enum { METRICS_TOPIC_TOTALS = METRICS_TOPIC_COUNTERS + METRIC_REMOTE_END - METRIC_REMOTE_FIRST };
 
 /* A topic's counters from one scrape to the next. The sums over its replicas fall when one of them leaves the node, and
  * Prometheus would take that for a restart and count the whole rest as new. */
 struct metrics_totals {
-    uint64_t sums[METRICS_TOPIC_COUNTERS], shown[METRICS_TOPIC_COUNTERS];
+    uint64_t sums[METRICS_TOPIC_TOTALS], shown[METRICS_TOPIC_TOTALS];
 };
 
 struct metrics_topic {

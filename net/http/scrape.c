@@ -431,7 +431,7 @@ static void omit_series(struct scrape *scrape)
     scrape->series_bytes = 0;
 }
 
-/* Only topics with traffic and several replicas here get new totals. Without memory, a topic shows its sums. */
+/* Only busy or tiered topics with several replicas here get new totals. Without memory, a topic shows its sums. */
 static void scrape_renew_totals(struct scrape *scrape, const struct image *image)
 {
     struct metrics_topic *topics = scrape->view.topics;
@@ -445,7 +445,7 @@ static void scrape_renew_totals(struct scrape *scrape, const struct image *image
     }
     for (int32_t i = 0; i < scrape->view.topic_count; i++) {
         struct metrics_topic *topic = &topics[i];
-        bool is_needed = !topic->is_omitted && topic->produce_count + topic->fetch_count > 0 &&
+        bool is_needed = !topic->is_omitted && (topic->is_tiered || topic->produce_count + topic->fetch_count > 0) &&
                          (topic->replica_count > 1 || topic->totals != NULL);
         struct scrape_totals *kept = is_needed ? ARENA_NEW(&arena, struct scrape_totals) : NULL;
         if (kept != NULL) {

@@ -276,10 +276,38 @@ static void the_page_in_the_tree_is_that_of_the_tables(void **state)
     assert_string_equal(text, made); /* stale: make docs */
 }
 
+static void a_topics_counters_do_not_fall_with_its_sums_but_its_gauges_do(void **state)
+{
+    static struct metrics_view view;
+    static char text[TEXT];
+    static const uint64_t sums[] = {30, 10, 15};
+    struct metrics_reading reading;
+    struct metrics_totals totals = {0};
+    struct metrics_partition partition = {.is_tiered = true};
+    struct metrics_topic topic = {.name = "t", .totals = &totals};
+    assert_true(metrics_reading_init(&reading, test_mem(), SHARDS, 0));
+    metrics_reading_clear(&reading);
+    struct metrics_reading now = reading;
+    now.partitions = &partition;
+    now.partition_count = 1;
+    view = (struct metrics_view){
+        .now = &now, .error_name = error_name, .topics = &topic, .topic_count = 1, .version = "1", .cluster_id = "c"};
+    for (size_t i = 0; i < COUNT_OF(sums); i++) {
+        partition.bytes_in = *metrics_remote_at(&partition.remote, METRIC_REMOTE_COPY_BYTES) = sums[i];
+        *metrics_remote_at(&partition.remote, METRIC_REMOTE_LOG_BYTES) = sums[i];
+        text[metrics_text(&view, text, sizeof text - 1)] = '\0';
+    }
+    assert_non_null(strstr(text, "_bytesin_total{topic=\"t\"} 35\n"));
+    assert_non_null(strstr(text, "_remotecopybytes_total{topic=\"t\"} 35\n"));
+    assert_non_null(strstr(text, "_remotelogsizebytes{topic=\"t\"} 15\n"));
+    metrics_reading_fini(&reading);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_reading_of_all_shards_is_written_as_prometheus_reads_it),
+        cmocka_unit_test(a_topics_counters_do_not_fall_with_its_sums_but_its_gauges_do),
         cmocka_unit_test(groups_and_listeners_have_labels_of_their_own),
         cmocka_unit_test(without_memory_a_reading_shows_what_there_is_room_for),
         cmocka_unit_test(nobody_has_to_count),
