@@ -111,6 +111,21 @@ def upgrade_restarts_the_broker_and_restricts_its_configuration(checks: Results,
 
 
 @test(Tier.ALL, prepare=make_root)
+def upgrade_restarts_a_broker_that_is_still_starting(checks: Results, binary: str, work: Path) -> None:
+    """The first start does not end, like a long recovery."""
+    package = package_of(binary, work)
+    with machines(work, "kafka1") as (machine,):
+        install(machine, package)
+        machine.write("etc/systemd/system/ringmain.service.d/slow.conf",
+                      "[Service]\nExecStartPost=/bin/sh -c '! mkdir /var/cache/ringmain/once || sleep infinity'\n")
+        machine.run("systemctl daemon-reload; systemctl enable --now --no-block ringmain")
+        assert wait_for(lambda: (machine.root / "var/cache/ringmain/once").exists(), WAIT_SECONDS), machine.journal()
+        process = machine.show("MainPID")
+        machine.run(f"dpkg --install /srv/{package.name}")
+        checks.check("it runs the new binary", machine.show("MainPID") not in (process, "0"), machine.journal())
+
+
+@test(Tier.ALL, prepare=make_root)
 def service_outlasts_late_names_late_secrets_and_retired_drives(checks: Results, binary: str, work: Path) -> None:
     def recovers(what: str, repair: str) -> None:
         machine.attempt(RESTART)
