@@ -365,3 +365,23 @@ def consume_says_where_records_were_deleted_before_it_read_them(cluster: Cluster
     errors = consumer.communicate(timeout=120)[1]
     is_right = consumer.returncode == 1 and "OFFSET_OUT_OF_RANGE" in errors and "partition 0" in errors and "--beginning" not in errors
     return [] if is_right else [f"consume ended with {consumer.returncode}: {errors}"]
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SMALL)
+def consume_waits_for_an_added_partition_that_is_offline(cluster: Cluster) -> list[str]:
+    first, second = cluster.nodes
+    cluster.assign("events", [first.id])
+    cluster.run("produce", "events", text="first\n")
+    command = [cluster.binary, "consume", "events", "--count", "2", "--timeout", "10000", "--bootstrap", first.address]
+    consumer = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    cluster.loads.append(consumer)
+    assert consumer.stdout is not None
+    consumer.stdout.readline()
+    cluster.run("topic", "alter", "events", "--partitions", "2", "--replica-assignment", "1,2")
+    cluster.wait_on_every_broker(lambda: len(cluster.query("topic", "describe", "events")[0]["partitions"]) == 2)
+    cluster.run("produce", "events", "--partition", "1", text="second\n")
+    second.stop()
+    wait_for(lambda: consumer.poll() is not None, 45)  # the interval at which it looks for partitions, and its timeout
+    second.start()
+    output, errors = consumer.communicate(timeout=120)
+    return [] if (consumer.returncode, output) == (0, "second\n") else [f"consume ended with {consumer.returncode}: {output} {errors}"]

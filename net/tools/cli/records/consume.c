@@ -166,7 +166,8 @@ static bool give_positions_to_reader(struct consumer *consumer)
     consumer->range_count = -1;
     for (int32_t i = 0; i < consumer->position_count; i++) {
         struct position *position = &consumer->positions[i];
-        position->range = reader_add(&consumer->reader, consumer->topic, position->partition, position->next,
+        position->range = reader_add(&consumer->reader, consumer->topic, position->partition,
+                                     position->next < 0 ? OFFSETS_EARLIEST : position->next,
                                      consumer->exit_at_end ? position->stop : READER_NO_END);
         if (position->range == NULL)
             return cli_out_of_memory();
@@ -369,11 +370,8 @@ static bool consumer_take_added_partitions(struct consumer *consumer)
     if (all == NULL)
         return cli_out_of_memory();
     consumer->positions = memcpy(all, consumer->positions, (size_t)consumer->position_count * sizeof *all);
-    for (int32_t i = consumer->position_count; i < count; i++) {
-        all[i] = (struct position){.partition = i, .next_epoch = -1, .written_epoch = -1};
-        if (!consumer_ask_offset(consumer, &all[i], FROM_BEGINNING, &all[i].next))
-            return false;
-    }
+    for (int32_t i = consumer->position_count; i < count; i++) /* the reader finds the offset, also after an outage */
+        all[i] = (struct position){.partition = i, .next = -1, .next_epoch = -1, .written_epoch = -1};
     consumer->position_count = count;
     return true;
 }
