@@ -417,6 +417,28 @@ def image_compares_retentions_in_different_units(checks: Results, binary: str, w
 
 
 @test(Tier.ALL)
+def image_does_not_apply_a_retention_that_the_other_image_ignored(checks: Results, binary: str, work: Path) -> None:
+    engine = Engine(Image(binary, work), work)
+    data = volume_with_a_record(checks, engine)
+    for file in data.glob("ringmain-*"):  # as Apache Kafka leaves it
+        file.unlink()
+    cases = [(bitnami() | kafka(log_retention_minutes=5), "KAFKA_CFG_LOG_RETENTION_MINUTES"),
+             (bitnami() | kafka(log_cleanup_policy="compact"), "KAFKA_CFG_LOG_CLEANUP_POLICY"),
+             (SINGLE | kafka(cfg_log_retention_bytes=1), "KAFKA_LOG_RETENTION_BYTES")]
+    for number, (variables, name) in enumerate(cases):
+        node = engine.create(f"ignored{number}", variables)
+        node.mount("/var/lib/kafka/data", data)
+        check_refused(checks, node, f"rename it to {name}")
+    renamed = engine.create("renamed", bitnami(log_retention_minutes=500) | kafka(log_retention_bytes=10**9))
+    later = engine.create("later", cases[0][0])
+    for node in (renamed, later):
+        node.mount("/var/lib/kafka/data", data)
+    for node in (renamed, later, engine.create("new", cases[0][0])):
+        check_starts(checks, node)
+        node.kill()
+
+
+@test(Tier.ALL)
 def image_takes_the_id_from_bitnamis_older_variable(checks: Results, binary: str, work: Path) -> None:
     variables = bitnami(controller_quorum_voters="0@localhost:9093") | {"BROKER_ID_COMMAND": "echo ${HOSTNAME##*-}"}
     del variables["KAFKA_CFG_NODE_ID"]
