@@ -126,8 +126,9 @@ static enum err environment_read_variable(const struct environment_reader *reade
     if (name == NULL)
         return ERR_NO_MEMORY;
     const char *value = equals + 1;
-    if (environment_is_ignored(name) || environment_is_client_auth(name) ||
-        (value[0] == '\0' && fnmatch("*_LISTENERS", name, 0) == 0))
+    bool is_unset = value[0] == '\0' && (fnmatch("*_LISTENERS", name, 0) == 0 ||
+                                         strcmp(name, ENVIRONMENT_BITNAMI_PREFIX "AUTHORIZER_CLASS_NAME") == 0);
+    if (environment_is_ignored(name) || environment_is_client_auth(name) || is_unset)
         return ERR_OK;
     char *key = name + prefix_length;
     environment_name_to_key(key);

@@ -67,6 +67,13 @@ static void the_file_name_of_the_trust_store_is_required_as_in_kafkas_image(void
     assert_string_equal(VALUE_OF("ssl.client.auth", "KAFKA_LISTENERS=SASL_SSL://:9092", key, auth), "required");
 }
 
+static void an_empty_variable_of_bitnami_does_not_remove_the_authorizer(void **state)
+{
+    assert_string_equal(
+        VALUE_OF("authorizer.class.name", "KAFKA_AUTHORIZER_CLASS_NAME=a.B", "KAFKA_CFG_AUTHORIZER_CLASS_NAME="),
+        "a.B");
+}
+
 static void no_key_weakens_a_variable_that_requires_certificates(void **state)
 {
     const char *required = "KAFKA_TLS_CLIENT_AUTH=required";
@@ -97,6 +104,7 @@ int main(void)
         cmocka_unit_test(an_ssl_listener_of_bitnami_requires_certificates_by_default),
         cmocka_unit_test(client_certificates_without_a_trust_store_are_refused),
         cmocka_unit_test(the_file_name_of_the_trust_store_is_required_as_in_kafkas_image),
+        cmocka_unit_test(an_empty_variable_of_bitnami_does_not_remove_the_authorizer),
         cmocka_unit_test(no_key_weakens_a_variable_that_requires_certificates),
         cmocka_unit_test(the_names_of_sasl_listeners_keep_their_underscore),
     };
