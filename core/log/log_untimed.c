@@ -13,10 +13,11 @@ struct untimed_scan {
     struct io_job job;
     struct segment *segment;
     struct list waiters;
-    int64_t timestamp;   /* a file that is too old to have it is not read */
-    bool reads_all;      /* it continues until the end of the segment or the first untimed batch */
-    bool is_outdated;    /* by a truncation */
-    int64_t base_offset; /* the job does not touch the segment */
+    int64_t timestamp;         /* a file that is too old to have it is not read */
+    bool reads_all;            /* it continues until the end of the segment or the first untimed batch */
+    bool is_outdated;          /* by a truncation */
+    int64_t base_offset;       /* the job does not touch the segment */
+    int64_t indexed_timestamp; /* the segment's largest one; -1: not known */
     struct walk walk;
     struct segment_untimed found;
     enum err err;
@@ -109,6 +110,7 @@ static enum err untimed_step(struct log *log, struct untimed_scan *scan)
         return err;
     scan->found = segment->untimed;
     scan->base_offset = segment->base_offset;
+    scan->indexed_timestamp = segment->max_timestamp;
     scan->walk = (struct walk){.file = segment->file,
                                .size = segment->size,
                                .pos = segment->untimed.checked_pos,
@@ -150,6 +152,15 @@ static enum err untimed_note(struct untimed_scan *scan, const struct batch_heade
     return ERR_OK;
 }
 
+/* The time index has lost its last entries if a batch is newer than all of them. */
+static void untimed_note_if_unindexed(struct untimed_scan *scan, const struct batch_header *header)
+{
+    if (scan->indexed_timestamp < 0 || header->record_count == 0 || header->max_timestamp <= scan->indexed_timestamp)
+        return;
+    scan->found.is_present = true;
+    scan->found.max_timestamp = MAX(scan->found.max_timestamp, header->max_timestamp);
+}
+
 /* Corrupt batches are passed over: whoever reads them reports them. */
 static enum err untimed_walk(struct untimed_scan *scan, int64_t below_pos)
 {
@@ -161,6 +172,8 @@ static enum err untimed_walk(struct untimed_scan *scan, int64_t below_pos)
         err = walk_next(walk, &header, &pos);
         if (err == ERR_OK && batch_is_untimed(&header))
             err = untimed_note(scan, &header, pos);
+        else if (err == ERR_OK)
+            untimed_note_if_unindexed(scan, &header);
         else if (err == ERR_CORRUPT)
             err = walk_resync(walk, walk->below_offset);
     }

@@ -6,6 +6,8 @@
  *   retention, min.compaction.lag.ms   every header, if the segment is old by its timestamps but not by its file's time
  *   a search by timestamp              the batches at both ends; every batch, if one of those is untimed
  *
+ * A batch that is newer than its segment's time index, which was then shortened, counts like an untimed one.
+ *
  * Invariants: nothing is written, and what was found is kept in memory only. Segments that this process has written
  * without untimed batches are never read. Core: the log's shard. Memory: the log's. Errors: the disk's, and shortages.
  * docs/decisions/compressed-batches.md has the reasons.

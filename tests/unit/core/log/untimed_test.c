@@ -139,6 +139,26 @@ static void a_new_file_with_only_expired_batches_is_deleted(void **state)
     }
 }
 
+static void a_shortened_time_index_does_not_expire_recent_records(void **state)
+{
+    char path[400];
+    struct log *log = open_empty();
+    int64_t now_ms = io_wall_ms(io), old_ms = now_ms - 2LL * WEEK_MS;
+    append_many(log, old_ms);
+    int64_t recent_offset = log_end_offset(log);
+    append(log, 1, 10, now_ms);
+    append_many(log, old_ms);
+    int64_t end_offset = log_end_offset(log);
+    close_log(restart(log, STOPS_CLEANLY));
+    snprintf(path, sizeof path, "%s/00000000000000000000.timeindex", directory);
+    assert_int_equal(truncate(path, 12), 0);
+    log = open_log(true, end_offset, NULL);
+    assert_int_equal(start_after_retention(log, now_ms), 0);
+    assert_found(log, now_ms, recent_offset, now_ms);
+    assert_int_equal(start_after_retention(log, now_ms + WEEK_MS + HOUR_MS), end_offset);
+    close_log(log);
+}
+
 static void an_untimed_batch_rolls_a_segment_by_age(void **state)
 {
     struct log *log = open_empty();
@@ -305,6 +325,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ON_DISK(an_expired_batch_does_not_take_newer_untimed_ones_with_it),
         ON_DISK(a_new_file_with_only_expired_batches_is_deleted),
+        ON_DISK(a_shortened_time_index_does_not_expire_recent_records),
         ON_DISK(an_untimed_batch_rolls_a_segment_by_age),
         ON_DISK(records_of_untimed_batches_are_found_by_time),
         ON_DISK(the_time_index_does_not_hide_untimed_batches_at_either_end),
