@@ -64,6 +64,7 @@ struct quorum_fingerprint {
 
 /* history.c */
 struct quorum_history {
+    int64_t discarded_ms;           /* quorum_discarded_ms */
     struct quorum_fingerprint last; /* the last committed batch that was read; offset 0: none */
     int32_t verified_epoch;         /* its leader has that batch; -1: verify before the next Fetch */
     bool was_verified;              /* at least once since the start */
@@ -372,6 +373,7 @@ bool quorum_may_imply_voter(struct quorum *quorum, struct fs *fs);
 /* ---- history.c ---- */
 
 void quorum_history_init(struct quorum_history *history);
+void quorum_history_note_directory(struct quorum *quorum, const char *name); /* of the log, when it is opened */
 void quorum_history_commit(struct quorum *quorum, const struct batch_header *header);
 bool quorum_history_needs_check(const struct quorum *quorum); /* the next Fetch requests history.last */
 /* The leader's response to that Fetch. False: its history is different. */

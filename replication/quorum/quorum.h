@@ -141,6 +141,9 @@ enum quorum_refusal {
     QUORUM_UNSUPPORTED,   /* the log has a feature level or a record that this build does not know */
 };
 enum quorum_refusal quorum_refusal(const struct quorum *quorum, const char **text);
+/* `ringmain recover-quorum --discard-log` moves the log into a subdirectory with this prefix and the time. */
+#define QUORUM_DISCARDED_PREFIX "discarded-"
+int64_t quorum_discarded_ms(const struct quorum *quorum); /* the latest such time; 0: there is none */
 bool quorum_is_only_voter(const struct quorum *quorum);
 void quorum_fail(struct quorum *quorum); /* what it has told could not be kept: it takes no part any more */
 

@@ -51,6 +51,8 @@ static bool see_file(void *context, const char *name, bool is_directory)
     struct raft_point id;
     bool is_whole;
     finding->has_log |= strlen(name) == 24 && strcmp(name + 20, ".log") == 0;
+    if (is_directory)
+        quorum_history_note_directory(finding->quorum, name);
     if (is_directory || !parse_name(name, &id, &is_whole) || (is_whole && id.offset == 0))
         return true; /* the snapshot at offset 0 names the first voters */
     if (!is_whole) {

@@ -68,7 +68,7 @@ static bool recovery_discard_log(struct recovery *recovery)
     struct fs *fs = io_fs(io);
     char folder[FS_PATH_MAX], aside[FS_PATH_MAX], from[FS_PATH_MAX], to[FS_PATH_MAX], name[RECOVERY_NAME_SIZE];
     snprintf(folder, sizeof folder, "%.700s/" METADATA_FOLDER, recovery->directory);
-    snprintf(aside, sizeof aside, "%.720s/discarded-%lld", folder, (long long)io_wall_ms(io));
+    snprintf(aside, sizeof aside, "%.720s/" QUORUM_DISCARDED_PREFIX "%lld", folder, (long long)io_wall_ms(io));
     enum err err = fs_make_directories(fs, aside);
     while (err == ERR_OK) {
         name[0] = '\0';
@@ -88,8 +88,8 @@ static bool recovery_discard_log(struct recovery *recovery)
         return recovery_fail(recovery, "the metadata log was not discarded completely; run the command again", err);
     printf("The metadata log of node %d was moved to %s.\n"
            "At its next start the node fetches the log of the active controller. Partitions that are not in that\n"
-           "log are renamed to *-stray; none is deleted. With tiered storage, their remote segments are deleted\n"
-           "unless every broker has ringmain.tier.read.only=true.\n",
+           "log are renamed to *-stray; none is deleted. With tiered storage, this broker then only reads the bucket,\n"
+           "and `ringmain tier status` says how to continue.\n",
            recovery->meta.node_id, aside);
     return true;
 }

@@ -164,17 +164,27 @@ static void bucket_refuse(struct bucket *bucket, const char *cluster_id)
     bucket_end_round(bucket, ERR_WRONG_NODE, why);
 }
 
-void bucket_refuse_copy(struct bucket *bucket)
+/* The refusal lasts until this broker's heartbeat is deleted. `reason` ends with the purpose of doing that. */
+static void bucket_refuse_heartbeat(struct bucket *bucket, const char *reason)
 {
     char why[WHY_SIZE], key[OBJECT_KEY_SIZE];
     backup_key_format("", bucket->id, BACKUP_HEARTBEAT, bucket->node->id, key);
-    why_set(
-        why,
-        "this cluster was started from an old copy of its files, or " CATALOG_TOPIC " has lost records; the bucket "
-        "has a later state, so nothing is uploaded or deleted. To continue without that state, delete the object %.60s",
-        key);
+    why_set(why, "%s, delete the object %.60s", reason, key);
     bucket_set_owner(bucket, TIERING_FOREIGN_OWNER);
     bucket_end_round(bucket, ERR_WRONG_NODE, why);
+}
+
+void bucket_refuse_copy(struct bucket *bucket)
+{
+    bucket_refuse_heartbeat(bucket, "this cluster was started from an old copy of its files, or " CATALOG_TOPIC
+                                    " has lost records; the bucket has a later state, so nothing is uploaded or "
+                                    "deleted. To continue without that state");
+}
+
+void bucket_refuse_other_history(struct bucket *bucket)
+{
+    bucket_refuse_heartbeat(bucket, "this broker's metadata log was discarded, so nothing is uploaded or deleted. To "
+                                    "continue, and lose the remote segments of topics that the metadata now lacks");
 }
 
 void bucket_refuse_other_writer(struct bucket *bucket)

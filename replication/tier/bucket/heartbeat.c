@@ -87,6 +87,8 @@ static void heartbeat_compare(struct bucket *bucket, const struct backup_heartbe
     bool is_stuck = is_behind && now_ns - heartbeat->behind.since_ns >= HEARTBEAT_CATCH_UP_NS;
     if (heartbeat->watch.has_other_writer)
         bucket_refuse_other_writer(bucket);
+    else if (last->time_ms < quorum_discarded_ms(metadata_quorum(bucket->node->metadata)))
+        bucket_refuse_other_history(bucket);
     else if (last->metadata_offset > heartbeat->first_epoch || (is_stuck && is_loaded))
         bucket_refuse_copy(bucket);
     else if (is_stuck)

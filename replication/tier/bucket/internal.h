@@ -152,12 +152,13 @@ enum err bucket_timer_start(struct bucket *bucket, struct io_timer *timer, int64
 void bucket_call_start(struct bucket *bucket, int shard, struct io_call *call);
 bool bucket_call_end(struct bucket *bucket) MUST_CHECK;
 void bucket_end_round(struct bucket *bucket, enum err err, const char *why);
-/* These eight end the round. The finding continues a sentence about this broker's prefix. */
+/* These nine end the round. The finding continues a sentence about this broker's prefix. */
 void bucket_claim_start(struct bucket *bucket);     /* there is no owner object */
 void bucket_claim_confirm(struct bucket *bucket);   /* it names this cluster */
 void bucket_heartbeat_check(struct bucket *bucket); /* the same; it comes first */
 void bucket_accept(struct bucket *bucket);
 void bucket_refuse_copy(struct bucket *bucket);
+void bucket_refuse_other_history(struct bucket *bucket);
 void bucket_refuse_other_writer(struct bucket *bucket);
 void bucket_put_owner(struct bucket *bucket);
 void bucket_refuse_location(struct bucket *bucket, const char *finding);

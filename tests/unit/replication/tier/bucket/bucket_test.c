@@ -328,6 +328,28 @@ static void an_old_copy_of_the_cluster_changes_nothing_until_the_later_heartbeat
     assert_int_equal(object_count(), 3);
 }
 
+static void a_broker_that_discarded_its_metadata_deletes_nothing_until_its_heartbeat_is_deleted(void **state)
+{
+    char key[OBJECT_KEY_SIZE], path[FS_PATH_MAX];
+    create_with_remote_records(3);
+    restart_with("ringmain.tier.read.only=true");
+    delete_topic(); /* as if the other history had never had it */
+    snprintf(path, sizeof path, "/data/__cluster_metadata-0/discarded-%lld", (long long)heartbeat().time_ms + 1);
+    assert_int_equal(fs_make_directory(sim_disk_fs(sim_node_disk(handler.host.node)), path), ERR_OK);
+    int count = object_count();
+    restart_with("ringmain.tier.read.only=false");
+    pass(MINUTE_MS);
+    assert_int_equal(object_count(), count);
+    backup_key_format("", catalog_topic().id, BACKUP_HEARTBEAT, 1, key);
+    assert_non_null(strstr(problem(), key));
+    sim_store_delete(handler.host.sim, key);
+    pass(MINUTE_MS);
+    assert_int_equal(object_count(), 0);
+    restart_with("ringmain.tier.read.only=false");
+    pass(MINUTE_MS);
+    assert_null(problem());
+}
+
 static void the_status_names_a_remote_segment_that_cannot_be_read(void **state)
 {
     create_with_remote_records(3);
@@ -542,6 +564,7 @@ int main(void)
         TIERING_TEST(a_clean_shutdown_saves_the_latest_offsets_and_settings),
         TIERING_TEST(an_idle_broker_has_a_heartbeat_until_it_stops_cleanly),
         TIERING_TEST(an_old_copy_of_the_cluster_changes_nothing_until_the_later_heartbeat_is_deleted),
+        TIERING_TEST(a_broker_that_discarded_its_metadata_deletes_nothing_until_its_heartbeat_is_deleted),
         TIERING_TEST(the_status_names_a_remote_segment_that_cannot_be_read),
         TIERING_TEST(the_last_backup_has_a_time_limit),
         TIERING_TEST(a_broker_stops_while_the_store_stalls),
