@@ -98,10 +98,15 @@ static const char *rule_compile(struct principal_rule *rule, struct slice patter
     PCRE2_SIZE at = 0;
     uint32_t group_count = 0;
     char *text = java_pattern_translate(pattern);
-    if (text == NULL)
+    pcre2_compile_context *context = text == NULL ? NULL : pcre2_compile_context_create(NULL);
+    if (context == NULL) {
+        OPENSSL_free(text);
         return "out of memory";
-    rule->pattern =
-        pcre2_compile((PCRE2_SPTR)text, PCRE2_ZERO_TERMINATED, PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C, &error, &at, NULL);
+    }
+    pcre2_set_newline(context, PCRE2_NEWLINE_ANY); /* Java's dot matches no line terminator */
+    rule->pattern = pcre2_compile((PCRE2_SPTR)text, PCRE2_ZERO_TERMINATED, PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C, &error,
+                                  &at, context);
+    pcre2_compile_context_free(context);
     OPENSSL_free(text);
     if (rule->pattern == NULL) {
         pcre2_get_error_message(error, (PCRE2_UCHAR *)message, RULE_SHOWN_BYTES);

@@ -279,6 +279,13 @@ static enum err tls_trust_check_absence(const struct tls_settings *settings, cha
     return ERR_OK;
 }
 
+/* As in Java, any trusted certificate is an anchor, and any policy is accepted that the issuers permit (RFC 5280). */
+static bool tls_trust_set_path_rules(X509_VERIFY_PARAM *rules)
+{
+    return X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_POLICY_CHECK) == 1 &&
+           X509_VERIFY_PARAM_add0_policy(rules, OBJ_nid2obj(NID_any_policy)) == 1;
+}
+
 enum err tls_trust_set(SSL_CTX *ssl_ctx, enum tls_role role, const struct tls_settings *settings,
                        const struct key_store *store, char why[WHY_SIZE])
 {
@@ -289,8 +296,8 @@ enum err tls_trust_set(SSL_CTX *ssl_ctx, enum tls_role role, const struct tls_se
         return ERR_OK;
     if (role == TLS_SERVER && store->trusted == NULL && tls_trust_check_absence(settings, why) != ERR_OK)
         return ERR_TLS;
-    bool is_set = X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ssl_ctx), X509_V_FLAG_PARTIAL_CHAIN) == 1 &&
-                  tls_trust_fill(SSL_CTX_get_cert_store(ssl_ctx), store);
+    bool is_set =
+        tls_trust_set_path_rules(SSL_CTX_get0_param(ssl_ctx)) && tls_trust_fill(SSL_CTX_get_cert_store(ssl_ctx), store);
     if (is_set && role == TLS_SERVER)
         is_set = tls_trust_name_authorities(ssl_ctx, store->trusted) &&
                  SSL_CTX_set_session_ticket_cb(ssl_ctx, NULL, tls_trust_check_ticket, NULL) == 1;

@@ -33,6 +33,10 @@ static void subjects_are_mapped_as_by_kafka(void **state)
         {"RULE:^CN=([]\\p{Digit}]+)\\w-$/$1/", "CN=]1a-", "]1"},
         {"RULE:^CN=\\Q[\\p{Digit}\\E(\\p{L}+)$/$1/", "CN=[\\p{Digit}jörg", "jörg"},
         {"RULE:^CN=([\\\\w-z]+)$/$1/", "CN=x", "x"},
+        {"RULE:^CN=(\\w+).*$/$1/", "CN=admin\rx", NULL},
+        {"RULE:^CN=(\\w+).*$/$1/", "CN=admin\xc2\x85x", NULL},
+        {"RULE:^CN=(\\w+).*$/$1/", "CN=admin\u2028x", NULL},
+        {"RULE:(?s)^CN=(\\w+).*$/$1/", "CN=admin\rx", "admin"},
         {"", "CN=a", NULL},
     };
     for (size_t i = 0; i < COUNT_OF(cases); i++) {
