@@ -86,6 +86,21 @@ static void an_issuer_can_require_one_of_its_policies(void **state)
     assert_true(admits(strict, ISSUE("alice", &strict, "DNS:a"))); /* the constraints of a trust anchor do not count */
 }
 
+static void policies_count_only_on_a_path_that_requires_one(void **state)
+{
+    const char *repeated = "DER:300c300406022a03300406022a03";
+    struct test_identity strict = ISSUE("middle", &root, .requires_policy = true);
+    struct test_identity lenient = ISSUE("middle", &root, .key = strict.key);
+    struct test_identity alice = ISSUE("alice", &strict, "DNS:a");
+    struct test_identity bob = ISSUE("bob", &strict, "DNS:a", .policies = repeated);
+    assert_true(admits(root, followed_by(bob, lenient)));
+    assert_false(admits(root, followed_by(bob, strict)));
+    assert_true(admits(followed_by(root, alice), followed_by(alice, strict)));
+    assert_false(admits(followed_by(root, ISSUE("alice", &strict, "DNS:a")), followed_by(alice, strict)));
+    struct test_identity top = ISSUE("ca"), namesake = ISSUE("ca", &top, .requires_policy = true);
+    assert_false(admits(top, followed_by(ISSUE("alice", &namesake, "DNS:a"), namesake)));
+}
+
 static void a_renewed_issuer_is_sent_in_place_of_the_expired_one(void **state)
 {
     struct test_identity expired = ISSUE("middle", &root, .has_expired = true);
@@ -276,6 +291,7 @@ int main(void)
         cmocka_unit_test(a_certificate_may_have_the_subject_of_its_issuer),
         cmocka_unit_test(a_trusted_client_without_basic_constraints_cannot_issue_certificates),
         cmocka_unit_test(an_issuer_can_require_one_of_its_policies),
+        cmocka_unit_test(policies_count_only_on_a_path_that_requires_one),
         cmocka_unit_test(a_renewed_issuer_is_sent_in_place_of_the_expired_one),
         cmocka_unit_test(only_the_usage_of_the_clients_own_certificate_counts),
         cmocka_unit_test(a_certificate_expires_while_its_context_is_open),
