@@ -246,6 +246,16 @@ static bool admit_new_producer(struct partition *partition, struct partition_app
     return error == KAFKA_ERROR_NONE;
 }
 
+/* A refusal that cannot be remembered would be repeated forever, so such a batch is accepted. */
+static bool append_demands_retry(struct producer_state *producers, const struct partition_append *append)
+{
+    const struct batch_header *header = &append->header;
+    return header->base_sequence > 0 && producer_find(producers, header->producer_id) == NULL &&
+           append->was_misdirected != NULL && *append->was_misdirected &&
+           !producer_retries_contain(&producers->retries, header->producer_id) &&
+           producer_retries_add(&producers->retries, producers->mem, header);
+}
+
 /* Producer checks, in the order of the batches; what is accepted is remembered at once, so that the next batch of the
  * same producer in this group is judged by it. False: the append is answered. */
 static bool admit_producer(struct partition *partition, struct append_group *group, struct partition_append *append)
@@ -267,6 +277,8 @@ static bool admit_producer(struct partition *partition, struct append_group *gro
     if (header->attributes & BATCH_CONTROL)
         terms.is_marker = marker_read(slice_of(append->records, append->length), header, &terms.marker) == ERR_OK;
     int16_t error = producer_txn_check(&partition->producers, header, &terms, &duplicate);
+    if (error == KAFKA_ERROR_NONE && append_demands_retry(&partition->producers, append))
+        error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
     if (error != KAFKA_ERROR_NONE) {
         refuse_producer(partition, append, error);
         return false;
@@ -659,9 +671,7 @@ static void append_queued(struct partition *partition, struct append_group *grou
             (group->count > 0 || append->required_offset != log_end_offset(partition->log)))
             error = KAFKA_ERROR_NOT_ENOUGH_REPLICAS; /* clients retry it without looking for another leader */
         if (error != KAFKA_ERROR_NONE) {
-            /* It comes again; what was sent behind it must not get in before it. */
-            if (append->header.producer_id != BATCH_NO_PRODUCER_ID && append->header.base_sequence == 0)
-                producer_note_refused(&partition->producers, append->header.producer_id);
+            producer_await_retry(&partition->producers, &append->header);
             append->is_stranded |= !append->by_coordinator && partition_metadata_is_outdated(partition);
             if (error == KAFKA_ERROR_NOT_ENOUGH_REPLICAS)
                 refuse(partition, append, error);

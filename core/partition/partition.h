@@ -124,6 +124,8 @@ struct partition_append {
     int64_t required_offset;
     /* Called on the partition's shard, only for a new producer id (producer_budget.h). NULL: the broker's own batch. */
     struct client_name (*name_client)(const struct partition_append *append);
+    /* Whether an earlier batch of its connection may have been refused without reaching the partition. NULL: no. */
+    _Atomic bool *was_misdirected;
 
     /* The answer. error: a Kafka code. */
     int16_t error;

@@ -35,6 +35,7 @@ void producer_state_fini(struct producer_state *state)
     MAP_EACH(i, &state->entries)
     MEM_DELETE(state->mem, (struct producer_entry *)state->entries.entries[i].value);
     map_fini(&state->entries);
+    producer_retries_fini(&state->retries, state->mem);
     producer_txn_fini(state);
 }
 
@@ -84,9 +85,21 @@ static uint64_t producer_refused_bit(int64_t producer_id)
     return UINT64_C(1) << (uint64_t)producer_id % 64;
 }
 
-void producer_note_refused(struct producer_state *state, int64_t producer_id)
+/* Until the next expiry, the producer may begin only at 0. Unlike state->retries this needs no memory, so it also
+ * applies to one in 64 of the other unknown producers. */
+static void producer_note_refused(struct producer_state *state, int64_t producer_id)
 {
     state->refused_ids |= producer_refused_bit(producer_id);
+}
+
+void producer_await_retry(struct producer_state *state, const struct batch_header *header)
+{
+    const struct producer_entry *entry = producer_find(state, header->producer_id);
+    if (header->producer_id == BATCH_NO_PRODUCER_ID || header->base_sequence < 0 ||
+        (entry != NULL && entry->epoch != NO_EPOCH))
+        return;
+    if (!producer_retries_add(&state->retries, state->mem, header) && header->base_sequence == 0)
+        producer_note_refused(state, header->producer_id);
 }
 
 int16_t producer_state_check(const struct producer_state *state, const struct batch_header *header,
@@ -96,7 +109,8 @@ int16_t producer_state_check(const struct producer_state *state, const struct ba
     const struct producer_entry *entry = producer_find(state, header->producer_id);
     if (entry == NULL || entry->epoch == NO_EPOCH) {
         bool was_refused = (state->refused_ids & producer_refused_bit(header->producer_id)) != 0;
-        return was_refused && header->base_sequence > 0 ? KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER : KAFKA_ERROR_NONE;
+        bool has_gap = (was_refused && header->base_sequence > 0) || producer_retries_precede(&state->retries, header);
+        return has_gap ? KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER : KAFKA_ERROR_NONE;
     }
     if (header->producer_epoch < entry->epoch)
         return KAFKA_ERROR_INVALID_PRODUCER_EPOCH;
@@ -146,6 +160,7 @@ struct producer_entry *producer_state_prepare(struct producer_state *state, int6
         producer_note_refused(state, producer_id);
         return NULL;
     }
+    producer_retries_remove(&state->retries, producer_id);
     return entry;
 }
 
@@ -266,6 +281,7 @@ int producer_state_expire_below(struct producer_state *state, int64_t offset, in
 {
     int expired = 0;
     state->refused_ids = 0;
+    producer_retries_expire(&state->retries, state->mem);
     for (size_t i = 0; i < state->entries.capacity;) {
         struct producer_entry *entry = state->entries.entries[i].value;
         if (entry == NULL || entry->transaction_offset >= 0 || !is_idle(entry, now_ms, expiration_ms) ||

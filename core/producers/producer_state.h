@@ -5,7 +5,7 @@
  *
  * Rules, as Kafka's ProducerAppendInfo: a lower epoch is INVALID_PRODUCER_EPOCH; a new epoch begins at sequence 0; the
  * next sequence is last + 1 (from 2^31 - 1 to 0), anything else OUT_OF_ORDER_SEQUENCE_NUMBER; a producer that is not
- * known may begin anywhere (but see producer_note_refused).
+ * known may begin anywhere (but see producer_await_retry).
  *
  * Transactions (producer_txn.c; KIP-98, KIP-890): the first transactional batch opens one, a marker ends it. Before a
  * client may open one, its partition is verified with the coordinator: producer_txn_guard gives a number, the
@@ -20,6 +20,7 @@
 #ifndef RINGMAIN_CORE_PRODUCERS_PRODUCER_STATE_H
 #define RINGMAIN_CORE_PRODUCERS_PRODUCER_STATE_H
 
+#include "core/producers/producer_retries.h"
 #include "core/producers/aborted.h"
 #include "core/wire/marker.h"
 #include "io/base/hash.h"
@@ -63,6 +64,7 @@ struct producer_state {
     uint64_t last_guard;
     uint64_t trimmed_guard; /* verifications up to this guard may have been forgotten early */
     int64_t continue_offset; /* an open transaction that began below it can be ended, but not continued */
+    struct producer_retries retries;
     uint64_t refused_ids;    /* for producer_note_refused: a bit for each remainder of a producer id */
 };
 
@@ -76,10 +78,8 @@ int64_t producer_last_timestamp(const struct producer_entry *entry);
 /* NONE, and *duplicate is the batch it repeats or NULL; or Kafka's code. header has a producer id. */
 int16_t producer_state_check(const struct producer_state *state, const struct batch_header *header,
                              const struct producer_batch **duplicate);
-/* The producer's first batch was refused, and will be sent again. Until the next expiry, the producer may begin only at
- * 0, or the batches in flight behind that one would be appended first. This needs no memory, so it also applies to one
- * in 64 of the other unknown producers. */
-void producer_note_refused(struct producer_state *state, int64_t producer_id);
+/* The batch got a retriable error. If its producer is not known, later batches are refused until it is sent again. */
+void producer_await_retry(struct producer_state *state, const struct batch_header *header);
 /* The entry to update, made when there is none. NULL: no memory. */
 struct producer_entry *producer_state_prepare(struct producer_state *state, int64_t producer_id) MUST_CHECK;
 /* Prepared, and nothing is written yet. */

@@ -165,6 +165,13 @@ static void produce_refuse(struct produce_part *part, int16_t error, const char 
     part->append.base_offset = part->append.log_append_time_ms = part->append.log_start_offset = -1;
 }
 
+/* This broker may lead the partition by the time of the client's next batch (core/producers/producer_retries.h). */
+static void produce_note_misdirected(const struct produce_part *part)
+{
+    if (part->append.was_misdirected != NULL)
+        *part->append.was_misdirected = true;
+}
+
 /* One batch, right or wrong. */
 static bool produce_is_whole(const struct produce_part *part)
 {
@@ -200,6 +207,7 @@ static bool produce_admit(struct produce *produce, const struct image_topic *top
     struct request *request = produce->request;
     const struct image_partition *partition = topic == NULL ? NULL : image_partition_at(topic, part->index);
     if (partition == NULL) {
+        produce_note_misdirected(part);
         produce_refuse(
             part, by_id && topic == NULL ? KAFKA_ERROR_UNKNOWN_TOPIC_ID : KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION, NULL);
         return false;
@@ -217,6 +225,7 @@ static bool produce_admit(struct produce *produce, const struct image_topic *top
         return false;
     }
     if (partition->leader != request->shard->broker->node_id) {
+        produce_note_misdirected(part);
         produce_refuse(part, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER, NULL);
         return false;
     }
@@ -252,6 +261,7 @@ static void produce_admit_topic(struct produce *produce, const struct produce_re
         part->topic_id = data->topic_id;
         part->append.done = produce_appended;
         part->append.name_client = produce_name_client;
+        part->append.was_misdirected = request_misdirection(produce->request);
         part->append.records = (uint8_t *)(uintptr_t)wanted->records.data.data; /* the frame is ours to write */
         part->append.length = wanted->records.data.length;
         part->append.acks = produce->message.acks;
@@ -455,6 +465,7 @@ static void produce_slice_run(struct io_call *call)
             partition_append(partition, &part->append);
             continue;
         }
+        produce_note_misdirected(part);
         part->append.error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER; /* not yet, or not any more */
         produce_part_done(part);
     }

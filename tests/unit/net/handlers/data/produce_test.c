@@ -75,6 +75,32 @@ static void acks_are_none_one_or_all(void **state)
     assert_int_equal(handler_produce(&topic, 0, handler_text("t"), 2)->error_code, KAFKA_ERROR_INVALID_REQUIRED_ACKS);
 }
 
+static int16_t produce_sequence(const struct topic *topic, int64_t producer_id, int32_t sequence)
+{
+    const struct batch_header producer = {.producer_id = producer_id, .base_sequence = sequence};
+    return handler_produce(topic, 0, handler_batch(SLICE_NULL, SLICE_LITERAL("v"), &producer), -1)->error_code;
+}
+
+static void a_batch_does_not_pass_one_that_came_before_its_topic(void **state)
+{
+    for (int32_t first = 0; first <= 41; first += 41) { /* a new producer, and an expired one */
+        const char *name = first == 0 ? "t" : "u";
+        struct topic topic = {slice_from_string(name), {{1}}};
+        assert_int_equal(produce_sequence(&topic, 5, first), KAFKA_ERROR_UNKNOWN_TOPIC_ID);
+        topic = handler_topic(name, 1, NULL);
+        assert_int_equal(produce_sequence(&topic, 5, first + 1), KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+        assert_int_equal(produce_sequence(&topic, 5, first + 2), KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+        for (int32_t i = 0; i < 3; i++)
+            assert_int_equal(produce_sequence(&topic, 5, first + i), KAFKA_ERROR_NONE);
+        assert_int_equal(produce_sequence(&topic, 6, 0), KAFKA_ERROR_NONE);
+        assert_int_equal(produce_sequence(&topic, 7, 9), KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+        assert_int_equal(produce_sequence(&topic, 7, 9), KAFKA_ERROR_NONE);
+        client_close(&handler.client);
+        handler_connect();
+        assert_int_equal(produce_sequence(&topic, 8, 9), KAFKA_ERROR_NONE);
+    }
+}
+
 static void a_producer_that_leaves_out_a_sequence_is_refused(void **state)
 {
     struct topic topic = handler_topic("t", 1, NULL);
@@ -237,6 +263,7 @@ int main(void)
         HANDLER_TEST(a_batch_above_the_topics_limit_is_refused),
         HANDLER_TEST(a_compacted_topic_names_the_record_without_a_key),
         HANDLER_TEST(acks_are_none_one_or_all),
+        HANDLER_TEST(a_batch_does_not_pass_one_that_came_before_its_topic),
         HANDLER_TEST(a_producer_that_leaves_out_a_sequence_is_refused),
         HANDLER_TEST(a_batch_is_accepted_found_and_compacted_whatever_its_compression_ratio),
         HANDLER_TEST(a_batch_that_is_too_large_to_decompress_is_found_by_its_first_offset),
