@@ -17,7 +17,7 @@ LATEST_RELEASE = "2f663b6"  # 0.4
 
 
 @contextlib.contextmanager
-def _locked(target: Path) -> Iterator[None]:
+def locked(target: Path) -> Iterator[None]:
     """Tests that run in parallel may want the same program."""
     target.parent.mkdir(parents=True, exist_ok=True)
     with target.with_name(target.name + ".lock").open("w") as lock:
@@ -35,7 +35,7 @@ def _run(*command: str | Path) -> None:
 def compiled(source: str, *options: str) -> str:
     """The path of the program built from one C file, for example compiled("tests/crash/producer.c", "-lrdkafka")."""
     target = TOP / "build/programs" / source.removesuffix(".c")
-    with _locked(target):
+    with locked(target):
         if not target.exists() or target.stat().st_mtime < (TOP / source).stat().st_mtime:
             _run("gcc", "-O2", "-o", target, source, *options)
     return str(target)
@@ -54,7 +54,7 @@ def latest_release() -> str:
 
 def build_release(revision: str) -> str:
     target = TOP / "build/releases" / f"ringmain-{revision}"
-    with _locked(target):
+    with locked(target):
         if not target.exists():
             tree = target.with_name(revision)
             tree.mkdir(exist_ok=True)
@@ -70,7 +70,7 @@ def build_release(revision: str) -> str:
 def python_with(name: str, *packages: str) -> Path:
     """The folder of a virtual environment that has these packages."""
     target = TOP / "build/environments" / name
-    with _locked(target):
+    with locked(target):
         installed = target / "installed"
         if not installed.exists() or installed.read_text() != " ".join(packages):
             _run("python3", "-m", "venv", "--clear", target)
@@ -88,7 +88,7 @@ def install_kafka(version: str) -> Path:
 def maven_file(coordinate: str) -> Path:
     """One file from Maven, named as group:artifact:version[:packaging[:classifier]]."""
     target = TOP / "build/maven" / coordinate.replace(":", "-")
-    with _locked(target):
+    with locked(target):
         if not any(target.glob("*")):
             _run("mvn", "-q", "-B", "dependency:copy", f"-Dartifact={coordinate}", f"-DoutputDirectory={target}")
     return next(target.glob("*"))
@@ -97,7 +97,7 @@ def maven_file(coordinate: str) -> Path:
 def maven_dependencies(pom: str) -> Path:
     """The folder with the jars that a pom.xml of this repository depends on."""
     target = TOP / "build/maven" / Path(pom).stem
-    with _locked(target):
+    with locked(target):
         installed = target / ".complete"
         if not installed.exists() or installed.read_text() != (TOP / pom).read_text():
             shutil.rmtree(target, ignore_errors=True)

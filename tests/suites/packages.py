@@ -10,6 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from tests.harness.nodes import TOP
+from tests.harness.programs import locked
 
 FOLDER = TOP / "build/suites"
 
@@ -24,13 +25,14 @@ def run(*command: str | Path, cwd: Path = FOLDER) -> str:
 def _once(name: str, fetch: Callable[[Path], Path]) -> Path:
     """`fetch` works in an empty folder and returns the unpacked sources."""
     target, scratch = FOLDER / name, FOLDER / f"{name}.download"
-    if not target.exists():
-        shutil.rmtree(scratch, ignore_errors=True)
-        scratch.mkdir(parents=True)
-        shutil.copytree(fetch(scratch), scratch / "copy", symlinks=True)
-        run("chmod", "-R", "u+w", scratch / "copy")  # Go's module cache is read-only
-        (scratch / "copy").rename(target)
-        shutil.rmtree(scratch)
+    with locked(target):
+        if not target.exists():
+            shutil.rmtree(scratch, ignore_errors=True)
+            scratch.mkdir(parents=True)
+            shutil.copytree(fetch(scratch), scratch / "copy", symlinks=True)
+            run("chmod", "-R", "u+w", scratch / "copy")  # Go's module cache is read-only
+            (scratch / "copy").rename(target)
+            shutil.rmtree(scratch)
     return target
 
 
