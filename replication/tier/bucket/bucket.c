@@ -184,7 +184,8 @@ void bucket_refuse_copy(struct bucket *bucket)
 void bucket_refuse_other_history(struct bucket *bucket)
 {
     bucket_refuse_heartbeat(bucket, "this broker's metadata log was discarded, so nothing is uploaded or deleted. To "
-                                    "continue, and lose the remote segments of topics that the metadata now lacks");
+                                    "continue, and lose the remote segments of topics that are now missing, not "
+                                    "tiered or past their retention");
 }
 
 void bucket_refuse_other_writer(struct bucket *bucket)
