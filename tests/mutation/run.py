@@ -53,12 +53,13 @@ def build(commands):
     return run(["make", "-s", "-j4", *{command[0] for command in commands}], 900)
 
 def is_caught(commands):
-    """By what, or None."""
+    """By what, or None. Neighboring mistakes are mostly caught by the same test, so that one runs first the next time."""
     for kind, seconds in (("fast", 180), ("slow", 900)):
-        if commands[kind] and not build(commands[kind]):
-            return "the compiler"
         for command in commands[kind]:
+            if not build([command]):
+                return "the compiler"
             if not run(command, seconds):
+                commands[kind].sort(key=lambda other: other is not command)
                 return os.path.basename(command[0])
     return None
 
