@@ -246,14 +246,16 @@ static bool admit_new_producer(struct partition *partition, struct partition_app
     return error == KAFKA_ERROR_NONE;
 }
 
-/* A refusal that cannot be remembered would be repeated forever, so such a batch is accepted. */
-static bool append_demands_retry(struct producer_state *producers, const struct partition_append *append)
+/* The batch is simply sent again behind the refused one. After OUT_OF_ORDER_SEQUENCE_NUMBER librdkafka would bump its
+ * epoch, which can duplicate the batches of its other partitions. */
+static int16_t append_check_after_refusal(struct producer_state *producers, const struct batch_header *header,
+                                          int16_t error)
 {
-    const struct batch_header *header = &append->header;
-    return header->base_sequence > 0 && producer_find(producers, header->producer_id) == NULL &&
-           append->was_misdirected != NULL && *append->was_misdirected &&
-           !producer_retries_contain(&producers->retries, header->producer_id) &&
-           producer_retries_add(&producers->retries, producers->mem, header);
+    const struct producer_entry *entry = producer_find(producers, header->producer_id);
+    if (error != KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER && (error != KAFKA_ERROR_NONE || entry != NULL))
+        return error;
+    producer_await_retry(producers, header);
+    return KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
 }
 
 /* Producer checks, in the order of the batches; what is accepted is remembered at once, so that the next batch of the
@@ -277,8 +279,8 @@ static bool admit_producer(struct partition *partition, struct append_group *gro
     if (header->attributes & BATCH_CONTROL)
         terms.is_marker = marker_read(slice_of(append->records, append->length), header, &terms.marker) == ERR_OK;
     int16_t error = producer_txn_check(&partition->producers, header, &terms, &duplicate);
-    if (error == KAFKA_ERROR_NONE && append_demands_retry(&partition->producers, append))
-        error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+    if (UNLIKELY(append->follows_refusal))
+        error = append_check_after_refusal(&partition->producers, header, error);
     if (error != KAFKA_ERROR_NONE) {
         refuse_producer(partition, append, error);
         return false;

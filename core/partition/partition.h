@@ -118,14 +118,13 @@ struct partition_append {
     size_t length;
     int16_t acks;
     bool by_coordinator;         /* made by the broker itself: neither sequences nor verification are looked at */
+    bool follows_refusal;        /* an earlier batch of its producer was refused on its way to this partition */
     uint64_t guard;              /* of partition_begin_verification, when the coordinator has agreed; 0: none */
     int16_t transaction_version; /* of markers: of the transaction that they end */
     bool is_conditional;         /* it fails with NOT_ENOUGH_REPLICAS unless it gets the base offset required_offset */
     int64_t required_offset;
     /* Called on the partition's shard, only for a new producer id (producer_budget.h). NULL: the broker's own batch. */
     struct client_name (*name_client)(const struct partition_append *append);
-    /* Whether an earlier batch of its connection may have been refused without reaching the partition. NULL: no. */
-    _Atomic bool *was_misdirected;
 
     /* The answer. error: a Kafka code. */
     int16_t error;

@@ -39,11 +39,6 @@ bool producer_retries_precede(const struct producer_retries *retries, const stru
     return retry != NULL && retry->epoch == header->producer_epoch && retry->sequence < header->base_sequence;
 }
 
-bool producer_retries_contain(const struct producer_retries *retries, int64_t producer_id)
-{
-    return producer_retries_find(retries, producer_id) != NULL;
-}
-
 void producer_retries_remove(struct producer_retries *retries, int64_t producer_id)
 {
     struct producer_retry *retry = producer_retries_find(retries, producer_id);

@@ -4,9 +4,6 @@
  * batches in flight behind it must not be appended first: the retry would be out of order, and librdkafka would report
  * it as delivered. Apache Kafka remembers no refusals.
  *
- * A batch can also be refused before it reaches the partition, while the broker is not the leader yet. So on a
- * connection where that has happened, a producer that does not begin at 0 is refused once. It then retries in order.
- *
  * Invariant: a producer is listed at most once. Pure; the partition's shard. Memory: none until a batch is refused.
  */
 #ifndef RINGMAIN_CORE_PRODUCERS_PRODUCER_RETRIES_H
@@ -29,7 +26,6 @@ bool producer_retries_add(struct producer_retries *retries, struct mem *mem,
                           const struct batch_header *header) MUST_CHECK;
 /* Whether the producer has to send an earlier batch again before this one. */
 bool producer_retries_precede(const struct producer_retries *retries, const struct batch_header *header);
-bool producer_retries_contain(const struct producer_retries *retries, int64_t producer_id);
 void producer_retries_remove(struct producer_retries *retries, int64_t producer_id);
 /* Removes the producers that have not been refused since the previous call. */
 void producer_retries_expire(struct producer_retries *retries, struct mem *mem);

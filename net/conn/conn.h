@@ -109,7 +109,6 @@ struct conn {
     bool closing;
     bool is_draining;  /* the client has closed; the connection follows when its requests are complete */
     bool has_produced; /* it has sent a Produce request */
-    _Atomic bool was_misdirected; /* request_misdirection */
     bool awaits_login; /* SASL: frames are read one at a time, in the large modes, and never beyond their end */
     bool in_run; /* conn_run_requests is at work: what handlers conclude meanwhile waits for its end */
     /* The frame that is being received is block->data[frame_begin ..]; it has come up to block_filled. */

@@ -117,8 +117,4 @@ void request_go_on(struct request *request, void (*go)(struct request *request))
 /* Continues on another shard: `handle` runs there with a copy of the request. */
 void request_move(struct request *request, struct shard *shard, int shard_index, void (*handle)(struct request *));
 
-/* Set once the request's connection has produced to a partition that this broker did not know or lead. Any shard that
- * handles one of its requests may use it. NULL: there is no connection. */
-_Atomic bool *request_misdirection(const struct request *request);
-
 #endif

@@ -364,8 +364,3 @@ void request_go_on(struct request *request, void (*go)(struct request *request))
     conn->in_run = false;
     conn_run_requests(conn);
 }
-
-_Atomic bool *request_misdirection(const struct request *request)
-{
-    return request->_conn != NULL ? &request->_conn->was_misdirected : NULL;
-}

@@ -20,6 +20,7 @@
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "core/wire/produce_codec.h"
+#include "io/base/hash.h"
 #include "io/reactor/scatter.h"
 #include "net/conn/conn_clients.h"
 #include "net/conn/refusals.h"
@@ -42,6 +43,7 @@ struct produce_part {
     struct partition_append append;
     struct produce_slice *slice;
     struct produce_part *next; /* in the slice */
+    const struct produce_request_topic_produce_data *requested; /* has the topic's name or its id */
     struct uuid topic_id;
     struct slice topic;
     int32_t index;
@@ -165,13 +167,6 @@ static void produce_refuse(struct produce_part *part, int16_t error, const char 
     part->append.base_offset = part->append.log_append_time_ms = part->append.log_start_offset = -1;
 }
 
-/* This broker may lead the partition by the time of the client's next batch (core/producers/producer_retries.h). */
-static void produce_note_misdirected(const struct produce_part *part)
-{
-    if (part->append.was_misdirected != NULL)
-        *part->append.was_misdirected = true;
-}
-
 /* One batch, right or wrong. */
 static bool produce_is_whole(const struct produce_part *part)
 {
@@ -207,7 +202,6 @@ static bool produce_admit(struct produce *produce, const struct image_topic *top
     struct request *request = produce->request;
     const struct image_partition *partition = topic == NULL ? NULL : image_partition_at(topic, part->index);
     if (partition == NULL) {
-        produce_note_misdirected(part);
         produce_refuse(
             part, by_id && topic == NULL ? KAFKA_ERROR_UNKNOWN_TOPIC_ID : KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION, NULL);
         return false;
@@ -225,7 +219,6 @@ static bool produce_admit(struct produce *produce, const struct image_topic *top
         return false;
     }
     if (partition->leader != request->shard->broker->node_id) {
-        produce_note_misdirected(part);
         produce_refuse(part, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER, NULL);
         return false;
     }
@@ -257,11 +250,11 @@ static void produce_admit_topic(struct produce *produce, const struct produce_re
         const struct produce_request_partition_produce_data *wanted = &data->partition_data.items[i];
         struct produce_part *part = (*next)++;
         part->index = wanted->index;
+        part->requested = data;
         part->topic = data->name;
         part->topic_id = data->topic_id;
         part->append.done = produce_appended;
         part->append.name_client = produce_name_client;
-        part->append.was_misdirected = request_misdirection(produce->request);
         part->append.records = (uint8_t *)(uintptr_t)wanted->records.data.data; /* the frame is ours to write */
         part->append.length = wanted->records.data.length;
         part->append.acks = produce->message.acks;
@@ -399,6 +392,35 @@ static bool produce_asks_partition(const struct produce_part *part)
            produce_is_whole(part);
 }
 
+static uint64_t produce_refusal_key(const struct produce_part *part, const struct batch_header *header)
+{
+    const int64_t numbers[] = {part->index, header->producer_id, header->producer_epoch};
+    uint64_t topic = hash_bytes(&part->requested->topic_id, sizeof(struct uuid), 0);
+    if (part->requested->name.length > 0)
+        topic = hash_bytes(part->requested->name.data, part->requested->name.length, 0);
+    return hash_bytes(numbers, sizeof numbers, topic);
+}
+
+/* The batch may not have been validated. The header of a corrupt one says nothing. */
+static void produce_remember_refusal(struct shard *shard, const struct produce_part *part)
+{
+    const struct partition_append *append = &part->append;
+    struct batch_header header;
+    if (kafka_error_retriable(append->error) && append->error != KAFKA_ERROR_CORRUPT_MESSAGE &&
+        batch_read_header(append->records, append->length, &header) == ERR_OK && header.magic == BATCH_MAGIC &&
+        header.producer_id >= 0 && header.base_sequence >= 0)
+        refused_batches_add(&shard->refused_batches, shard->io, produce_refusal_key(part, &header),
+                            header.base_sequence);
+}
+
+static void produce_check_refusals(struct shard *shard, struct produce_part *part)
+{
+    const struct batch_header *header = &part->append.header;
+    if (UNLIKELY(!refused_batches_are_empty(&shard->refused_batches)))
+        part->append.follows_refusal |= refused_batches_pass(&shard->refused_batches, shard->io,
+                                                             produce_refusal_key(part, header), header->base_sequence);
+}
+
 static void produce_add_to_slice(struct produce *produce, struct produce_part *part)
 {
     int shard = shard_map_find(produce->request->shard->broker->shard_map, part->topic_id, part->index);
@@ -414,8 +436,12 @@ static void produce_send(struct produce *produce)
 {
     struct request *request = produce->request;
     for (int32_t i = 0; i < produce->part_count; i++)
-        if (produce_asks_partition(&produce->parts[i]))
+        if (produce_asks_partition(&produce->parts[i])) {
+            produce_check_refusals(request->shard, &produce->parts[i]);
             produce_add_to_slice(produce, &produce->parts[i]);
+        } else {
+            produce_remember_refusal(request->shard, &produce->parts[i]);
+        }
     io_scatter_begin(&produce->scatter, produce_finish);
     for (int i = 0; i < request->shard->broker->data_shards; i++) {
         struct produce_slice *slice = &produce->slices[i];
@@ -462,11 +488,12 @@ static void produce_slice_run(struct io_call *call)
         struct partition *partition = shard_data_find(shard->data, part->topic_id, part->index);
         io_call_hold(call);
         if (partition != NULL) {
+            produce_check_refusals(shard, part);
             partition_append(partition, &part->append);
             continue;
         }
-        produce_note_misdirected(part);
         part->append.error = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER; /* not yet, or not any more */
+        produce_remember_refusal(shard, part);
         produce_part_done(part);
     }
     int64_t timeout_ms = message->timeout_ms;

@@ -81,24 +81,43 @@ static int16_t produce_sequence(const struct topic *topic, int64_t producer_id, 
     return handler_produce(topic, 0, handler_batch(SLICE_NULL, SLICE_LITERAL("v"), &producer), -1)->error_code;
 }
 
-static void a_batch_does_not_pass_one_that_came_before_its_topic(void **state)
+/* Partition 0 is led by nobody while the batch arrives. */
+static void produce_without_leader(const struct topic *topic, int64_t producer_id, int32_t sequence)
 {
-    for (int32_t first = 0; first <= 41; first += 41) { /* a new producer, and an expired one */
-        const char *name = first == 0 ? "t" : "u";
-        struct topic topic = {slice_from_string(name), {{1}}};
-        assert_int_equal(produce_sequence(&topic, 5, first), KAFKA_ERROR_UNKNOWN_TOPIC_ID);
-        topic = handler_topic(name, 1, NULL);
-        assert_int_equal(produce_sequence(&topic, 5, first + 1), KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
-        assert_int_equal(produce_sequence(&topic, 5, first + 2), KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER);
-        for (int32_t i = 0; i < 3; i++)
-            assert_int_equal(produce_sequence(&topic, 5, first + i), KAFKA_ERROR_NONE);
-        assert_int_equal(produce_sequence(&topic, 6, 0), KAFKA_ERROR_NONE);
-        assert_int_equal(produce_sequence(&topic, 7, 9), KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
-        assert_int_equal(produce_sequence(&topic, 7, 9), KAFKA_ERROR_NONE);
-        client_close(&handler.client);
-        handler_connect();
-        assert_int_equal(produce_sequence(&topic, 8, 9), KAFKA_ERROR_NONE);
+    struct meta_record record;
+    meta_record_init(&record, META_PARTITION_CHANGE);
+    record.partition_change.topic_id = topic->id;
+    record.partition_change.partition_id = 0;
+    record.partition_change.leader = -1;
+    handler_commit(&record);
+    assert_int_equal(produce_sequence(topic, producer_id, sequence), KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    record.partition_change.leader = 1;
+    handler_commit(&record);
+}
+
+static void a_batch_does_not_pass_one_that_came_before_the_leadership(void **state)
+{
+    static const int32_t cases[][2] = {{5, 0}, {6, 41}, {5, 3}}; /* a new producer, an expired one and a known one */
+    struct topic topic = handler_topic("t", 1, NULL);
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        int32_t id = cases[i][0], first = cases[i][1];
+        produce_without_leader(&topic, id, first);
+        for (int32_t k = 1; k < 3; k++)
+            assert_int_equal(produce_sequence(&topic, id, first + k), KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+        for (int32_t k = 0; k < 3; k++)
+            assert_int_equal(produce_sequence(&topic, id, first + k), KAFKA_ERROR_NONE);
+        assert_int_equal(produce_sequence(&topic, id, first + 9), KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER);
     }
+}
+
+static void a_refusal_holds_back_one_producer_in_one_partition_for_a_time(void **state)
+{
+    struct topic topic = handler_topic("t", 1, NULL), other = handler_topic("u", 1, NULL);
+    produce_without_leader(&topic, 5, 41);
+    assert_int_equal(produce_sequence(&topic, 6, 42), KAFKA_ERROR_NONE);
+    assert_int_equal(produce_sequence(&other, 5, 42), KAFKA_ERROR_NONE);
+    client_pause(&handler.client, REFUSED_BATCH_SECONDS * 1000);
+    assert_int_equal(produce_sequence(&topic, 5, 42), KAFKA_ERROR_NONE);
 }
 
 static void a_producer_that_leaves_out_a_sequence_is_refused(void **state)
@@ -263,7 +282,8 @@ int main(void)
         HANDLER_TEST(a_batch_above_the_topics_limit_is_refused),
         HANDLER_TEST(a_compacted_topic_names_the_record_without_a_key),
         HANDLER_TEST(acks_are_none_one_or_all),
-        HANDLER_TEST(a_batch_does_not_pass_one_that_came_before_its_topic),
+        HANDLER_TEST(a_batch_does_not_pass_one_that_came_before_the_leadership),
+        HANDLER_TEST(a_refusal_holds_back_one_producer_in_one_partition_for_a_time),
         HANDLER_TEST(a_producer_that_leaves_out_a_sequence_is_refused),
         HANDLER_TEST(a_batch_is_accepted_found_and_compacted_whatever_its_compression_ratio),
         HANDLER_TEST(a_batch_that_is_too_large_to_decompress_is_found_by_its_first_offset),
