@@ -32,6 +32,11 @@ def _run(*command: str | Path) -> None:
         raise RuntimeError(f"{' '.join(map(str, command))} failed: {done.stderr[-2000:]}")
 
 
+def install_interop_clients() -> None:
+    with locked(TOP / "build/interop"):
+        _run("tests/interop/setup.sh")
+
+
 def compiled(source: str, *options: str) -> str:
     """The path of the program built from one C file, for example compiled("tests/crash/producer.c", "-lrdkafka")."""
     target = TOP / "build/programs" / source.removesuffix(".c")

@@ -18,7 +18,7 @@ from tests.harness.certificates import issue
 from tests.harness.identity_provider import AUDIENCE, CLIENT_ID, CLIENT_SECRET, ISSUER, IdentityProvider, SigningKey
 from tests.harness.nodes import JAVA, TOP, Cluster, wait_for
 from tests.harness.ports import free_port
-from tests.harness.programs import compile_java
+from tests.harness.programs import compile_java, install_interop_clients
 from tests.harness.scenario import Need, Tier, scenario
 
 HOST = "127.0.0.1"
@@ -308,12 +308,9 @@ def check_clients(site: Site, name: str, listener: str, command: list[str], secr
     )
 
 
-@scenario(Tier.ALL, nodes="", needs=[Need.GO, Need.KAFKA])
+@scenario(Tier.ALL, nodes="", needs=[Need.GO, Need.KAFKA, Need.NPM], prepare=install_interop_clients)
 def other_clients_log_in_with_sasl(cluster: Cluster) -> list[str]:
-    """kafka-python and KafkaJS come from tests/interop/setup.sh."""
     site, built = Site(cluster), TOP / "build/interop"
-    if not (built / "venv").exists() or not (built / "js/node_modules").exists():
-        return ["run tests/interop/setup.sh first"]
     os.environ["NODE_PATH"] = str(built / "js/node_modules")
     subprocess.run(["go", "build", "-o", site.folder / "go", "./sasl"], cwd=TOP / "tests/interop/clients/go", check=True)
     key = SigningKey(site.folder, "key", "ES256")

@@ -18,7 +18,7 @@ from tests.harness.broker import Broker
 from tests.harness.certificates import Identity, issue, openssl
 from tests.harness.nodes import JAVA, TOP, Cluster, wait_for
 from tests.harness.ports import free_port
-from tests.harness.programs import compile_java
+from tests.harness.programs import compile_java, install_interop_clients
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.tls import API_VERSIONS, AUTHORIZER, HOST, KEY_PASSWORD, PASSWORD, PATIENCE, Site
 
@@ -390,12 +390,10 @@ def java_clients_and_stores_work_with_tls(cluster: Cluster) -> list[str]:
     return site.problems
 
 
-@scenario(Tier.ALL, nodes="", needs=[Need.GO])
+@scenario(Tier.ALL, nodes="", needs=[Need.GO], prepare=install_interop_clients)
 def franz_go_and_kafka_python_work_with_mutual_tls(cluster: Cluster) -> list[str]:
     site = Site(cluster)
     python = TOP / "build/interop/venv/bin/python"
-    if not python.exists():
-        subprocess.run([TOP / "tests/interop/setup.sh"], check=True)
     subprocess.run(["go", "build", "-o", site.folder / "go", "./tls"], cwd=TOP / "tests/interop/clients/go", check=True)
     with site.broker(AUTHORIZER, "super.users=User:CN=Alice,O=Example", one=["ssl.client.auth=required"]):
         arguments = [f"{HOST}:{site.ports['one']}", str(site.authority.certificate), str(site.alice.store)]
