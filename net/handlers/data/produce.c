@@ -667,7 +667,8 @@ static bool produce_fill_part(struct produce *produce, const struct produce_part
                               .log_start_offset = append->log_start_offset,
                               .error_message = slice_from_string(append->error_message),
                               .current_leader = {.leader_id = -1, .leader_epoch = -1}};
-    if (append->error == KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER &&
+    /* A second hint, right behind that of the refused batch, can leave librdkafka with the wrong leader. */
+    if (append->error == KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER && !append->follows_refusal &&
         !leader_hint(produce->request, part->topic_id, part->index, hints, &out->current_leader.leader_id,
                      &out->current_leader.leader_epoch))
         return false;

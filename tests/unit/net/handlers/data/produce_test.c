@@ -78,7 +78,9 @@ static void acks_are_none_one_or_all(void **state)
 static int16_t produce_sequence(const struct topic *topic, int64_t producer_id, int32_t sequence)
 {
     const struct batch_header producer = {.producer_id = producer_id, .base_sequence = sequence};
-    return handler_produce(topic, 0, handler_batch(SLICE_NULL, SLICE_LITERAL("v"), &producer), -1)->error_code;
+    const produced *result = handler_produce(topic, 0, handler_batch(SLICE_NULL, SLICE_LITERAL("v"), &producer), -1);
+    assert_int_equal(result->current_leader.leader_id, -1);
+    return result->error_code;
 }
 
 /* Partition 0 is led by nobody while the batch arrives. */
