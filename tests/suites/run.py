@@ -65,7 +65,8 @@ def run(suite: Suite, arguments: argparse.Namespace, results: Results) -> None:
             elif outcome == "failed" and (reason := reason_not_applicable(suite.name, test)):
                 results.skip(test, f"failed as expected: {reason}")
             else:
-                results.check(test, outcome == "passed", f"(see {suite.log})")
+                cluster.keeps_folder |= outcome != "passed"
+                results.check(test, outcome == "passed", f"(see {suite.log} and {cluster.folder})")
         for crash in cluster.crashes():
             cluster.keeps_folder = True
             results.check(crash, False, f"(see {cluster.folder})")
