@@ -44,7 +44,7 @@ struct world {
     struct fake logs[LOGS_MAX];
     int log_count, cuts;
     struct journal_replay replay; /* of a copy of the disk */
-    int64_t bytes, refused, compactions;
+    int64_t bytes, refused, compactions, searches;
     uint32_t lag_ppm;  /* how often a log does not flush although space is wanted */
     uint32_t part_ppm; /* how often a flush is not whole */
     io_file other;
@@ -199,6 +199,7 @@ static inline enum journal_target find(struct journal_replay *replay, struct uui
     struct world *world = CONTAINER_OF(replay, struct world, replay);
     assert_true(partition >= 0 && partition < world->log_count &&
                 topic_id.bytes[0] + 256 * topic_id.bytes[1] == partition + 1);
+    world->searches++;
     snprintf(path, FS_PATH_MAX, "%s", world->logs[partition].path);
     return world->logs[partition].deleted ? JOURNAL_TARGET_REMOVED : JOURNAL_TARGET_FOUND;
 }

@@ -359,6 +359,7 @@ static void a_replay_needs_no_memory_for_all_entries_of_one_log(void **state)
     check_replay_with_little_memory(20 * ENTRIES);
     assert_int_equal(world.replay.entries, ENTRIES + 1);
     assert_int_equal(world.replay.partitions, 2);
+    assert_int_equal(world.searches, 2); /* a log's state is kept from one pass to the next */
     close_world(&world, true);
 }
 
