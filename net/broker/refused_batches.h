@@ -4,7 +4,7 @@
  * next batch in flight may reach the partition, where an unknown producer can begin at any sequence number
  * (KAFKA-15591). core/producers/producer_retries.h does the same for the partition's own refusals.
  *
- * A refusal is kept until the batch comes again, or for REFUSED_BATCH_SECONDS, since the retry may go to another broker.
+ * A refusal is kept until the batch comes again, or for REFUSED_BATCH_SECONDS, since the retry may go elsewhere.
  * Core: one data shard. Memory: 64 KiB of that shard, from a refusal until the first batch after all have expired.
  * Errors: without memory nothing is kept, and among thousands of refusals the newer ones replace older ones.
  */

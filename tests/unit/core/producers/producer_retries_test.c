@@ -1,4 +1,4 @@
-/* Goal: a refused batch of an unknown producer holds back its successors, for a limited time and with limited memory. */
+/* Goal: a refused batch of an unknown producer holds back its successors, within limits of time and memory. */
 #include "core/producers/producer_state.h"
 #include "core/wire/error.h"
 #include "tests/support/test.h"
