@@ -57,6 +57,8 @@ def large_topic_is_created_atomically(stage: Stage) -> None:
         leader.kill()
         until(lambda: any(map(change, others)))
         leader.start()
+        if is_copied:  # Apache Kafka applies no later change until it has created all logs
+            until(lambda: len(list(broker.data.glob(f"{name}-*"))) == 5000, 240)
         Topic(stage, broker, name=f"after-{is_copied}")
         return len(call(broker, "Metadata", Topics=[{"Name": name}], AllowAutoTopicCreation=False)["Partitions"])
 
