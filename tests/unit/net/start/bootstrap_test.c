@@ -18,6 +18,8 @@ static void settle(struct fixture *f, const char *hosts, const char *text)
     *f = (struct fixture){.machine = turning_open(), .bootstrap.cluster = hosts};
     f->io = machine_io(f->machine, 0);
     arena_init(&f->arena, io_mem(f->io), 1 << 20);
+    if (strstr(text, "log.dirs=") == NULL) /* the default one has a node id once README's broker has run here */
+        text = arena_printf(&f->arena, "log.dirs=build/there-is-no-such-directory\n%s", text);
     assert_int_equal(config_parse_properties(slice_from_string(text), &f->arena, &f->settings, &f->problems), ERR_OK);
     assert_int_equal(bootstrap_resolve(&f->bootstrap, f->io, &f->arena, &f->settings, &f->problems), ERR_OK);
 }
