@@ -150,6 +150,13 @@ static int16_t check_sequence(const struct producer_state *state, const struct p
     return producer_state_check(state, header, duplicate);
 }
 
+/* If librdkafka aborts while a batch waits for its retry, its next transaction uses those sequence numbers again. As a
+ * duplicate, the new batch would be acknowledged and not written. */
+static bool producer_txn_includes(const struct producer_entry *entry, const struct producer_batch *batch)
+{
+    return entry->transaction_offset >= 0 && batch->last_offset >= entry->transaction_offset;
+}
+
 int16_t producer_txn_check(const struct producer_state *state, const struct batch_header *header,
                            const struct producer_terms *terms, const struct producer_batch **duplicate)
 {
@@ -159,7 +166,10 @@ int16_t producer_txn_check(const struct producer_state *state, const struct batc
     if (header->attributes & BATCH_CONTROL)
         return check_marker(entry, header, terms);
     if (terms->by_client && entry != NULL && entry->epoch == header->producer_epoch) {
-        *duplicate = producer_find_duplicate(entry, header);
+        const struct producer_batch *earlier = producer_find_duplicate(entry, header);
+        if (earlier != NULL && is_transactional && !producer_txn_includes(entry, earlier))
+            return KAFKA_ERROR_UNKNOWN_PRODUCER_ID; /* not fatal: the client aborts and bumps its epoch (KIP-360) */
+        *duplicate = earlier;
         if (*duplicate != NULL)
             return KAFKA_ERROR_NONE;
     }

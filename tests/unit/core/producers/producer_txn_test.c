@@ -81,6 +81,19 @@ static void only_the_verified_open_a_transaction(void **state)
     assert_int_equal(producer_first_unstable(&producers), 0);
 }
 
+static void a_batch_is_no_duplicate_of_one_in_an_earlier_transaction(void **state)
+{
+    assert_int_equal(send(0, 0, verify(0, 0, false)), KAFKA_ERROR_NONE);
+    assert_int_equal(send(0, 0, 0), KAFKA_ERROR_NONE);
+    assert_int_equal(mark(0, 1, 0), KAFKA_ERROR_NONE);
+    assert_int_equal(send(0, 0, verify(0, 0, false)), KAFKA_ERROR_UNKNOWN_PRODUCER_ID);
+    assert_int_equal(mark(0, 1, 0), KAFKA_ERROR_NONE);
+    assert_int_equal(send(0, 1, verify(0, 1, false)), KAFKA_ERROR_NONE);
+    assert_int_equal(send(0, 0, 0), KAFKA_ERROR_UNKNOWN_PRODUCER_ID);
+    assert_int_equal(send(0, 1, 0), KAFKA_ERROR_NONE);
+    assert_int_equal(next_offset, 4);
+}
+
 static void a_verified_batch_that_comes_behind_the_marker_is_refused(void **state)
 {
     uint64_t guard = verify(0, 0, false);
@@ -247,6 +260,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CLEAN(only_the_verified_open_a_transaction),
+        CLEAN(a_batch_is_no_duplicate_of_one_in_an_earlier_transaction),
         CLEAN(a_verified_batch_that_comes_behind_the_marker_is_refused),
         CLEAN(with_version_2_a_late_marker_does_not_void_the_next_transaction),
         CLEAN(a_marker_of_version_2_needs_a_higher_epoch_or_nothing_to_end),
