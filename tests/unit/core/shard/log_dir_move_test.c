@@ -239,6 +239,11 @@ static void a_copy_waits_until_a_canceled_one_has_left_its_directory(void **stat
     assert_int_equal(first()->_dir, wanted);
 }
 
+static void unwatched(struct log_dirs_unwatch *unwatch)
+{
+    unwatch->done = NULL;
+}
+
 static void a_move_into_a_full_directory_is_given_up(void **state)
 {
     struct partition_copy copy;
@@ -256,6 +261,10 @@ static void a_move_into_a_full_directory_is_given_up(void **state)
     }
     assert_int_equal(first()->_dir, dir);
     expect_batch(0, first()->leader_epoch);
+    struct log_dirs_unwatch unwatch = {.done = unwatched};
+    log_dirs_unwatch(dirs, &unwatch);
+    while (unwatch.done != NULL)
+        machine_turn(machine, true);
 }
 
 int main(void)
