@@ -61,39 +61,12 @@ static int tls_trust_has_issued(X509_STORE_CTX *check, X509 *certificate, X509 *
     return key_store_has_issued(issuer, certificate);
 }
 
-/* Constraints that cannot be read count as such a requirement. */
-static bool tls_trust_requires_policy(const X509 *certificate)
-{
-    int found = -1; /* -1: the extension is absent */
-    POLICY_CONSTRAINTS *constraints = X509_get_ext_d2i(certificate, NID_policy_constraints, &found, NULL);
-    bool is_required = constraints != NULL ? constraints->requireExplicitPolicy != NULL : found != -1;
-    POLICY_CONSTRAINTS_free(constraints);
-    return is_required;
-}
-
-/* Java validates no path of a certificate that is trusted itself, and tolerates invalid policies that none requires. */
-static bool tls_trust_ignores_policies(X509_STORE_CTX *check)
-{
-    const X509 *peer = X509_STORE_CTX_get0_cert(check);
-    STACK_OF(X509) *path = X509_STORE_CTX_get0_chain(check);
-    STACK_OF(X509) *trusted = X509_STORE_CTX_get1_certs(check, X509_get_subject_name(peer));
-    bool is_trusted = false, is_required = false;
-    for (int i = 0; i < sk_X509_num(trusted); i++)
-        is_trusted |= X509_cmp(sk_X509_value(trusted, i), peer) == 0;
-    sk_X509_pop_free(trusted, X509_free);
-    for (int i = 0; i < X509_STORE_CTX_get_num_untrusted(check); i++)
-        is_required |= tls_trust_requires_policy(sk_X509_value(path, i));
-    return is_trusted || !is_required;
-}
-
 /* OpenSSL takes a certificate that has the subject of its issuer and no key identifiers for a self-signed one, and
- * checks neither its signature nor the strength of that. It would also let one of version 1 act as an authority, and
- * ignore its policy constraints. */
+ * checks neither its signature nor the strength of that. It would also let one of version 1 act as an authority. */
 static bool tls_trust_has_namesake_issuer(X509_STORE_CTX *check, X509 *certificate)
 {
     X509 *issuer = NULL;
-    if (X509_STORE_CTX_get_error_depth(check) > 0 &&
-        (X509_check_ca(certificate) != 1 || tls_trust_requires_policy(certificate)))
+    if (X509_STORE_CTX_get_error_depth(check) > 0 && X509_check_ca(certificate) != 1)
         return false;
     bool allows_weak = X509_VERIFY_PARAM_get_auth_level(X509_STORE_CTX_get0_param(check)) == 0;
     bool is_issued = X509_STORE_CTX_get1_issuer(&issuer, check, certificate) == 1 && tls_trust_is_authority(issuer) &&
@@ -171,9 +144,6 @@ static bool tls_trust_java_accepts(X509_STORE_CTX *check, int error, bool is_anc
         return tls_trust_has_namesake_issuer(check, certificate);
     case X509_V_ERR_INVALID_PURPOSE:
         return tls_trust_accepts_usage(check, certificate, is_anchor);
-    case X509_V_ERR_INVALID_POLICY_EXTENSION:
-    case X509_V_ERR_NO_EXPLICIT_POLICY:
-        return tls_trust_ignores_policies(check);
     case X509_V_ERR_HOSTNAME_MISMATCH:
         return tls_trust_accepts_host(check, certificate);
     default:
@@ -183,10 +153,6 @@ static bool tls_trust_java_accepts(X509_STORE_CTX *check, int error, bool is_anc
 
 static int tls_trust_verify(int is_accepted, X509_STORE_CTX *check)
 {
-    if (X509_STORE_CTX_get_current_cert(check) == NULL) { /* an error of the whole path */
-        X509_STORE_CTX_set_current_cert(check, X509_STORE_CTX_get0_cert(check));
-        X509_STORE_CTX_set_error_depth(check, 0);
-    }
     X509 *certificate = X509_STORE_CTX_get_current_cert(check);
     bool is_anchor = X509_STORE_CTX_get_error_depth(check) >= X509_STORE_CTX_get_num_untrusted(check);
     int error = is_accepted ? tls_trust_check_strength(certificate, is_anchor) : X509_STORE_CTX_get_error(check);
@@ -197,7 +163,7 @@ static int tls_trust_verify(int is_accepted, X509_STORE_CTX *check)
     X509_STORE_CTX_set_error(check, error);
     if (error == X509_V_OK)
         return 1;
-    char *subject = subject_name_text(X509_get_subject_name(certificate));
+    char *subject = certificate == NULL ? NULL : subject_name_text(X509_get_subject_name(certificate));
     ERR_raise_data(ERR_LIB_USER, TLS_ERROR_CERTIFICATE, "certificate verify failed: %s (%.120s)",
                    X509_verify_cert_error_string(error), subject != NULL ? subject : "");
     OPENSSL_free(subject);
@@ -233,10 +199,9 @@ int tls_trust_verify_path(X509_STORE_CTX *check, void *unused)
     if (X509_verify_cert(check) == 1)
         return 1;
     int count = sk_X509_num(X509_STORE_CTX_get0_untrusted(check)), error = X509_STORE_CTX_get_error(check);
-    bool depends_on_path = error == X509_V_ERR_NO_EXPLICIT_POLICY ||
-                           error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
-                           error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN;
-    return depends_on_path && count > 1 && count <= TLS_SEARCHED_CHAIN_MAX && tls_trust_verify_reversed(check);
+    bool lacks_anchor =
+        error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY || error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN;
+    return lacks_anchor && count > 1 && count <= TLS_SEARCHED_CHAIN_MAX && tls_trust_verify_reversed(check);
 }
 
 /* Each resumption yields a new ticket, which would let a client stay logged in after its certificate has expired. */
@@ -314,13 +279,6 @@ static enum err tls_trust_check_absence(const struct tls_settings *settings, cha
     return ERR_OK;
 }
 
-/* As in Java, any trusted certificate is an anchor, and any policy is accepted that the issuers permit (RFC 5280). */
-static bool tls_trust_set_path_rules(X509_VERIFY_PARAM *rules)
-{
-    return X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_POLICY_CHECK) == 1 &&
-           X509_VERIFY_PARAM_add0_policy(rules, OBJ_nid2obj(NID_any_policy)) == 1;
-}
-
 enum err tls_trust_set(SSL_CTX *ssl_ctx, enum tls_role role, const struct tls_settings *settings,
                        const struct key_store *store, char why[WHY_SIZE])
 {
@@ -331,8 +289,8 @@ enum err tls_trust_set(SSL_CTX *ssl_ctx, enum tls_role role, const struct tls_se
         return ERR_OK;
     if (role == TLS_SERVER && store->trusted == NULL && tls_trust_check_absence(settings, why) != ERR_OK)
         return ERR_TLS;
-    bool is_set =
-        tls_trust_set_path_rules(SSL_CTX_get0_param(ssl_ctx)) && tls_trust_fill(SSL_CTX_get_cert_store(ssl_ctx), store);
+    bool is_set = X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ssl_ctx), X509_V_FLAG_PARTIAL_CHAIN) == 1 &&
+                  tls_trust_fill(SSL_CTX_get_cert_store(ssl_ctx), store);
     if (is_set && role == TLS_SERVER)
         is_set = tls_trust_name_authorities(ssl_ctx, store->trusted) &&
                  SSL_CTX_set_session_ticket_cb(ssl_ctx, NULL, tls_trust_check_ticket, NULL) == 1;

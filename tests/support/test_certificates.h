@@ -23,8 +23,6 @@ struct test_identity_options {
     bool is_version_1;     /* without extensions */
     const char *usage;     /* its extended key usage; NULL: none */
     const char *key_usage; /* such as "keyCertSign"; NULL: none */
-    const char *policies;  /* its certificatePolicies, as "DER:" and hex digits; NULL: none */
-    bool requires_policy;  /* of the certificates that it issues */
     const char *key;       /* of another identity; NULL: a new one */
 };
 
