@@ -1,6 +1,7 @@
 /* Which certificates of peers are accepted. Where OpenSSL's defaults differ from Java's, a cluster that comes from
  * Kafka would stop working, so Java's rules apply: any certificate in the trust store is an anchor, whatever its dates,
  * and an issuer is found by its signature. Java: PKIXValidator, EndEntityChecker, HostnameChecker. */
+#include "io/certs/path_policies.h"
 #include "io/certs/subject_name.h"
 #include "io/stream/tls_profile.h"
 #include "io/stream/tls_stores.h"
@@ -151,6 +152,19 @@ static bool tls_trust_java_accepts(X509_STORE_CTX *check, int error, bool is_anc
     }
 }
 
+/* Java validates no path of a certificate that is itself in the trust store. */
+static bool tls_trust_accepts_policies(X509_STORE_CTX *check, const X509 *peer)
+{
+    if (path_policies_are_valid(X509_STORE_CTX_get0_chain(check), X509_STORE_CTX_get_num_untrusted(check)))
+        return true;
+    STACK_OF(X509) *trusted = X509_STORE_CTX_get1_certs(check, X509_get_subject_name(peer));
+    bool is_trusted = false;
+    for (int i = 0; i < sk_X509_num(trusted); i++)
+        is_trusted |= X509_cmp(sk_X509_value(trusted, i), peer) == 0;
+    sk_X509_pop_free(trusted, X509_free);
+    return is_trusted;
+}
+
 static int tls_trust_verify(int is_accepted, X509_STORE_CTX *check)
 {
     X509 *certificate = X509_STORE_CTX_get_current_cert(check);
@@ -160,6 +174,9 @@ static int tls_trust_verify(int is_accepted, X509_STORE_CTX *check)
         error = X509_V_OK;
     if (error == X509_V_OK && X509_STORE_CTX_get_error_depth(check) > 0 && !tls_trust_is_authority(certificate))
         error = X509_V_ERR_INVALID_CA;
+    bool is_path_signed = is_accepted && X509_STORE_CTX_get_error_depth(check) == 0; /* OpenSSL begins at the anchor */
+    if (error == X509_V_OK && is_path_signed && !tls_trust_accepts_policies(check, certificate))
+        error = X509_V_ERR_NO_EXPLICIT_POLICY;
     X509_STORE_CTX_set_error(check, error);
     if (error == X509_V_OK)
         return 1;
@@ -199,9 +216,10 @@ int tls_trust_verify_path(X509_STORE_CTX *check, void *unused)
     if (X509_verify_cert(check) == 1)
         return 1;
     int count = sk_X509_num(X509_STORE_CTX_get0_untrusted(check)), error = X509_STORE_CTX_get_error(check);
-    bool lacks_anchor =
-        error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY || error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN;
-    return lacks_anchor && count > 1 && count <= TLS_SEARCHED_CHAIN_MAX && tls_trust_verify_reversed(check);
+    bool depends_on_path = error == X509_V_ERR_NO_EXPLICIT_POLICY ||
+                           error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
+                           error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN;
+    return depends_on_path && count > 1 && count <= TLS_SEARCHED_CHAIN_MAX && tls_trust_verify_reversed(check);
 }
 
 /* Each resumption yields a new ticket, which would let a client stay logged in after its certificate has expired. */

@@ -57,6 +57,10 @@ struct test_identity test_identity_new(struct arena *arena, struct test_identity
         test_identity_extend(certificate, NID_ext_key_usage, options.usage);
     if (options.key_usage != NULL)
         test_identity_extend(certificate, NID_key_usage, options.key_usage);
+    if (options.policies != NULL)
+        test_identity_extend(certificate, NID_certificate_policies, options.policies);
+    if (options.policy_constraints != NULL)
+        test_identity_extend(certificate, NID_policy_constraints, options.policy_constraints);
     if (options.issuer != NULL) {
         test_identity_sign(certificate, arena_printf(arena, "%s%s", options.issuer->key, options.issuer->certificate));
     } else {

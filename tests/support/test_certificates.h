@@ -19,11 +19,13 @@ struct test_identity_options {
     const struct test_identity *issuer; /* NULL: self-signed */
     const char *alternative_names;      /* "IP:10.0.0.1,DNS:one"; NULL: it is a certificate authority */
     bool has_expired;
-    int seconds;           /* until it expires; 0: a day */
-    bool is_version_1;     /* without extensions */
-    const char *usage;     /* its extended key usage; NULL: none */
-    const char *key_usage; /* such as "keyCertSign"; NULL: none */
-    const char *key;       /* of another identity; NULL: a new one */
+    int seconds;                    /* until it expires; 0: a day */
+    bool is_version_1;              /* without extensions */
+    const char *usage;              /* its extended key usage; NULL: none */
+    const char *key_usage;          /* such as "keyCertSign"; NULL: none */
+    const char *policies;           /* its certificatePolicies, as "DER:" and hex digits; NULL: none */
+    const char *policy_constraints; /* such as "requireExplicitPolicy:0"; NULL: none */
+    const char *key;                /* of another identity; NULL: a new one */
 };
 
 struct test_identity test_identity_new(struct arena *arena, struct test_identity_options options);

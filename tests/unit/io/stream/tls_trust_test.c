@@ -8,6 +8,7 @@
 
 #define ISSUE(...) test_identity_new(&arena, (struct test_identity_options){.name = __VA_ARGS__})
 
+static const char required[] = "critical,requireExplicitPolicy:0";
 static struct arena arena;
 static struct test_identity root, broker;
 
@@ -72,6 +73,52 @@ static void a_trusted_client_without_basic_constraints_cannot_issue_certificates
     assert_false(admits(client, ISSUE("client", &client, "DNS:a")));
     struct test_identity old_root = ISSUE("old", .is_version_1 = true);
     assert_true(admits(old_root, ISSUE("alice", &old_root, "DNS:a")));
+}
+
+static void an_issuer_can_require_one_of_its_policies(void **state)
+{
+    const char *first = "DER:3006300406022a03", *second = "DER:3006300406022a04"; /* 1.2.3 and 1.2.4 */
+    struct test_identity strict = ISSUE("strict", &root, .policies = first, .policy_constraints = required);
+    struct test_identity lenient = ISSUE("lenient", &root, .policies = first);
+    assert_true(admits(root, followed_by(ISSUE("alice", &strict, "DNS:a", .policies = first), strict)));
+    assert_false(admits(root, followed_by(ISSUE("alice", &strict, "DNS:a", .policies = second), strict)));
+    assert_false(admits(root, followed_by(ISSUE("alice", &strict, "DNS:a"), strict)));
+    assert_true(admits(root, followed_by(ISSUE("alice", &lenient, "DNS:a", .policies = second), lenient)));
+    assert_true(admits(strict, ISSUE("alice", &strict, "DNS:a"))); /* the constraints of a trust anchor do not count */
+}
+
+static void policies_count_only_on_a_path_that_requires_one(void **state)
+{
+    const char *repeated = "DER:300c300406022a03300406022a03";
+    struct test_identity strict = ISSUE("middle", &root, .policy_constraints = required);
+    struct test_identity lenient = ISSUE("middle", &root, .key = strict.key);
+    struct test_identity alice = ISSUE("alice", &strict, "DNS:a");
+    struct test_identity bob = ISSUE("bob", &strict, "DNS:a", .policies = repeated);
+    assert_true(admits(root, followed_by(bob, lenient)));
+    assert_false(admits(root, followed_by(bob, strict)));
+    assert_true(admits(followed_by(root, alice), followed_by(alice, strict)));
+    assert_false(admits(followed_by(root, ISSUE("alice", &strict, "DNS:a")), followed_by(alice, strict)));
+    struct test_identity top = ISSUE("ca"), namesake = ISSUE("ca", &top, .policy_constraints = required);
+    assert_false(admits(top, followed_by(ISSUE("alice", &namesake, "DNS:a"), namesake)));
+}
+
+static void an_issuer_can_require_a_policy_only_of_longer_paths(void **state)
+{
+    struct test_identity upper = ISSUE("upper", &root, .policy_constraints = "requireExplicitPolicy:2");
+    struct test_identity lower = ISSUE("lower", &upper);
+    assert_true(admits(root, followed_by(ISSUE("alice", &upper, "DNS:a"), upper)));
+    assert_false(admits(root, followed_by(ISSUE("alice", &lower, "DNS:a"), followed_by(lower, upper))));
+}
+
+/* Under LeakSanitizer this also shows that none of these reaches the leak in OpenSSL. */
+static void invalid_policies_do_not_meet_a_requirement(void **state)
+{
+    const char *invalid[] = {NULL, "DER:3000", "DER:0500", "DER:3012300406022a03300406022a04300406022a03"};
+    for (size_t i = 0; i < COUNT_OF(invalid); i++) {
+        assert_true(admits(root, ISSUE("alice", &root, "DNS:a", .policies = invalid[i])));
+        assert_false(
+            admits(root, ISSUE("alice", &root, "DNS:a", .policies = invalid[i], .policy_constraints = required)));
+    }
 }
 
 static void a_renewed_issuer_is_sent_in_place_of_the_expired_one(void **state)
@@ -263,6 +310,10 @@ int main(void)
         cmocka_unit_test(authorities_with_one_subject_are_told_apart_by_their_signatures),
         cmocka_unit_test(a_certificate_may_have_the_subject_of_its_issuer),
         cmocka_unit_test(a_trusted_client_without_basic_constraints_cannot_issue_certificates),
+        cmocka_unit_test(an_issuer_can_require_one_of_its_policies),
+        cmocka_unit_test(policies_count_only_on_a_path_that_requires_one),
+        cmocka_unit_test(an_issuer_can_require_a_policy_only_of_longer_paths),
+        cmocka_unit_test(invalid_policies_do_not_meet_a_requirement),
         cmocka_unit_test(a_renewed_issuer_is_sent_in_place_of_the_expired_one),
         cmocka_unit_test(only_the_usage_of_the_clients_own_certificate_counts),
         cmocka_unit_test(a_certificate_expires_while_its_context_is_open),
