@@ -65,6 +65,7 @@ static int16_t write_change(struct quorum *quorum, const struct quorum_voters *n
 {
     if (quorum_append_voters(quorum, next) != ERR_OK)
         return KAFKA_ERROR_REQUEST_TIMED_OUT;
+    quorum->network.leader.id = -1; /* the previous leader's address would override the one that is stored now */
     raft_log_appended(&quorum->raft);
     quorum_event(quorum);
     return KAFKA_ERROR_NONE;

@@ -233,6 +233,20 @@ def identity_dynamic_voters_survive_a_move_and_a_lost_majority(cluster: Cluster)
     return []
 
 
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def identity_successor_uses_the_new_address_of_the_previous_leader(cluster: Cluster) -> list[str]:
+    found(cluster)
+    upgrade_voters(cluster)
+    moved = cluster.active_controller()
+    assert moved is not None
+    moved.stop()
+    moved.host = f"{cluster.net}.{moved.id + 10}"
+    start([moved], "--cluster", cluster.hosts)
+    require(wait_for(lambda: f"{moved.host}:9093" in cluster.run("cluster", "voters").stdout, SECONDS, 0.3), "the new address is shown")
+    expect_records(cluster, 3)
+    return []
+
+
 @scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def identity_search_for_a_stopped_voter_blames_no_other_node(cluster: Cluster) -> list[str]:
     """Two of four voters keep asking for votes, and look for the missing ones at each other's address."""
