@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import shutil
+import signal
 import socket
 import subprocess
 import threading
@@ -18,6 +19,8 @@ from tests.harness.drives import drives, fill_with_other_files, use_of
 from tests.harness.nodes import STABLE_LEADERS, Cluster
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.secure import AUTHORIZER
+from tests.harness.topics import records
+from tests.packaging.support import mount
 
 SETTINGS = OFF | STABLE_LEADERS
 LIMITED = SETTINGS | {"ringmain.disk.reserve.bytes": "3000000", "ringmain.balancer.disk.max.load": "0.85"}
@@ -298,6 +301,29 @@ def a_running_move_leaves_a_disk_that_fills_up(cluster: Cluster) -> list[str]:
             _, said = drain.communicate(timeout=120)
         require(drain.returncode == 0 and "broker 1 is nearly full" in said, f"the drain plans again and succeeds: {said}")
         require_equal("replicas", replica_counts(cluster), [0, 0, 1])
+    return []
+
+
+@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", start=False, settings=LIMITED, seconds=120)
+def a_drain_reports_a_new_replica_whose_directory_fails(cluster: Cluster) -> list[str]:
+    with drives(cluster, [100], [100], [100, 100, 100]) as paths:
+        receiver = cluster.node(3)
+        receiver.settings |= {"metadata.log.dir": str(paths[2]), "log.dirs": f"{paths[3]},{paths[4]}"}
+        cluster.start()
+        must(cluster, "cluster", "cordon", "1")
+        with slow_drain(cluster, 2) as drain:
+            wait_until(lambda: any((path / "big-0").exists() for path in paths[3:]), "the new replica exists")
+            failed = next(path for path in paths[3:] if (path / "big-0").exists())
+            mount("-t", "tmpfs", "-o", "ro", "failed", failed)
+            paths.append(failed)
+            warning = next((line for line in drain.stderr or () if "on broker 3 is offline" in line), "")
+            require("`ringmain cluster cancel`" in warning, "the drain says why it waits, and what to do")
+            drain.send_signal(signal.SIGINT)
+            drain.wait(30)
+        must(cluster, "cluster", "cancel")
+        must(cluster, "cluster", "drain", "2", "--execute")
+        require_equal("replicas", cluster.partition("big")["replicas"], [3])
+        require_equal("records", len(records(cluster, "big")), 3000)
     return []
 
 

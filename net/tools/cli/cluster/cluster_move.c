@@ -26,6 +26,7 @@ struct move_run {
     struct cli *cli;
     struct cluster_move **batch; /* capacity for all moves */
     bool *is_listed;             /* by index in view->partitions: the controller lists it as in progress */
+    bool *is_reported_offline;   /* by index in view->brokers */
     int32_t running, done;
     int64_t done_bytes, all_bytes, reported_ns, watched_ns;
 };
@@ -374,6 +375,31 @@ static bool move_watch_receiver(struct move_run *run, const struct metadata_resp
     return true;
 }
 
+/* The move is not canceled, because a restart or a repair brings the replica back. */
+static void move_report_offline(struct move_run *run, const struct metadata_response *metadata,
+                                const struct cluster_broker *broker)
+{
+    const struct cluster_moves *moves = run->moves;
+    const struct cluster_partition *waiting = NULL;
+    bool *is_reported = &run->is_reported_offline[broker - moves->view->brokers];
+    for (const struct cluster_move *move = moves->items; move < moves->items + moves->count && waiting == NULL;
+         move++) {
+        const move_metadata *now =
+            move_copies_to(move, broker->id) ? move_find_metadata(metadata, move->partition) : NULL;
+        if (now != NULL &&
+            cluster_has((struct cluster_ids){now->offline_replicas.items, now->offline_replicas.count}, broker->id))
+            waiting = move->partition;
+    }
+    if (waiting != NULL && !*is_reported)
+        fprintf(
+            stderr,
+            "%sWarning: The reassignment of %.*s-%d waits, because its new replica on broker %d is offline. If that "
+            "broker or its log directory does not return, press Ctrl-C, run `ringmain cluster cancel`, and repeat this "
+            "command.\n",
+            cli_is_terminal() ? "\n" : "", SLICE_ARG(waiting->topic), waiting->index, broker->id);
+    *is_reported = waiting != NULL;
+}
+
 /* ---- executing --------------------------------------------------------------------------------------------------- */
 
 int64_t cluster_move_demand(const struct cluster_move *move)
@@ -496,9 +522,11 @@ static bool move_watch(struct move_run *run)
             names[name_count++] = move->partition->topic;
     if (client_metadata(&cli->client, names, name_count, false, &response, &cli->arena) != ERR_OK)
         return true; /* the next check asks again */
-    for (int32_t i = 0; i < moves->view->broker_count; i++)
+    for (int32_t i = 0; i < moves->view->broker_count; i++) {
+        move_report_offline(run, &response, &moves->view->brokers[i]);
         if (!move_watch_receiver(run, &response, &moves->view->brokers[i]))
             return false;
+    }
     return moves->throttle == 0 || move_watch_recovery(run, &response);
 }
 
@@ -626,8 +654,9 @@ bool cluster_carry_out(struct cluster_moves *moves)
                            .cli = cli,
                            .batch = ARENA_ARRAY(&cli->arena, struct cluster_move *, (size_t)moves->count),
                            .is_listed = ARENA_ARRAY(&cli->arena, bool, (size_t)moves->view->partition_count),
+                           .is_reported_offline = ARENA_ARRAY(&cli->arena, bool, (size_t)moves->view->broker_count),
                            .reported_ns = io_now_ns(cli->client.io)};
-    if (run.batch == NULL || run.is_listed == NULL)
+    if (run.batch == NULL || run.is_listed == NULL || run.is_reported_offline == NULL)
         return cli_out_of_memory();
     if (cluster_balancer_is(moves->view, NULL))
         fputs("Note: The balancer is on. It does not change these reassignments while they run, but may move the same "
