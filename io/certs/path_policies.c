@@ -2,14 +2,14 @@
 
 #include <openssl/x509v3.h>
 
-/* Constraints that cannot be read count as a requirement. */
+/* As in Java, constraints that cannot be read count only if they are critical. */
 static bool policies_are_required_by(const X509 *certificate, int certificates_below)
 {
-    int found = -1; /* -1: the extension is absent */
+    int found = -1; /* -1: the extension is absent; 0: it is not critical */
     int64_t skipped = 0;
     POLICY_CONSTRAINTS *constraints = X509_get_ext_d2i(certificate, NID_policy_constraints, &found, NULL);
     if (constraints == NULL)
-        return found != -1;
+        return found != -1 && found != 0;
     const ASN1_INTEGER *required = constraints->requireExplicitPolicy;
     bool is_required =
         required != NULL && (ASN1_INTEGER_get_int64(&skipped, required) != 1 || skipped <= certificates_below);
@@ -17,14 +17,14 @@ static bool policies_are_required_by(const X509 *certificate, int certificates_b
     return is_required;
 }
 
-/* Self-issued authorities do not count toward the number in requireExplicitPolicy. */
+/* As in Java and OpenSSL, self-issued certificates do not count toward the number in requireExplicitPolicy. */
 static bool policies_are_required(STACK_OF(X509) * path, int count)
 {
     for (int i = 0, below = 0; i < count; i++) {
         X509 *certificate = sk_X509_value(path, i);
         if (policies_are_required_by(certificate, below))
             return true;
-        below += i == 0 || (X509_get_extension_flags(certificate) & EXFLAG_SI) == 0;
+        below += (X509_get_extension_flags(certificate) & EXFLAG_SI) == 0;
     }
     return false;
 }

@@ -110,6 +110,12 @@ static void an_issuer_can_require_a_policy_only_of_longer_paths(void **state)
     assert_false(admits(root, followed_by(ISSUE("alice", &lower, "DNS:a"), followed_by(lower, upper))));
 }
 
+static void unreadable_policy_constraints_count_only_if_they_are_critical(void **state)
+{
+    assert_true(admits(root, ISSUE("alice", &root, "DNS:a", .policy_constraints = "DER:0500")));
+    assert_false(admits(root, ISSUE("alice", &root, "DNS:a", .policy_constraints = "critical,DER:0500")));
+}
+
 /* Under LeakSanitizer this also shows that none of these reaches the leak in OpenSSL. */
 static void invalid_policies_do_not_meet_a_requirement(void **state)
 {
@@ -313,6 +319,7 @@ int main(void)
         cmocka_unit_test(an_issuer_can_require_one_of_its_policies),
         cmocka_unit_test(policies_count_only_on_a_path_that_requires_one),
         cmocka_unit_test(an_issuer_can_require_a_policy_only_of_longer_paths),
+        cmocka_unit_test(unreadable_policy_constraints_count_only_if_they_are_critical),
         cmocka_unit_test(invalid_policies_do_not_meet_a_requirement),
         cmocka_unit_test(a_renewed_issuer_is_sent_in_place_of_the_expired_one),
         cmocka_unit_test(only_the_usage_of_the_clients_own_certificate_counts),
