@@ -327,6 +327,17 @@ def a_drain_reports_a_new_replica_whose_directory_fails(cluster: Cluster) -> lis
     return []
 
 
+@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings=SETTINGS)
+def cancel_names_a_broker_that_keeps_its_throttle(cluster: Cluster) -> list[str]:
+    with slow_drain(cluster, 2):
+        cluster.node(3).stop()
+    wait_until(lambda: "Broker 3 is down and keeps any throttle" in cluster.run("cluster", "cancel").stderr, "the command warns")
+    cluster.node(3).start()
+    wait_until(lambda: "Broker 3" not in cluster.run("cluster", "cancel").stderr, "the command reaches the broker")
+    wait_until(lambda: not throttles(cluster, "big"), "no throttle is left")
+    return []
+
+
 @scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="Rbc,Rb", start=False, settings=LIMITED)
 def a_drain_fills_only_the_directory_that_has_space(cluster: Cluster) -> list[str]:
     with drives(cluster, [30, 60], [60]) as (small, large, _):

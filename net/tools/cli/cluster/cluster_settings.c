@@ -82,6 +82,10 @@ bool cluster_throttle_brokers(const struct cluster_view *view, int64_t bytes_per
         if (view->brokers[i].state == CLUSTER_UP)
             ok &= settings_send_to_broker(view->cli, view->brokers[i].id, "Cannot change the throttle of broker",
                                           changes, COUNT_OF(changes));
+        else if (view->brokers[i].state == CLUSTER_FENCED && bytes_per_second == 0)
+            cli_error(
+                "Warning: Broker %d is down and keeps any throttle. Run `ringmain cluster cancel` when it is back.",
+                view->brokers[i].id);
     return ok;
 }
 
