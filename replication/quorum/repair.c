@@ -55,7 +55,10 @@ enum err quorum_check_other_logs(struct quorum *quorum, struct fs *fs, char why[
         if (strcmp(other, quorum->directory) != 0 &&
             quorum_read_point(quorum, fs, other, &point, &is_readable) == ERR_OK &&
             point > log_end_offset(quorum->log)) {
-            why_set(why, "it is older than the copy in %.400s; delete that copy after the repair", other);
+            why_set(why,
+                    "it is older than the copy in %.400s; delete that copy after the repair. If no controller is "
+                    "elected, set metadata.log.dir=%.400s instead",
+                    other, config->log_dirs_parsed[i]);
             return ERR_CORRUPT;
         }
     }
@@ -108,11 +111,28 @@ enum err quorum_set_damaged_aside(struct quorum *quorum, struct fs *fs)
 
 /* ---- afterwards -------------------------------------------------------------------------------------------------- */
 
+/* Copies in other log directories are outdated from now on, so a start that uses one must fetch the log again. */
+static void repair_mark_copies(const struct quorum *quorum, struct fs *fs)
+{
+    const struct broker_config *config = quorum->options.config;
+    for (int i = 0; i < config->log_dir_count; i++) {
+        char other[FS_PATH_MAX], mark[PATH_SIZE];
+        struct fs_info info;
+        snprintf(other, sizeof other, "%s/__cluster_metadata-0", config->log_dirs_parsed[i]);
+        snprintf(mark, sizeof mark, "%s/" LOG_DIRS_DAMAGED, other);
+        enum err err = fs_info(fs, other, &info);
+        if (err == ERR_OK)
+            err = fs_make_directories(fs, mark);
+        MAYBE(err != ERR_OK); /* there is no copy, or its drive has failed */
+    }
+}
+
 static void repair_delete(struct io_job *job, struct fs *fs)
 {
     struct quorum *quorum = CONTAINER_OF(job, struct quorum, repair.job);
     char name[NAME_SIZE], folder[PATH_SIZE], path[PATH_SIZE];
     enum err err = ERR_OK;
+    repair_mark_copies(quorum, fs);
     repair_path(quorum, "", folder);
     while (err == ERR_OK && (err = next_file(fs, folder, name)) == ERR_OK) {
         repair_path(quorum, name, path);

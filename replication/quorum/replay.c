@@ -160,7 +160,8 @@ static enum err replay_batches(struct quorum *quorum, struct reader *reader, str
             err = ERR_CORRUPT;
             break;
         }
-        if (quorum->options.may_fetch_log && has_wrong_epoch(&reader->header, place)) {
+        bool is_replicated = quorum->options.may_fetch_log || quorum->options.voters.count > 1;
+        if (is_replicated && has_wrong_epoch(&reader->header, place)) {
             why_set(why, "the batch at offset %lld has epoch %d, which cannot follow epoch %d",
                     (long long)reader->header.base_offset, reader->header.leader_epoch, place->epoch);
             err = ERR_CORRUPT;

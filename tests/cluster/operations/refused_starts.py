@@ -241,6 +241,9 @@ def refused_brokers_start_after_the_printed_command(cluster: Cluster) -> list[st
         require("is fetched again" in node.log(), "a missing log is fetched, and so is the outdated one that returns")
     expect_start(node)
     require("is fetched again" not in node.log(), "an older copy is ignored")
+    node.settings = {}
+    expect_start(node)
+    require("is fetched again" in node.log(), "that copy is not used when the drive is missing a second time")
     return []
 
 
@@ -258,31 +261,48 @@ def corrupt_metadata(node: Node) -> None:
         file.write(b"????")
 
 
+def raise_last_epoch(node: Node) -> None:
+    segment = max(Path(node.settings["metadata.log.dir"]).glob("__cluster_metadata-0/*.log"))
+    data, position = bytearray(segment.read_bytes()), 0
+    while (end := position + 12 + int.from_bytes(data[position + 8 : position + 12], "big")) < len(data):
+        position = end
+    data[position + 14] ^= 1
+    segment.write_bytes(data)
+
+
 def use_servers(node: Node, *servers: Node) -> None:
     node.settings = {"metadata.log.dir": str(node.folder / "metadata"), "controller.quorum.voters": "",
                      "controller.quorum.bootstrap.servers": ",".join(f"{each.host}:{each.controller_port}" for each in servers)}
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
-def a_dynamic_voter_gets_a_new_metadata_drive_with_any_number_of_servers(cluster: Cluster) -> list[str]:
-    node = cluster.node(3)
+def start_dynamic_voters(cluster: Cluster) -> None:
     voters = [f"{each.id}@{each.host}:{each.controller_port}:{str(each.id) * 21}A" for each in cluster.nodes]
     cluster.format_options = ["--initial-controllers", ",".join(voters)]
     for each in cluster.nodes:
         use_servers(each, *cluster.nodes)
     cluster.start()
     fill(cluster, 1, 2, 3)
+
+
+def restore_voter_as_advised(cluster: Cluster) -> None:
+    wait_until(lambda: "add-voter" in wait_for_problem(cluster, "voter_down"), "the finding names the commands")
+    advice = wait_for_problem(cluster, "voter_down")
+    follow(cluster, advice, "cluster remove-voter")
+    follow(cluster, advice, "cluster add-voter")
+    expect_healthy(cluster)
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def a_dynamic_voter_gets_a_new_metadata_drive_with_any_number_of_servers(cluster: Cluster) -> list[str]:
+    node = cluster.node(3)
+    start_dynamic_voters(cluster)
     for count in (2, 1, 3):
         node.stop()
         use_servers(node, *cluster.nodes[:count])
         shutil.rmtree(node.folder / "metadata")
         run_as_printed(node, refused(node, "`ringmain (format .*?)`"))
         start([node])
-        wait_until(lambda: "add-voter" in wait_for_problem(cluster, "voter_down"), "the finding names the commands")
-        advice = wait_for_problem(cluster, "voter_down")
-        follow(cluster, advice, "cluster remove-voter")
-        follow(cluster, advice, "cluster add-voter")
-        expect_healthy(cluster)
+        restore_voter_as_advised(cluster)
         node.stop()
         corrupt_metadata(node)
         start([node])
@@ -301,9 +321,45 @@ def one_of_two_voters_gets_a_new_metadata_drive(cluster: Cluster) -> list[str]:
     shutil.rmtree(node.settings["metadata.log.dir"])
     discard_as_printed(node)
     expect_start(node)
-    corrupt_metadata(node)
-    discard_as_printed(node)
-    expect_start(node)
+    for corrupt in (corrupt_metadata, raise_last_epoch):
+        corrupt(node)
+        discard_as_printed(node)
+        expect_start(node)
+    return []
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def dynamic_voters_move_their_metadata_logs_one_after_the_other(cluster: Cluster) -> list[str]:
+    start_dynamic_voters(cluster)
+    for node in cluster.nodes:
+        node.stop()
+        shutil.move(Path(node.settings.pop("metadata.log.dir"), "__cluster_metadata-0"), node.data)
+        start([node])
+        restore_voter_as_advised(cluster)
+    return []
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def voters_that_all_have_outdated_logs_name_their_newer_copies(cluster: Cluster) -> list[str]:
+    for node in cluster.nodes:
+        node.settings = {"metadata.log.dir": str(node.folder / "metadata")}
+    cluster.start()
+    for node in cluster.nodes:
+        node.stop()
+        node.settings = {}
+        start([node])
+        expect_logged([node], "the metadata log on this node is repaired")
+    fill(cluster, 1, 2, 3)
+    for node in cluster.nodes:
+        node.stop()
+        node.settings = {"metadata.log.dir": str(node.folder / "metadata")}
+    launch(cluster.nodes)
+    expect_logged(cluster.nodes, "If no controller is elected")
+    for node in cluster.nodes:
+        node.settings = dict(re.findall(r"set (metadata.log.dir)=(\S+) instead", node.log()))
+        node.kill()
+    start(cluster.nodes)
+    expect_healthy(cluster)
     return []
 
 
