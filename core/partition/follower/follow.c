@@ -460,6 +460,24 @@ static void follow_restart_instead(struct partition_follow *follow, enum follow_
         follow_schedule(follow, 0);
 }
 
+/* A batch with a lower epoch rewrites the epoch cache, although no CRC covers that field. The rest of the response is
+ * dropped, so that the next fetch names this epoch, and the leader compares it with its own cache. That is
+ * skipped if no other in-sync replica could supply the batch, because the follower would wait forever. */
+static void follow_stop_at_lower_epoch(struct partition_follow *follow, struct log_batches *batches)
+{
+    const struct partition *partition = follow->_partition;
+    int32_t last_epoch = log_last_epoch(partition->log);
+    for (int i = 0; i < batches->count; i++) {
+        int32_t epoch = batches->headers[i].leader_epoch;
+        if (epoch >= 0 && epoch < last_epoch && !partition->_shard.is_copy && partition->image != NULL &&
+            partition->image->isr_count > 1) {
+            batches->count = i + 1;
+            follow->records.length = 0;
+        }
+        last_epoch = MAX(last_epoch, epoch);
+    }
+}
+
 static void follow_append_step(struct partition_follow *follow)
 {
     struct partition *partition = follow->_partition;
@@ -503,6 +521,7 @@ static void follow_append_step(struct partition_follow *follow)
                                       refused.magic);
         if (err != ERR_OK)
             follow->error = err == ERR_INVALID ? KAFKA_ERROR_OFFSET_OUT_OF_RANGE : KAFKA_ERROR_CORRUPT_MESSAGE;
+        follow_stop_at_lower_epoch(follow, batches);
         int count = follow_update_producers(follow);
         if (count == 0)
             break;
@@ -665,6 +684,7 @@ static void follow_trim_snapshots(struct partition_follow *follow)
     io_timer_stop(follow->_partition->_context->io, &follow->_timer);
     io_hook_stop(&follow->_hook);
     follow_enter(follow, FOLLOW_TRUNCATING);
+    follow->_partition->_follower.matched_epoch = -1; /* the leader may not know the epoch of the new end */
     follow->_trim.done = follow_truncate_log;
     follow_notify_truncation(follow);
     snapshot_trim(follow->_partition, follow_empties_log(follow) ? -1 : follow->offset, &follow->_trim);

@@ -108,10 +108,7 @@ def followers_rejoin_despite_a_raised_epoch_on_the_leader(cluster: Cluster) -> l
     return []
 
 
-@scenario(Tier.ALL, settings=STABLE_LEADERS | {"auto.leader.rebalance.enable": "false"})
-def a_lowered_epoch_keeps_a_follower_out_until_the_scrub(cluster: Cluster) -> list[str]:
-    """That follower's epoch cache is wrong, so as a leader it would make the intact replica truncate."""
-    cluster.assign("t", [1, 2, 3])
+def lower_an_epoch_while_a_follower_is_down(cluster: Cluster) -> Node:
     follower = cluster.node(1)
     must(cluster, "produce", "t", text="first\n")
     follower.stop()
@@ -120,19 +117,36 @@ def a_lowered_epoch_keeps_a_follower_out_until_the_scrub(cluster: Cluster) -> li
     wait_until(lambda: b"second" in segment.read_bytes(), "the batch is in the segment")
     position = segment.stat().st_size + 15  # the lowest byte of the next batch's epoch
     must(cluster, "produce", "t", text="third\n")
+    must(cluster, "produce", "t", text="fourth\n")
     wait_until(lambda: b"third" in segment.read_bytes(), "the batch is in the segment")
     epoch = segment.read_bytes()[position]
     with segment.open("r+b") as file:
         file.seek(position)
         file.write(bytes([epoch & (epoch - 1)]))
     follower.start()
+    return follower
+
+
+@scenario(Tier.ALL, settings=STABLE_LEADERS | {"auto.leader.rebalance.enable": "false"})
+def a_lowered_epoch_is_copied_if_no_replica_has_it_intact(cluster: Cluster) -> list[str]:
+    cluster.assign("t", [1, 2], "--config", "min.insync.replicas=1")
+    lower_an_epoch_while_a_follower_is_down(cluster)
+    cluster.wait_for_isr("t", 2)
+    return compare(cluster, "t")
+
+
+@scenario(Tier.ALL, settings=STABLE_LEADERS | {"auto.leader.rebalance.enable": "false"})
+def a_lowered_epoch_keeps_a_follower_out_until_the_scrub(cluster: Cluster) -> list[str]:
+    """That follower's epoch cache is wrong, so as a leader it would make the intact replica truncate."""
+    cluster.assign("t", [1, 2, 3])
+    follower = lower_an_epoch_while_a_follower_is_down(cluster)
     wait_until(lambda: "has a wrong leader epoch; run `ringmain scrub`" in follower.log(), "the follower warns")
     time.sleep(2)
     require_equal("the ISR", sorted(json.loads(must(cluster, "topic", "describe", "t", "--json"))[0]["partitions"][0]["isr"]), [2, 3])
     require_equal("the truncated files", list(follower.data.glob("t-0/*.truncated")), [])
     must(cluster, "scrub")
     cluster.wait_for_isr("t", 3)
-    require_equal("the records", must(cluster, "consume", "t", "--exit").split(), ["first", "second", "third"])
+    require_equal("the records", must(cluster, "consume", "t", "--exit").split(), ["first", "second", "third", "fourth"])
     return compare(cluster, "t")
 
 
