@@ -175,6 +175,8 @@ def _is_expected(facts: Facts, stop: Event, error: str) -> bool:
         return False
     if FENCED.search(error):
         return _may_be_fenced(facts, stop)
+    if error.startswith("_FATAL: Unable to produce"):  # librdkafka reports the cause separately.
+        return any(map(FENCED.search, stop["errors"])) and _may_be_fenced(facts, stop)
     # The coordinators of a new cluster are unavailable too.
     is_starting = any(stop["time"] <= recovery["time"] for recovery in facts.events["recovery"][:1])
     return bool(UNAVAILABLE.search(error)) and (is_starting or bool(facts.faults_between(stop["time"] - START_SECONDS, stop["time"])))

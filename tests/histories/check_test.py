@@ -133,6 +133,9 @@ def liveness() -> Cases:
     yield "a late InitProducerId fences an idle producer", idle.stop("ProducerFencedException"), ""
     continued = Example().add("late", api="InitProducerId").call("begin").call("commit").transaction()
     yield "a producer has committed since a late InitProducerId", continued.stop("ProducerFencedException"), "client stopped"
+    fatal = "_FATAL: Unable to produce message"
+    for errors, verdict in ((("INVALID_PRODUCER_EPOCH", fatal), ""), ((fatal,), "client stopped")):
+        yield f"librdkafka stops with {errors}", Example("librdkafka").transaction().add("late", api="InitProducerId").stop(*errors), verdict
     yield "a late InitProducerId fences", Example().transaction().add("late", api="InitProducerId").stop("ProducerFencedException"), ""
 
 
@@ -164,6 +167,17 @@ def known_causes() -> Cases:
     for library, error in (("kafkajs", "UNKNOWN_PRODUCER_ID"), ("sarama", "invalid transition attempted")):
         yield f"{library} gets {error} after a failure", Example(library).fault().stop("EOF", error), KNOWN
         yield f"{library} gets {error} at once", Example(library).fault().stop(error), "client stopped"
+    for errors, time, verdict in (
+        ("_PURGE:Purged UNKNOWN_PRODUCER_ID _FENCED", 30, KNOWN),
+        ("_PURGE:Purged UNKNOWN_PRODUCER_ID _FENCED", 10, "client stopped"),
+        ("_PURGE:Purged UNKNOWN_PRODUCER_ID", 30, "client stopped"),
+        ("UNKNOWN_PRODUCER_ID _FENCED", 30, "client stopped"),
+    ):
+        yield f"librdkafka gets {errors} by {time}", Example("librdkafka").fault().transaction().stop(*errors.split(), time=time), verdict
+    for seconds, got, verdict in ((5, 14, KNOWN), (1, 14, "client stopped"), (5, 16, "client stopped")):
+        slow = Example("sarama").send(1, outcome="error")
+        slow.events[-1]["start"] -= seconds
+        yield f"sarama gets response {got} after {seconds} s", slow.stop(f"correlation ID didn't match, wanted 15, got {got}"), verdict
     yield "aiokafka stops after an expiry", Example("aiokafka").fault().stop("LeaderNotAvailableError", "OutOfOrderSequenceNumber"), KNOWN
     yield "aiokafka stops without an expiry", Example("aiokafka").stop("OutOfOrderSequenceNumber"), "client stopped"
     yield "sarama stops after a failure", Example("sarama").fault().stop("EOF", "out of order sequence number"), KNOWN

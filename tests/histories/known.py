@@ -5,12 +5,13 @@ requires the evidence of its cause, so that it does not explain a fault of the b
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 
 from tests.harness.nodes import START_SECONDS
 from tests.histories.anomalies import INVALID_STATE, Anomaly
 from tests.histories.facts import Facts, session_of
-from tests.histories.history import Event
+from tests.histories.history import REQUEST_SECONDS, Event
 
 OLD_PROTOCOL = "librdkafka sarama aiokafka kafkajs"  # They keep their epoch from one transaction to the next.
 ATOMICITY = ("torn transaction", "aborted transaction visible", "committed transaction lost", "not copied once")
@@ -63,6 +64,10 @@ def _reuses_aborted_sequence(facts: Facts, anomaly: Anomaly) -> bool:
     """A send to that partition has failed in a transaction that was aborted before the refusal. KafkaJS cannot continue then."""
     if _is(anomaly, "kafkajs", "client stopped"):
         return all(error.startswith("UNKNOWN_PRODUCER_ID") for error in anomaly.values) and anomaly.event["errors"][0] not in anomaly.values
+    if _is(anomaly, "librdkafka", "client stopped"):  # It has recovered, and has stopped later for an expected reason.
+        first, last = anomaly.event["errors"][0], anomaly.event["errors"][-1]
+        is_refusal = all(error.startswith(("UNKNOWN_PRODUCER_ID", "_STATE: Unable to produce")) for error in anomaly.values)
+        return is_refusal and first.startswith("_PURGE") and last.startswith("_FENCED")
     if not _is(anomaly, "kafkajs librdkafka", "correct batch refused") or anomaly.event["code"] != UNKNOWN_PRODUCER_ID:
         return False
     earlier = (other for other in facts.transactions.values() if other.session == anomaly.session and other.end < anomaly.event["time"])
@@ -75,6 +80,17 @@ def _sarama_fails_between_transactions(facts: Facts, anomaly: Anomaly) -> bool:
         _is(anomaly, "sarama", "client stopped")
         and all("invalid transition attempted" in error for error in anomaly.values)
         and anomaly.event["errors"][0] not in anomaly.values
+    )
+
+
+def _sarama_reads_previous_response(facts: Facts, anomaly: Anomaly) -> bool:
+    """A send has outlasted the read timeout and failed. If a broker had sent a response twice, the proxy would have failed."""
+    if not _is(anomaly, "sarama", "client stopped"):
+        return False
+    matches = [re.search(r"correlation ID didn't match, wanted (\d+), got (\d+)", error) for error in anomaly.values]
+    failed = (sent for value, sent in facts.sent.items() if sent.outcome != "ok" and session_of(value) == anomaly.session)
+    return all(match and int(match[1]) == int(match[2]) + 1 for match in matches) and any(
+        sent.end - sent.time >= REQUEST_SECONDS and anomaly.event["time"] - sent.end < NEAR_SECONDS for sent in failed
     )
 
 
@@ -149,6 +165,7 @@ RULES: dict[str, Callable[[Facts, Anomaly], bool]] = {
     "KafkaJS reuses the sequence number of a failed send": _kafkajs_reuses_sequence,
     "the client reuses the sequence number of an aborted batch": _reuses_aborted_sequence,
     "sarama cannot begin a transaction after a failed send": _sarama_fails_between_transactions,
+    "sarama is one response behind after ApiVersions has timed out": _sarama_reads_previous_response,
     "aiokafka skips the sequence numbers of an expired batch": _aiokafka_leaves_gap,
     "sarama keeps the sequence numbers of the batches behind a failed one": _sarama_leaves_gap,
     "the client sends a batch again in a new epoch": _resends_in_new_epoch,

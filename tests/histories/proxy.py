@@ -12,7 +12,7 @@ import random
 import socket
 import struct
 import threading
-from collections import defaultdict
+from collections import defaultdict, deque
 from dataclasses import dataclass, field
 
 from tests.harness import wire
@@ -67,6 +67,7 @@ class Connection:
     def __init__(self, proxy: Proxy, node: int) -> None:
         self.proxy, self.node = proxy, node
         self.writes: dict[bytes, Request] = {}  # by correlation id
+        self.unanswered: deque[bytes] = deque()  # correlation ids
         self.is_abandoned = False  # by the client
 
     def _inspect_request(self, request: Request, frame: bytes) -> None:
@@ -119,6 +120,7 @@ class Connection:
                 if request.api in WRITES:
                     self._inspect_request(request, frame)
                     self.writes[correlation] = request
+                self.unanswered.append(correlation)
                 write_frame(broker, frame)
         self.is_abandoned = True
 
@@ -126,6 +128,8 @@ class Connection:
         with contextlib.suppress(OSError, EOFError):
             while True:
                 frame = await read_frame(broker)
+                if not self.unanswered or self.unanswered.popleft() != frame[:4]:
+                    raise RuntimeError(f"node {self.node} has sent a response twice or out of order")
                 if request := self.writes.get(frame[:4]):
                     self._inspect_response(request, frame)
                 await self._disturb(request is not None)
