@@ -393,6 +393,8 @@ def lose_the_store_for_good(site: Deployment) -> None:
         site.follow("tiered-storage", turn_off, ("orders", topic))
     site.store.start()
     eventually(lambda: site.store.keys("ringmain/owner"), "the brokers accept the empty prefix")
+    verify = ("tier", "verify", "--config", str(site.file_of(site.nodes[0])))
+    eventually(lambda: "Remote segments: 0." in site.cluster.run(*verify).stdout, "the lost segments are no longer listed")
     tier_topic(site, site.traffic[-1].topic)
 
 
