@@ -65,6 +65,7 @@ def a_node_is_accepted_when_no_file_descriptor_is_left(cluster: Cluster) -> list
         for _ in range(most):
             sockets.enter_context(socket.create_connection((node.host, node.port), 30))
         require(wait_for(lambda: "cannot accept connections" in node.log(), 30), "the descriptors did not run out")
-        with socket.create_connection((node.host, node.controller_port), 20) as connection:
+        for _ in range(10):  # The first ones can get the descriptors of files that the broker has closed since.
+            connection = sockets.enter_context(socket.create_connection((node.host, node.controller_port), 20))
             frames.call(connection, frames.API_VERSIONS, 0, b"")
     return [] if "closed the connection to accept another node" in node.log() else ["the log does not name the limit"]
