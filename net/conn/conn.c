@@ -113,6 +113,7 @@ static void free_if_idle(struct conn *conn)
     list_remove(&conn->link);
     io_hook_stop(&conn->answer_hook);
     io_timer_stop(server->io, &conn->mute_timer);
+    wakeup_stop(conn);
     while (conn->watchers != NULL) {
         struct conn_watcher *watcher = conn->watchers;
         conn->watchers = watcher->_next;

@@ -135,6 +135,7 @@ struct conn {
     int64_t active_ns; /* last byte in or out */
     int64_t muted_until_ns; /* throttled: no request starts and reading pauses; 0: it is not */
     struct io_timer mute_timer;
+    struct wakeup_conn wakeup;
     struct conn_move move;
 };
 

@@ -25,6 +25,7 @@
 #include "net/conn/gate.h"
 #include "net/conn/pending.h"
 #include "net/conn/request.h"
+#include "net/conn/wakeup.h"
 
 enum {
     CONN_BLOCK_CLASSES = 4 * 11, /* of 1 KiB to 2 MiB */
@@ -55,6 +56,7 @@ struct conn_server {
     bool (*is_broker_host)(struct shard *shard, const struct io_address *address);
     struct unsent unsent;
     struct pending_conns pending;
+    struct wakeup_brokers wakeup;
     int conn_count;
     uint64_t accepted_count, refused_count, closed_count, request_count;
 

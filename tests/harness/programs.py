@@ -74,6 +74,10 @@ def python_with(name: str, *packages: str) -> Path:
     return cached(f"python-{name}", [sys.base_prefix, sys.version, *packages], install)
 
 
+def latest_librdkafka_python() -> Path:
+    return python_with("confluent-kafka", "confluent-kafka==2.16.2") / "bin/python"
+
+
 def install_kafka(version: str) -> Path:
     """The folder with the jars of that version of Apache Kafka."""
     _run(TOP / "tests/support/kafka_jars.sh", version)
