@@ -141,8 +141,15 @@ def liveness() -> Cases:
 
 def known_causes() -> Cases:
     """Each is followed by similar histories that it must not explain."""
-    for library, command, verdict in (("librdkafka", "offsets", KNOWN), ("librdkafka", "abort", "client hung"), ("java", "offsets", "client hung")):
-        yield f"{library} hangs in {command}", Example(library).fault().call("begin").call(command, "g", outcome="hung", time=60), verdict
+    for library, nodes, command, verdict in (
+        ("librdkafka", "Rbc", "commit-offsets", KNOWN),
+        ("librdkafka", "Abc", "offsets", KNOWN),
+        ("librdkafka", "Rbc", "offsets", "client hung"),
+        ("librdkafka", "Abc", "abort", "client hung"),
+        ("java", "Abc", "offsets", "client hung"),
+    ):
+        hung = Example(library, nodes).fault().call("begin").call(command, "g", outcome="hung", time=60)
+        yield f"{library} hangs in {command} on {nodes}", hung, verdict
     yield "librdkafka hangs without a fault", Example("librdkafka").call("commit-offsets", outcome="hung", time=60), "client hung"
     for outcome, verdict in (("error", KNOWN), ("ok", "client stopped")):
         begun = Example("librdkafka").call("begin").send(1, outcome=outcome)

@@ -73,14 +73,31 @@ class Faults:
             yield self.chance.uniform(0.5, 3)
         yield from self._launch(nodes)
 
-    def restart(self, nodes: list[Node]) -> Steps:
+    def _stop(self, node: Node) -> Steps:
         """A controlled shutdown may wait for a quorum, so it ends as under a service manager."""
-        self._stopped.add(nodes[0].id)
-        nodes[0].signal(signal.SIGTERM)
+        self._stopped.add(node.id)
+        node.signal(signal.SIGTERM)
         deadline = now() + STOP_SECONDS
-        while nodes[0].is_running() and now() < deadline:
+        while node.is_running() and now() < deadline:
             yield 0.1
+
+    def restart(self, nodes: list[Node]) -> Steps:
+        yield from self._stop(nodes[0])
         yield from self.kill(nodes)
+
+    @contextlib.contextmanager
+    def outage(self) -> Iterator[None]:
+        """One broker is stopped or killed, and stays down until the block ends."""
+        has_spare_voter = sum(node.is_controller for node in self.cluster.nodes) >= 3
+        node = self.chance.choice([node for node in self.cluster.brokers if has_spare_voter or not node.is_controller])
+        name, start = self.chance.choice(("restart", "kill")), now()
+        for seconds in self._stop(node) if name == "restart" else ():
+            time.sleep(seconds)
+        self._kill([node])
+        yield
+        node.launch()
+        self._stopped.remove(node.id)
+        self.history.add("fault", name=name, targets=[node.id], start=start)
 
     def pause(self, nodes: list[Node]) -> Steps:
         nodes[0].pause()

@@ -26,7 +26,8 @@ def _is(anomaly: Anomaly, libraries: str, *kinds: str) -> bool:
 def _librdkafka_waits(facts: Facts, anomaly: Anomaly) -> bool:
     """One call has outlasted all its time-outs after a broker was away. A request that a broker does not answer would have ended it."""
     call = anomaly.event
-    if not _is(anomaly, "librdkafka", "client hung") or call["command"] not in ("offsets", "commit-offsets"):
+    commands = ("commit-offsets", "offsets") if facts.has_apache_nodes() else ("commit-offsets",)  # See net/conn/wakeup.h.
+    if not _is(anomaly, "librdkafka", "client hung") or call["command"] not in commands:
         return False
     return any(not name.startswith("elect") and "client" not in name for name in facts.faults_between(call["start"] - START_SECONDS, call["time"]))
 

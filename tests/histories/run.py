@@ -127,15 +127,31 @@ class Run:
         print(f"  after {now() - start:.0f} s without faults: {f'no progress of {lacking}' if lacking else 'everything works'}", flush=True)
         return not lacking
 
+    def _reset_progress(self) -> None:
+        for worker in self.workers:
+            worker.calm_since = math.inf
+
+    def _work_during_outage(self) -> bool:
+        """The other faults end within seconds, so they do not show a client that waits for one particular broker."""
+        with self.faults.outage():
+            self._reset_progress()
+            start = now()
+            idle = self._wait_for_none(self._idle_workers)
+            self.history.add("recovery", start=start, missing=idle)
+            print(f"  after {now() - start:.0f} s without a broker: {f'no progress of {idle}' if idle else 'every client works'}", flush=True)
+        return not idle
+
     def run_rounds(self, seconds: float) -> None:
         has_recovered = self._recover()
         awaits_refusal = self.control.anomaly == "correct batch refused"
         end = now() + (max(seconds, REFUSAL_SECONDS) if awaits_refusal else seconds)
         while has_recovered and now() < end and not (awaits_refusal and self.proxy.has_seen_refusal):
+            seconds_left = end - now()
+            if not self.control.faults and not self._work_during_outage():
+                return
             self.proxy.is_faulty = self.administrator.is_active = True
-            for worker in self.workers:
-                worker.calm_since = math.inf
-            self.faults.run(min(ROUND_SECONDS, end - now()))
+            self._reset_progress()
+            self.faults.run(min(ROUND_SECONDS, seconds_left))
             has_recovered = self._recover()
 
     def finish(self) -> None:

@@ -16,7 +16,7 @@ with the connection. The first command opens it, with NAME as its client id:
   commit-offsets TOPIC,PARTITION,OFFSET...    returns "unconfirmed" if the library does not tell the outcome
 
 The reply is a line with the outcome and a text. The outcome is "ok", "error", "fatal", or "retry" if the library wants the call repeated.
-It is "hung" if the call ignores its time-out or does not return after the faults, and "unknown" if the session ends first."""
+It is "hung" if the call does not return after the faults, and "unknown" if the session ends first."""
 
 from __future__ import annotations
 
@@ -123,8 +123,6 @@ class Session:
                 raise Ended("unknown")
             self._input += data
         line, _, self._input = self._input.partition(b"\n")
-        if line == b"hung":
-            raise Ended("hung")
         if not line.startswith(b"record "):
             return line.decode()
         self._finish_record(*line.decode().split(" ", 3)[1:])

@@ -6,7 +6,6 @@ import contextlib
 import socketserver
 import sys
 import threading
-from collections.abc import Iterator
 from typing import Any
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Message, Producer, TopicPartition
@@ -50,21 +49,6 @@ class Session(socketserver.StreamRequestHandler):
         self.producer.purge()
         self.producer.poll(0)
         self.producer = None
-
-    @contextlib.contextmanager
-    def watchdog(self) -> Iterator[None]:
-        """Reports a call that has taken twice its time-out. Counting single seconds leaves out a pause of the process."""
-        has_returned = threading.Event()
-
-        def watch() -> None:
-            if not any(has_returned.wait(1) for _ in range(2 * CALL_SECONDS)):
-                self.reply("hung")
-
-        threading.Thread(target=watch).start()
-        try:
-            yield
-        finally:
-            has_returned.set()
 
     def open_producer(self, name: str, settings: dict[str, Any]) -> None:
         if self.producer is None:
@@ -116,8 +100,7 @@ class Session(socketserver.StreamRequestHandler):
                 if self.group_metadata is None:
                     with contextlib.closing(Consumer({"group.id": group, "log_level": 0})) as outsider:
                         self.group_metadata = outsider.consumer_group_metadata()
-                with self.watchdog():
-                    self.producer.send_offsets_to_transaction(offsets(positions), self.group_metadata, CALL_SECONDS)
+                self.producer.send_offsets_to_transaction(offsets(positions), self.group_metadata, CALL_SECONDS)
             case ["commit"]:
                 self.producer.commit_transaction(CALL_SECONDS)
             case ["abort"]:
