@@ -268,6 +268,13 @@ void txn_add_partitions(struct txn_machine *machine, const struct txn_producer *
         txn_add_waiting(machine, txn);
 }
 
+void txn_set_awaits_offsets(struct txn_machine *machine, struct slice id, bool awaits)
+{
+    struct txn *txn = txn_lookup(machine, id);
+    if (txn != NULL)
+        txn->awaits_offsets = awaits;
+}
+
 int16_t txn_verify(const struct txn_machine *machine, const struct txn_producer *producer, const struct txn **found)
 {
     *found = NULL;

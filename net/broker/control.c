@@ -137,7 +137,6 @@ static void publication_applied(struct shard_data_apply *apply)
     quotas_apply(shard);
     share_shard_apply(shard);
     conn_server_configure(&shard->server, shard->image->config);
-    wakeup_note_brokers(&shard->server.wakeup, shard->image, io_now_ns(shard->io));
     io_call_release(&publication->call);
 }
 

@@ -34,6 +34,25 @@ static void verification_finish(struct txn_verification *entry, int16_t error)
 
 /* ---- here -------------------------------------------------------------------------------------------------------- */
 
+void txn_verifier_note_topics(struct txn_machine *machine, struct slice transactional_id, const txn_asked_topic *topics,
+                              int32_t count)
+{
+    for (int32_t i = 0; i < count; i++)
+        if (slice_equal(topics[i].name, SLICE_LITERAL(CONTROLLER_GROUP_TOPIC)))
+            txn_set_awaits_offsets(machine, transactional_id, false);
+}
+
+bool txn_verifier_awaits_offsets(struct shard *shard, struct slice transactional_id)
+{
+    struct txn_machine *machine;
+    if (txns_enter(broker_control(shard->broker)->control->txns, transactional_id, &machine) != KAFKA_ERROR_NONE)
+        return true;
+    const struct txn *txn = txn_find(machine, transactional_id);
+    bool awaits = txn != NULL && txn->awaits_offsets;
+    txns_leave(machine);
+    return awaits;
+}
+
 static void verification_run_done(struct txn_call *call)
 {
     verification_finish(CONTAINER_OF(call, struct txn_verification, _call), call->error);
@@ -42,6 +61,7 @@ static void verification_run_done(struct txn_call *call)
 static void verification_check(struct txn_verification *entry, struct txn_machine *machine)
 {
     const struct txn *txn;
+    txn_verifier_note_topics(machine, entry->producer.id, entry->topics, entry->count);
     int16_t error = txn_verify(machine, &entry->producer, &txn);
     for (int32_t i = 0; error == KAFKA_ERROR_NONE && i < entry->count; i++)
         if (!txn_has_partition(txn, entry->topics[i].name, entry->topics[i].partitions.items[0]))

@@ -15,6 +15,7 @@
 #include "core/txn/txn.h"
 
 struct control;
+struct shard;
 
 struct txn_verification {
     void (*done)(struct txn_verification *entry); /* may run inside txn_verifier_start when the coordinator is here */
@@ -40,5 +41,11 @@ struct txn_verifier {
 void txn_verifier_init(struct txn_verifier *verifier, struct control *control);
 /* True: the request goes to another broker, and done() runs later. */
 bool txn_verifier_start(struct txn_verifier *verifier, struct txn_verification *entry);
+
+/* For the coordinator, when it verifies these topics for a broker. */
+void txn_verifier_note_topics(struct txn_machine *machine, struct slice transactional_id, const txn_asked_topic *topics,
+                              int32_t count);
+/* Whether a TxnOffsetCommit may still be missing after AddOffsetsToTxn. shard: any of this broker. */
+bool txn_verifier_awaits_offsets(struct shard *shard, struct slice transactional_id);
 
 #endif

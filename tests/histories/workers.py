@@ -85,9 +85,11 @@ def end_transaction(session: Session, group: str, offsets: list[str]) -> bool:
     """Returns whether it was committed. One in ten is aborted with its batches in flight, and one in ten after its offsets."""
     choice = random.random()
     if choice > 0.1:
-        session.flush()
+        if session.program.library != "librdkafka" or random.random() < 0.5:  # Otherwise its offsets overtake the records.
+            session.flush()
         if offsets and not session.has_failed:
             session.call("offsets", group, *offsets)
+        session.flush()
     if choice > 0.2 and not session.has_failed:
         if (result := session.call("commit")) is not None:
             return result != "aborted"
