@@ -13,9 +13,9 @@
 
 #include "core/sender/broker_sender.h"
 #include "core/txn/txn.h"
+#include "net/conn/wakeup.h"
 
 struct control;
-struct shard;
 
 struct txn_verification {
     void (*done)(struct txn_verification *entry); /* may run inside txn_verifier_start when the coordinator is here */
@@ -43,9 +43,9 @@ void txn_verifier_init(struct txn_verifier *verifier, struct control *control);
 bool txn_verifier_start(struct txn_verifier *verifier, struct txn_verification *entry);
 
 /* For the coordinator, when it verifies these topics for a broker. */
-void txn_verifier_note_topics(struct txn_machine *machine, struct slice transactional_id, const txn_asked_topic *topics,
-                              int32_t count);
-/* Whether a TxnOffsetCommit may still be missing after AddOffsetsToTxn. shard: any of this broker. */
-bool txn_verifier_awaits_offsets(struct shard *shard, struct slice transactional_id);
+void txn_verifier_note_topics(struct txn_machine *machine, const struct txn_producer *producer,
+                              const txn_asked_topic *topics, int32_t count);
+/* shard: any of this broker. */
+enum wakeup_need txn_verifier_find_wakeup_need(struct shard *shard, struct slice transactional_id);
 
 #endif

@@ -34,7 +34,6 @@
 #include "io/stream/stream.h"
 #include "net/conn/conn_clients.h"
 #include "net/conn/server.h"
-#include "net/conn/wakeup.h"
 
 struct authentication; /* authentication.h */
 struct conn_visitor;   /* server.c */

@@ -10,7 +10,7 @@ struct wakeup {
     struct io_timer timer;
     struct io_call call;
     bool is_querying;
-    bool awaits_offsets; /* the control shard's response */
+    enum wakeup_need need; /* the control shard's response */
     size_t id_length;
     uint8_t id[]; /* librdkafka has one transactional id for each connection */
 };
@@ -26,7 +26,7 @@ static void wakeup_query(struct io_call *call)
 {
     struct wakeup *wakeup = CONTAINER_OF(call, struct wakeup, call);
     const struct conn_server *server = wakeup->conn->server;
-    wakeup->awaits_offsets = server->awaits_offsets(server->shard, slice_of(wakeup->id, wakeup->id_length));
+    wakeup->need = server->find_wakeup_need(server->shard, slice_of(wakeup->id, wakeup->id_length));
     io_call_release(call);
 }
 
@@ -49,9 +49,9 @@ static void wakeup_query_done(struct io_call *call)
         conn_close(conn);
         return;
     }
-    if (!wakeup->awaits_offsets || io_timer_running(&wakeup->timer) || conn->reading == CONN_MOVING)
+    if (wakeup->need == WAKEUP_NONE || io_timer_running(&wakeup->timer) || conn->reading == CONN_MOVING)
         return;
-    if (conn->request_count > 0) /* it may be the next AddOffsetsToTxn */
+    if (wakeup->need == WAKEUP_LATER || conn->request_count > 0) /* that may be the next AddOffsetsToTxn */
         wakeup_schedule(wakeup);
     else
         wakeup_close(conn);

@@ -9,7 +9,7 @@
  *
  * The client reconnects, looks up the group coordinator, and continues the same transaction.
  *
- * Threads: the connection's shard, except for server->awaits_offsets. Memory: allocated by the first AddOffsetsToTxn,
+ * Threads: the connection's shard, except for server->find_wakeup_need. Memory: allocated by the first AddOffsetsToTxn,
  * with a copy of the transactional id. Without memory the client waits for connections.max.idle.ms.
  */
 #ifndef RINGMAIN_NET_CONN_WAKEUP_H
@@ -18,6 +18,12 @@
 #include "net/conn/request.h"
 
 enum { WAKEUP_WAIT_MS = 2000 };
+
+enum wakeup_need {
+    WAKEUP_NONE,
+    WAKEUP_LATER, /* the group has no coordinator now, and the client would look for one only briefly */
+    WAKEUP_NOW,
+};
 
 struct wakeup;
 

@@ -85,7 +85,8 @@ def end_transaction(session: Session, group: str, offsets: list[str]) -> bool:
     """Returns whether it was committed. One in ten is aborted with its batches in flight, and one in ten after its offsets."""
     choice = random.random()
     if choice > 0.1:
-        if session.program.library != "librdkafka" or random.random() < 0.5:  # Otherwise its offsets overtake the records.
+        offsets_overtake_records = session.program.library == "librdkafka" and random.random() < 0.5
+        if not offsets_overtake_records:
             session.flush()
         if offsets and not session.has_failed:
             session.call("offsets", group, *offsets)

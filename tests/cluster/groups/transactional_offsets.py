@@ -95,6 +95,16 @@ def librdkafka_commits_offsets_after_the_only_broker_has_restarted(cluster: Clus
     return lose_coordinator(cluster, restart)
 
 
+@scenario(Tier.ALL, prepare=latest_librdkafka_python, settings={"offsets.topic.replication.factor": "1"})
+def librdkafka_commits_offsets_after_the_group_had_no_coordinator(cluster: Cluster) -> list[str]:
+    def restart(node: Node) -> None:
+        node.stop()
+        time.sleep(10)  # longer than the client's retries of FindCoordinator
+        node.start()
+
+    return lose_coordinator(cluster, restart)
+
+
 @scenario(Tier.ALL, prepare=latest_librdkafka_python, timed=True)
 def librdkafka_commits_offsets_late_without_being_disconnected(cluster: Cluster) -> list[str]:
     producers = start_producers(cluster, commit_delay=3)

@@ -6,23 +6,24 @@
 
 enum { LONG_MS = 5 * WAKEUP_WAIT_MS };
 
-static bool awaits, closes_meanwhile;
+static enum wakeup_need need;
+static bool closes_meanwhile;
 static int question_count;
 
-static bool awaits_offsets(struct shard *shard, struct slice transactional_id)
+static enum wakeup_need find_need(struct shard *shard, struct slice transactional_id)
 {
     assert_true(slice_equal_string(transactional_id, "id"));
     question_count++;
     if (closes_meanwhile)
         conn_close(CONTAINER_OF(server._conns.next, struct conn, link));
-    return awaits;
+    return need;
 }
 
 static void open_coordinator(void)
 {
     open_server(1, NULL, 0);
-    server.awaits_offsets = awaits_offsets;
-    awaits = true;
+    server.find_wakeup_need = find_need;
+    need = WAKEUP_NOW;
     closes_meanwhile = false;
     question_count = 0;
 }
@@ -75,11 +76,25 @@ static void a_producer_whose_offsets_are_missing_is_disconnected(void **state)
     close_server();
 }
 
+static void a_producer_is_disconnected_only_when_its_group_has_a_coordinator(void **state)
+{
+    open_coordinator();
+    struct client *producer = connect_producer(0, "librdkafka");
+    need = WAKEUP_LATER;
+    call(producer, API_ADD_OFFSETS_TO_TXN, 0);
+    run_ms(LONG_MS);
+    assert_false(producer->closed);
+    need = WAKEUP_NOW;
+    run_ms(WAKEUP_WAIT_MS + 100);
+    assert_true(producer->closed);
+    close_server();
+}
+
 static void a_producer_that_commits_late_stays_connected(void **state)
 {
     open_coordinator();
     struct client *producer = connect_producer(0, "librdkafka");
-    awaits = false;
+    need = WAKEUP_NONE;
     for (int i = 0; i < 3; i++)
         call(producer, API_ADD_OFFSETS_TO_TXN, 0);
     run_ms(LONG_MS);
@@ -131,6 +146,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_producer_whose_offsets_are_missing_is_disconnected),
+        cmocka_unit_test(a_producer_is_disconnected_only_when_its_group_has_a_coordinator),
         cmocka_unit_test(a_producer_that_commits_late_stays_connected),
         cmocka_unit_test(a_request_in_progress_gets_its_response),
         cmocka_unit_test(other_clients_and_refused_requests_are_not_watched),

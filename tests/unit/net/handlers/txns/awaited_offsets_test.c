@@ -2,9 +2,9 @@
  * Method: a whole simulated broker. */
 #include "tests/unit/net/handlers/txns/coordinators_fixture.h"
 
-static bool awaits_offsets(void)
+static enum wakeup_need need(void)
 {
-    return txn_verifier_awaits_offsets(&handler.host.broker->shards[0], SLICE_LITERAL("x"));
+    return txn_verifier_find_wakeup_need(&handler.host.broker->shards[0], SLICE_LITERAL("x"));
 }
 
 static void add_offsets(struct producer producer)
@@ -38,14 +38,15 @@ static void verify(struct producer producer, struct slice topic)
 static void offsets_are_awaited_until_their_partition_is_verified(void **state)
 {
     struct producer producer = begin_producer();
-    assert_false(awaits_offsets());
+    assert_int_equal(need(), WAKEUP_NONE);
     for (int i = 0; i < 2; i++) {
         add_offsets(producer);
         assert_int_equal(add_partitions(producer, 1), KAFKA_ERROR_NONE);
         verify(producer, spread.name);
-        assert_true(awaits_offsets());
+        verify((struct producer){.id = producer.id + 1}, SLICE_LITERAL(CONTROLLER_GROUP_TOPIC));
+        assert_int_equal(need(), WAKEUP_NOW);
         verify(producer, SLICE_LITERAL(CONTROLLER_GROUP_TOPIC));
-        assert_false(awaits_offsets());
+        assert_int_equal(need(), WAKEUP_NONE);
     }
 }
 
@@ -54,14 +55,23 @@ static void offsets_are_not_awaited_after_an_abort(void **state)
     struct producer producer = begin_producer();
     add_offsets(producer);
     assert_int_equal(end_transaction(producer, false), KAFKA_ERROR_NONE);
-    assert_false(awaits_offsets());
+    assert_int_equal(need(), WAKEUP_NONE);
+}
+
+static void the_wakeup_waits_for_a_group_coordinator(void **state)
+{
+    add_offsets(begin_producer());
+    lead(CONTROLLER_GROUP_TOPIC, 0, -1);
+    assert_int_equal(need(), WAKEUP_LATER);
+    lead(CONTROLLER_GROUP_TOPIC, 0, FAR);
+    assert_int_equal(need(), WAKEUP_NOW);
 }
 
 static void a_former_coordinator_assumes_that_offsets_are_awaited(void **state)
 {
     add_offsets(begin_producer());
     lead(CONTROLLER_TRANSACTION_TOPIC, 0, FAR);
-    assert_true(awaits_offsets());
+    assert_int_equal(need(), WAKEUP_NOW);
 }
 
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
@@ -71,6 +81,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(offsets_are_awaited_until_their_partition_is_verified),
         TEST(offsets_are_not_awaited_after_an_abort),
+        TEST(the_wakeup_waits_for_a_group_coordinator),
         TEST(a_former_coordinator_assumes_that_offsets_are_awaited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
