@@ -141,15 +141,17 @@ def liveness() -> Cases:
 
 def known_causes() -> Cases:
     """Each is followed by similar histories that it must not explain."""
-    for library, nodes, command, verdict in (
-        ("librdkafka", "Rbc", "commit-offsets", KNOWN),
-        ("librdkafka", "Abc", "offsets", KNOWN),
-        ("librdkafka", "Rbc", "offsets", "client hung"),
-        ("librdkafka", "Abc", "abort", "client hung"),
-        ("java", "Abc", "offsets", "client hung"),
+    for library, nodes, fault, end, command, verdict in (
+        ("librdkafka", "Rbc", "kill", 10, "commit-offsets", KNOWN),
+        ("librdkafka", "Abc", "stop", 10, "offsets", KNOWN),
+        ("librdkafka", "Rbc", "kill", 30, "offsets", KNOWN),
+        ("librdkafka", "Rbc", "kill", 10, "offsets", "client hung"),
+        ("librdkafka", "Rbc", "stop", 30, "offsets", "client hung"),
+        ("librdkafka", "Abc", "kill", 30, "abort", "client hung"),
+        ("java", "Abc", "kill", 30, "offsets", "client hung"),
     ):
-        hung = Example(library, nodes).fault().call("begin").call(command, "g", outcome="hung", time=60)
-        yield f"{library} hangs in {command} on {nodes}", hung, verdict
+        begun = Example(library, nodes).add("fault", name=fault, start=9, time=end).call("begin")
+        yield f"{library} hangs in {command} on {nodes}, {fault} until {end}", begun.call(command, "g", outcome="hung", start=20, time=60), verdict
     yield "librdkafka hangs without a fault", Example("librdkafka").call("commit-offsets", outcome="hung", time=60), "client hung"
     for outcome, verdict in (("error", KNOWN), ("ok", "client stopped")):
         begun = Example("librdkafka").call("begin").send(1, outcome=outcome)
@@ -188,7 +190,14 @@ def known_causes() -> Cases:
     yield "aiokafka stops after an expiry", Example("aiokafka").fault().stop("LeaderNotAvailableError", "OutOfOrderSequenceNumber"), KNOWN
     yield "aiokafka stops without an expiry", Example("aiokafka").stop("OutOfOrderSequenceNumber"), "client stopped"
     yield "sarama stops after a failure", Example("sarama").fault().stop("EOF", "out of order sequence number"), KNOWN
+    yield "sarama is not ready after a failure", Example("sarama").fault().stop("EOF", "transaction is not ready"), KNOWN
+    yield "sarama is not ready without a failure", Example("sarama").stop("transaction is not ready"), "client stopped"
     yield "sarama stops without a failure", Example("sarama").stop("out of order sequence number"), "client stopped"
+    for library, failure, verdict in (("sarama", 11, KNOWN), ("sarama", 9, "lost record"), ("java", 11, "lost record")):
+        retried = Example(library).send(1, outcome="error").send(2, 0).send(3, 0).log(2)
+        for record, (start, end) in zip(retried.events[-4:-1], ((8, failure), (10, 12), (13, 14)), strict=True):
+            record.update(start=start, time=end)
+        yield f"{library} gets the offset of its earlier record, and a send has failed at {failure}", retried, verdict
     yield "sarama repeats in a new epoch", Example("sarama").send(1, outcome="error").send(2).log(2, 2, epochs=(0, 1)), KNOWN
     yield "sarama repeats before a failure", Example("sarama").send(1).send(2, outcome="error").log(1, 1, epochs=(0, 1)), "duplicate"
     yield "sarama repeats in one epoch", Example("sarama").send(1, outcome="error").send(2).log(2, 2), "duplicate"
@@ -196,6 +205,21 @@ def known_causes() -> Cases:
     for nodes, end, verdict in (("Abc", 6, KNOWN), ("Abc", 3, "torn transaction"), ("Rbc", 6, "torn transaction")):
         torn = Example("librdkafka", nodes).add("late", api="EndTxn", time=end).transaction().call("commit").log(2)
         yield f"an EndTxn is late until {end} on {nodes}", torn, verdict
+    for topic, time, is_known in (("__transaction_state", 4, True), ("__transaction_state", 8, False), (PLAIN, 4, False)):
+        for ending, anomaly in (("commit", "torn transaction"), ("abort", "client stopped")):
+            late = Example("aiokafka").add("late", api="EndTxn", time=7).add("fault", name="elect", targets=[topic], start=time, time=time)
+            ended = late.transaction().call(ending)
+            ended = ended.log(2) if ending == "commit" else ended.stop("InvalidTxnState", "OutOfOrderSequenceNumber")
+            yield f"{topic} moves at {time}, and an EndTxn is late before the {ending}", ended, KNOWN if is_known else anomaly
+    for library, outcome, time, is_known in (
+        ("kafkajs", "unknown", 30, True),
+        ("kafkajs", "unknown", 15, False),
+        ("kafkajs", "ok", 30, False),
+        ("java", "unknown", 30, False),
+    ):
+        opened = Example(library).add("late", api="AddPartitionsToTxn").call("begin").send(1, outcome=outcome).call("abort")
+        fenced = opened.stop("INVALID_PRODUCER_EPOCH", time=time, unit=5)
+        yield f"{library} is fenced at {time} after a send that is {outcome}", fenced, KNOWN if is_known else "client stopped"
     for library, outcome, is_known in (("kafkajs", "unknown", True), ("kafkajs", "ok", False), ("java", "unknown", False)):
         aborted = Example(library).call("begin").send(1, outcome=outcome).add("late", api="Produce", time=9).call("abort").log(1)
         yield f"an aborted record of {library} is late and {outcome}", aborted, KNOWN if is_known else "aborted transaction visible"

@@ -90,8 +90,8 @@ class Faults:
         """One broker is stopped or killed, and stays down until the block ends."""
         has_spare_voter = sum(node.is_controller for node in self.cluster.nodes) >= 3
         node = self.chance.choice([node for node in self.cluster.brokers if has_spare_voter or not node.is_controller])
-        name, start = self.chance.choice(("restart", "kill")), now()
-        for seconds in self._stop(node) if name == "restart" else ():
+        name, start = self.chance.choice(("stop", "kill")), now()
+        for seconds in self._stop(node) if name == "stop" else ():
             time.sleep(seconds)
         self._kill([node])
         yield

@@ -37,6 +37,7 @@ COPIERS = "copiers"  # the group that copies PLAIN to COPIES
 PARTITIONS = 3
 # The client programs have the same time-outs.
 REQUEST_SECONDS, TRANSACTION_SECONDS = 4, 20
+MAX_FAILED_UNITS = 8  # in a row, after which a worker replaces its client
 
 
 def now() -> float:

@@ -9,13 +9,14 @@ import re
 from collections.abc import Callable
 
 from tests.harness.nodes import START_SECONDS
-from tests.histories.anomalies import INVALID_STATE, Anomaly
-from tests.histories.facts import Facts, session_of
-from tests.histories.history import REQUEST_SECONDS, Event
+from tests.histories.anomalies import FENCED, INVALID_STATE, Anomaly
+from tests.histories.facts import Facts, session_of, worker_of
+from tests.histories.history import MAX_FAILED_UNITS, REQUEST_SECONDS, TRANSACTION_SECONDS, Event
 
 OLD_PROTOCOL = "librdkafka sarama aiokafka kafkajs"  # They keep their epoch from one transaction to the next.
 ATOMICITY = ("torn transaction", "aborted transaction visible", "committed transaction lost", "not copied once")
 NEAR_SECONDS = 30
+FAILOVER_SECONDS = 5
 UNKNOWN_PRODUCER_ID = 59
 
 
@@ -23,13 +24,20 @@ def _is(anomaly: Anomaly, libraries: str, *kinds: str) -> bool:
     return anomaly.session.partition(".")[0] in libraries.split() and anomaly.kind in kinds
 
 
+def _affects_nodes(fault: str) -> bool:
+    return not fault.startswith("elect") and "client" not in fault
+
+
 def _librdkafka_waits(facts: Facts, anomaly: Anomaly) -> bool:
     """One call has outlasted all its time-outs after a broker was away. A request that a broker does not answer would have ended it."""
     call = anomaly.event
-    commands = ("commit-offsets", "offsets") if facts.has_apache_nodes() else ("commit-offsets",)  # See net/conn/wakeup.h.
-    if not _is(anomaly, "librdkafka", "client hung") or call["command"] not in commands:
+    if not _is(anomaly, "librdkafka", "client hung") or call["command"] not in ("offsets", "commit-offsets"):
         return False
-    return any(not name.startswith("elect") and "client" not in name for name in facts.faults_between(call["start"] - START_SECONDS, call["time"]))
+    faults = facts.faults_between(call["start"] - START_SECONDS, call["time"])
+    if call["command"] == "offsets" and not facts.has_apache_nodes():
+        # Ringmain ends this wait once (net/conn/wakeup.h), which is enough for an earlier fault or a controlled shutdown alone.
+        faults = facts.faults_between(call["start"] - FAILOVER_SECONDS, call["time"]) - {"stop"}
+    return any(map(_affects_nodes, faults))
 
 
 def _librdkafka_aborts_nothing(facts: Facts, anomaly: Anomaly) -> bool:
@@ -61,6 +69,15 @@ def _kafkajs_reuses_sequence(facts: Facts, anomaly: Anomaly) -> bool:
     return _is(anomaly, "kafkajs", "lost record", "torn transaction") and all(_replaces_failed_record(facts, value) for value in anomaly.values)
 
 
+def _kafkajs_omits_abort(facts: Facts, anomaly: Anomaly) -> bool:
+    """No send has succeeded since an AddPartitionsToTxn that may have opened a transaction, and that has had the time to expire."""
+    if not _is(anomaly, "kafkajs", "client stopped") or not all(map(FENCED.search, anomaly.values)):
+        return False
+    succeeded = (sent.end for value, sent in facts.sent.items() if sent.outcome == "ok" and session_of(value) == anomaly.session)
+    last_success, latest_opening = max(succeeded, default=facts.valid_since[anomaly.session]), anomaly.event["time"] - TRANSACTION_SECONDS
+    return last_success < latest_opening and facts.was_late(anomaly.session, "AddPartitionsToTxn", last_success, latest_opening)
+
+
 def _reuses_aborted_sequence(facts: Facts, anomaly: Anomaly) -> bool:
     """A send to that partition has failed in a transaction that was aborted before the refusal. KafkaJS cannot continue then."""
     if _is(anomaly, "kafkajs", "client stopped"):
@@ -79,7 +96,7 @@ def _reuses_aborted_sequence(facts: Facts, anomaly: Anomaly) -> bool:
 def _sarama_fails_between_transactions(facts: Facts, anomaly: Anomaly) -> bool:
     return (
         _is(anomaly, "sarama", "client stopped")
-        and all("invalid transition attempted" in error for error in anomaly.values)
+        and all(re.search("invalid transition attempted|transaction is not ready", error) for error in anomaly.values)
         and anomaly.event["errors"][0] not in anomaly.values
     )
 
@@ -111,6 +128,18 @@ def _sarama_leaves_gap(facts: Facts, anomaly: Anomaly) -> bool:
     )
 
 
+def _sarama_reuses_sequence(facts: Facts, anomaly: Anomaly) -> bool:
+    """It got the offset of another record of its producer, which was under way when a failure made sarama bump the epoch."""
+    if not _is(anomaly, "sarama", "lost record") or (sent := facts.sent[anomaly.values[0]]).offset < 0:
+        return False
+    other = next((record.value for record in facts.logs.get(sent.partition, []) if record.offset == sent.offset), "")
+    if session_of(other) != anomaly.session:
+        return False
+    retried = facts.sent[other]
+    failed = (each for value, each in facts.sent.items() if each.outcome != "ok" and session_of(value) == anomaly.session)
+    return any(retried.time <= each.end <= retried.end for each in failed)
+
+
 def _has_distinct_epochs(facts: Facts, value: str) -> bool:
     return len({(copy.producer, copy.epoch) for copy in facts.stored[value]}) == len(facts.stored[value])
 
@@ -123,13 +152,27 @@ def _resends_in_new_epoch(facts: Facts, anomaly: Anomaly) -> bool:
     return has_failed and _has_distinct_epochs(facts, value)
 
 
+def _may_change_coordinator(facts: Facts, late: Event) -> bool:
+    during = (fault for fault in facts.events["fault"] if fault["start"] <= late["time"] and late["start"] <= fault["time"])
+    return any(_affects_nodes(fault["name"]) or fault["targets"] == ["__transaction_state"] for fault in during)
+
+
 def _late_end(facts: Facts, anomaly: Anomaly) -> bool:
-    """An EndTxn was under way when this transaction began. Ringmain ignores such a request."""
-    is_rejected = anomaly.kind == "client stopped" and all(INVALID_STATE.search(error) for error in anomaly.values)
-    if not facts.has_apache_nodes() or not _is(anomaly, OLD_PROTOCOL, *ATOMICITY, *["client stopped"] * is_rejected):
+    """An EndTxn was under way when this transaction began. Ringmain ignores it, unless the coordinator was loaded again meanwhile."""
+    first_unit = anomaly.unit
+    if _is(anomaly, "aiokafka", "client stopped"):  # It skips the sequence numbers of the refused batch, so the next units fail too.
+        errors, first_unit = [error for error in anomaly.values if "OutOfOrderSequenceNumber" not in error], first_unit - MAX_FAILED_UNITS + 1
+    else:
+        errors = list(anomaly.values)
+    is_rejected = anomaly.kind == "client stopped" and bool(errors) and all(map(INVALID_STATE.search, errors))
+    if not _is(anomaly, OLD_PROTOCOL, *ATOMICITY, *["client stopped"] * is_rejected):
         return False
-    transaction = facts.transactions.get((anomaly.session, anomaly.unit))
-    return transaction is not None and facts.was_late(anomaly.session, "EndTxn", transaction.start, transaction.start)
+    starts = [facts.transactions[key].start for unit in {first_unit, anomaly.unit} if (key := (anomaly.session, unit)) in facts.transactions]
+    return any(
+        late["api"] == "EndTxn" and late["start"] <= start <= late["time"] and (facts.has_apache_nodes() or _may_change_coordinator(facts, late))
+        for late in facts.late[worker_of(anomaly.session)]
+        for start in starts
+    )
 
 
 def _late_write(facts: Facts, anomaly: Anomaly) -> bool:
@@ -144,7 +187,7 @@ def _late_write(facts: Facts, anomaly: Anomaly) -> bool:
 
 def _follows_apache_restart(facts: Facts, refusal: Event) -> bool:
     """The node is Apache Kafka, and the producer had lost a response when nodes were stopped."""
-    stops = (fault for fault in facts.events["fault"] if fault["name"] in ("kill", "kill_all", "kill_in_turn", "restart"))
+    stops = (fault for fault in facts.events["fault"] if fault["name"] in ("kill", "kill_all", "kill_in_turn", "restart", "stop"))
     return facts.events["run"][0]["nodes"].split(",")[refusal["node"] - 1][0] == "A" and any(
         0 < refusal["time"] - stop["start"] < START_SECONDS and facts.was_late(refusal["session"], "Produce", stop["start"], stop["time"])
         for stop in stops
@@ -164,13 +207,15 @@ RULES: dict[str, Callable[[Facts, Anomaly], bool]] = {
     "librdkafka aborts a transaction that has not begun": _librdkafka_aborts_nothing,
     "KafkaJS misreads the list of aborted transactions": _kafkajs_misfilters,
     "KafkaJS reuses the sequence number of a failed send": _kafkajs_reuses_sequence,
+    "KafkaJS does not abort a transaction whose first response was lost": _kafkajs_omits_abort,
     "the client reuses the sequence number of an aborted batch": _reuses_aborted_sequence,
     "sarama cannot begin a transaction after a failed send": _sarama_fails_between_transactions,
     "sarama is one response behind after ApiVersions has timed out": _sarama_reads_previous_response,
     "aiokafka skips the sequence numbers of an expired batch": _aiokafka_leaves_gap,
     "sarama keeps the sequence numbers of the batches behind a failed one": _sarama_leaves_gap,
+    "sarama reuses the sequence numbers of records that were under way at an epoch bump": _sarama_reuses_sequence,
     "the client sends a batch again in a new epoch": _resends_in_new_epoch,
-    "a late EndTxn ends the next transaction on Apache Kafka": _late_end,
+    "a late EndTxn ends the next transaction": _late_end,
     "a late write joins the next transaction": _late_write,
     "Apache Kafka remembers only one batch after a restart": _apache_forgets_batches,
 }

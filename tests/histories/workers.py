@@ -7,13 +7,12 @@ import random
 import threading
 import time
 
-from tests.histories.history import COPIERS, COPIES, PARTITIONS, PLAIN, TOPICS, TRANSACTED, History, now
+from tests.histories.history import COPIERS, COPIES, MAX_FAILED_UNITS, PARTITIONS, PLAIN, TOPICS, TRANSACTED, History, now
 from tests.histories.sessions import Ended, Program, Session
 
 # These have the group protocol of KIP-848, and commit offsets in a transaction as members of a generation (KIP-447).
 COMPLETE_LIBRARIES = ("java", "librdkafka", "franz-go")
 HUNG_SECONDS = 120  # without faults. On an overloaded machine, the Java client can take 45 s to send its first request.
-MAX_FAILED_UNITS = 8  # in a row
 
 
 class Worker(threading.Thread):
