@@ -62,11 +62,11 @@ def measure(cluster: Cluster, how: str, number: int) -> int:
     cluster.excluded = [leader]
     cluster.wait_for_leader(topic, other_than=leader)
     led_ms = time.time() * 1000 - began_ms
-    time.sleep(5)
+    time.sleep(5)  # The client's wait is measured during this outage.
     relief(leader)
     cluster.excluded = []
     cluster.wait_for_isr(topic, 3, seconds=90)
-    time.sleep(1)
+    time.sleep(1)  # The measurement includes the node's return.
     process.terminate()
     process.wait(40)
     waited_ms = longest_ms(path, began_ms)
@@ -82,7 +82,7 @@ def pause_controller(cluster: Cluster, topic: str) -> tuple[float, float]:
     others = [n for n in cluster.nodes if n is not old]
     cluster.assign(topic, [old.id, *(n.id for n in others if n.is_broker)][:3])
     cluster.wait_for_isr(topic, 3)
-    time.sleep(2)
+    time.sleep(2)  # The short session applies only after several punctual heartbeats.
     cluster.excluded = [old]
     began = time.monotonic()
     old.pause()
@@ -93,7 +93,7 @@ def pause_controller(cluster: Cluster, topic: str) -> tuple[float, float]:
         raise RuntimeError(f"{topic} has no new leader")
     led = (time.monotonic() - began) * 1000
     print(f"  pause of controller {old.id}: replaced after {replaced:.0f} ms, its partition led after {led:.0f} ms", flush=True)
-    time.sleep(5)
+    time.sleep(5)  # The pause outlasts the quorum's timeouts.
     old.resume()
     cluster.excluded = []
     cluster.wait_for_isr(topic, 3, seconds=90)

@@ -44,7 +44,7 @@ for codec in none lz4; do
             -X message.timeout.ms=120000 -X reconnect.backoff.max.ms=200 2>"$work/kcat-$codec.log" &
     producers+=($!)
 done
-sleep 2
+sleep 2 # segment.ms expires, so the cleaner has work before the first kill.
 for i in $(seq "$kills"); do
     sleep "0.$((RANDOM % 9))$((RANDOM % 10))"
     kill -9 "$broker_pid"

@@ -17,7 +17,11 @@ port=$broker_port
 kcat -q -b "$broker_address" -L >/dev/null 2>&1
 build/crash/producer "$broker_address" crash $partitions "$work/acked" >"$work/producer.log" 2>&1 &
 producer=$!
-sleep 1
+for _ in $(seq 1200); do
+    [ -s "$work/acked" ] && break
+    sleep 0.1
+done
+[ -s "$work/acked" ] || { echo "FAILED crash: no record was acknowledged"; echo "crash: 0 passed, 1 failed"; exit 1; }
 for i in $(seq "$kills"); do
     sleep "0.$((RANDOM % 9))$((RANDOM % 10))"
     kill -9 "$broker_pid"

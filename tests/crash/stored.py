@@ -76,7 +76,7 @@ def fill(broker: Broker) -> None:
             broker,
             "produce", "latest", "--key-separator", ":", text=lines(part * 100, 100)
         )
-        time.sleep(1.2)
+        time.sleep(1.2)  # segment.ms expires.
     must(
         broker,
         "produce", "plain", "--transactional-id", "paid", text="paid one\npaid two\n"

@@ -186,7 +186,7 @@ before = status("VmRSS")
 hungry = [connect() for _ in range(2000)]
 for s in hungry:
     s.sendall(struct.pack(">i", 90 << 20) + struct.pack(">hhi", 0, 9, 1))  # announces 90 MiB, sends 8 bytes
-time.sleep(1)
+time.sleep(1)  # The memory must not grow in this time.
 check("2,000 announced frames of 90 MiB cost little", status("VmRSS") - before < 64 << 10, "%d KiB" % (status("VmRSS") - before))
 check("others are served meanwhile", healthy())
 for s in hungry:
@@ -202,7 +202,7 @@ for s in half:
 check("2,000 half frames of 1 MiB stay inside the budget", status("VmRSS") < 4 << 20, "%d KiB" % status("VmRSS"))
 for s in half:
     s.close()
-time.sleep(1)
+time.sleep(1)  # The broker must not crash in this time.
 check("the broker goes on after them", healthy())
 
 start = descriptors()
@@ -210,7 +210,7 @@ idle = [connect() for _ in range(5000)]
 check("5,000 idle connections", healthy())
 for s in idle:
     s.close()
-time.sleep(1)
+assert wait_for(lambda: descriptors() <= start + 4, 60), "the broker does not close the idle connections"
 for _ in range(500):
     connect().close()
 time.sleep(0.5)
@@ -219,7 +219,7 @@ for _ in range(10000):
     s = connect()
     s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # no port stays behind
     s.close()
-time.sleep(1)
+assert healthy()  # This connection is behind the others in the accept queue.
 check("10,000 rounds leak no descriptor", wait_for(lambda: descriptors() <= start + 4, 30), "%d, was %d" % (descriptors(), start))
 check("10,000 rounds leak no memory", wait_for(lambda: status("VmRSS") - resident < 4096, 30),
       "%d KiB more" % (status("VmRSS") - resident))

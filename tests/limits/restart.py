@@ -100,7 +100,7 @@ check("start on an empty directory", best(50, start_anew), 50, "ms")
 node, _ = start()
 before = resident(node)
 create("many", partitions)
-time.sleep(1)
+time.sleep(1)  # Memory is measured after a second of idleness.
 half = resident(node)
 create("more", partitions) # what the first ones have warmed up is not counted twice
 time.sleep(1)
@@ -110,7 +110,7 @@ node, took = start()
 check("restart with %d empty partitions" % (2 * partitions), min(took, best(100, restart(signal.SIGTERM))), 100, "ms")
 if mib > 0:
     fill()
-    time.sleep(2)
+    time.sleep(2)  # The stop is measured on a broker that has been idle.
     check("clean stop after writing", stop(node, signal.SIGTERM), 5000, "ms")
     node, took = start()
     took = min(took, best(100, restart(signal.SIGTERM)))

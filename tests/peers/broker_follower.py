@@ -38,7 +38,7 @@ def idle_partition_changes_its_leader(stage: Stage) -> None:
     for _ in range(3):
         topic.hand_to(ours, theirs)
         topic.hand_to(theirs, ours)
-    time.sleep(2)
+    time.sleep(2)  # The fetcher's backoff expires before its requests are counted.
     began = time.monotonic()
     time.sleep(4)
     within(len(stage.data.seen("Fetch", ours.id, began)), 4, 10)
@@ -113,7 +113,7 @@ def follower_backs_off_from_a_leader_without_epochs(stage: Stage) -> None:
     other = theirs.folder / ("more" if (theirs.data / "t-0").exists() else "data")
     call(theirs, "AlterReplicaLogDirs", Dirs=[{"Path": str(other), "Topics": [{"Name": topic.name, "Partitions": [0]}]}])
     until((other / "t-0").exists)
-    time.sleep(3)
+    time.sleep(3)  # The fetcher's backoff expires before its requests are counted.
     began = time.monotonic()
     time.sleep(5)
     codes = stage.data.codes("Fetch", ours.id, began)

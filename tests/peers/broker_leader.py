@@ -27,7 +27,7 @@ def full_fetch_responses_list_every_partition(stage: Stage) -> None:
     topic.wait_for_isr(ours, theirs)
     full = [e for e in stage.data.seen("Fetch", theirs.id, began) if e.request["SessionEpoch"] <= 0]
     same([len(e.answer["Partitions"]) for e in full], [300])
-    time.sleep(2)
+    time.sleep(2)  # The fetcher's backoff expires before its requests are counted.
     began = time.monotonic()
     time.sleep(4)
     within(len(stage.data.seen("Fetch", theirs.id, began)), 4, 10)

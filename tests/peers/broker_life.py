@@ -109,7 +109,7 @@ def change_of_the_isr_outlives_the_controller(stage: Stage) -> None:
     until(lambda: leader_among(*controllers)).kill()
     gate.open()
     topic.wait_for_isr(leader, follower)
-    time.sleep(10)
+    time.sleep(10)  # No broker may be fenced within a session timeout.
     assert not any(e.answer["IsFenced"] for e in stage.control.seen("BrokerHeartbeat", since=began) if e.answer.get("ErrorCode") == 0)
     same(topic.state(leader)["LeaderEpoch"], 0)
 

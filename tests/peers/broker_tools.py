@@ -5,10 +5,9 @@ from __future__ import annotations
 import difflib
 import json
 import re
-import time
 
-from stage import Stage, Tier, test
-from topic import Topic
+from stage import Stage, Tier, test, until
+from topic import Topic, call
 
 REASSIGN = "reassign.ReassignPartitionsCommand"
 CONFIGS = "ConfigCommand"
@@ -56,7 +55,7 @@ def printed(stage: Stage, plans: str) -> list[str]:
     for command in COMMANDS + WITH_ONE_AWAY:
         if command == WITH_ONE_AWAY[0]:
             third.stop()
-            time.sleep(1)
+            until(lambda: all(len(call(node, "Metadata", Topics=[])["Brokers"]) == 2 for node in (first, second)))
         done = stage.kafka(*command.replace("PLAN", str(plan)).split())
         assert "Could not find or load main class" not in done.stderr, done.stderr
         lines += [f"$ {command}: {done.returncode}", *re.sub(" +", " ", re.sub(CHANCE, "", done.stdout + done.stderr)).splitlines()]

@@ -64,7 +64,7 @@ def uncommitted_records_are_not_applied(stage: Stage) -> None:
     other.pause()
     made = beside(lambda: tell(leader, "CreateTopics", **wire.one(Name="unsure", NumPartitions=1, ReplicationFactor=1)))
     until(lambda: holds(broker, b"unsure"))
-    time.sleep(1)
+    time.sleep(1)  # The broker must not apply the record in this time.
     same(stage.query("topic", "list"), [])
     other.resume()
     same(made.result()["ErrorCode"], 0)

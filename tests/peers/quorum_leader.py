@@ -25,7 +25,7 @@ def kafka_follows_and_absent_voters_get_begin_quorum_epoch(stage: Stage) -> None
         e.answer_with(about_log(LeaderId=leader.id, LeaderEpoch=e.request["LeaderEpoch"])) if e.receiver == absent.id else None
     )
     led_by(stage, leader, follower)
-    time.sleep(3)
+    time.sleep(3)  # The election's timers expire before requests are counted.
     began = time.monotonic()
     time.sleep(10)
     within(len(stage.control.seen("Fetch", since=began)), 17, 22)
@@ -77,7 +77,7 @@ def leader_without_followers_resigns(stage: Stage) -> None:
 def leader_that_stops_hands_over(stage: Stage) -> None:
     leader, follower, _ = stage.cast("Rc,Ac,Ac", QUIET)
     led_by(stage, leader, follower)
-    time.sleep(3)
+    time.sleep(3)  # The election's timers expire.
     stage.favour(follower)
     last = log_of(leader)[-1]
     parked = beside(lambda: (fetch(leader, FetchOffset=last.end, LastFetchedEpoch=last.epoch, MaxWaitMs=5000), time.monotonic()))

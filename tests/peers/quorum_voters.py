@@ -100,7 +100,7 @@ def voter_on_another_port_says_so(stage: Stage) -> None:
     stage.tap(ours)
     began, before = time.monotonic(), len(voter_sets(leader))
     ours.start()
-    time.sleep(7)
+    time.sleep(7)  # No second UpdateRaftVoter may follow in this time.
     same((stage.control.codes("UpdateRaftVoter", ours.id, began), len(voter_sets(leader))), ([0], before + 1))
     assert voter(stage, ours)["Listeners"] in [each["Endpoints"] for each in voter_sets(leader)[-1]]
 

@@ -6,6 +6,7 @@ import collections
 import subprocess
 import time
 
+from tests.harness.checks import wait_until
 from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.programs import compiled
 from tests.harness.scenario import Need, Tier, scenario
@@ -24,6 +25,16 @@ def busiest(cluster: Cluster, topic: str) -> Node:
     return cluster.node(leaders(cluster, topic).most_common(1)[0][0])
 
 
+def wait_for_output(work: Transactions) -> None:
+    """Returns when the client has written more records or has finished."""
+
+    def stored_bytes() -> int:
+        return max(sum(path.stat().st_size for path in node.data.glob(f"{work.out}-?/*.log")) for node in work.cluster.brokers)
+
+    before = stored_bytes()
+    wait_until(lambda: stored_bytes() > before or not work.is_running(), "the transactional client writes more")
+
+
 def transaction_state(cluster: Cluster, transactional_id: str) -> str:
     answer = cluster.query("txn", "describe", transactional_id)
     return str(answer[0]["state"]) if answer else ""
@@ -38,7 +49,7 @@ def transactions_while_nodes_are_killed(cluster: Cluster) -> list[str]:
         time.sleep(2)
         node = busiest(cluster, topic)
         node.kill()
-        time.sleep(3)
+        time.sleep(3)  # The node stays down while its session expires.
         node.start()
         cluster.wait_for_isr(work.out, len(cluster.brokers))
     return work.end()
@@ -48,7 +59,7 @@ def transactions_while_nodes_are_killed(cluster: Cluster) -> list[str]:
 def transactions_during_a_rolling_restart(cluster: Cluster) -> list[str]:
     work = Transactions(cluster, "rolled", 3000)
     for node in cluster.brokers:
-        time.sleep(1)
+        wait_for_output(work)
         node.stop()
         node.start()
         cluster.wait_for_isr(work.out, len(cluster.brokers))

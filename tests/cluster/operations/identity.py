@@ -198,7 +198,7 @@ def identity_controller_without_initial_voters_does_not_vote(cluster: Cluster) -
     first.format("--standalone")
     second.format("--no-initial-controllers")
     launch([second])
-    time.sleep(1)
+    time.sleep(1)  # The node must not elect itself in this time.
     start([first])
     expect_logged([second], 'msg="ready"')
     require("role=leader" not in second.log() and voters(cluster) == [1], "node 1 is the only voter")

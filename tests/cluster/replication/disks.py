@@ -87,7 +87,7 @@ def last_in_sync_replica_has_lost_its_directory(cluster: Cluster) -> list[str]:
     problems = []
     for start in ("first", "second"):
         node.start()
-        time.sleep(1)
+        time.sleep(1)  # The node must not become the leader in this time.
         if not wait_for(lambda: cluster.leader("folder") is None, 10):
             problems.append(f"it is led after the {start} start: {cluster.partition('folder')}")
         node.stop()

@@ -69,7 +69,7 @@ def second_outage_is_noticed_as_early_as_the_first(cluster: Cluster) -> list[str
     time.sleep(2)
     set_filter(follower, "input", f"ip saddr {leader.host} drop")
     assert wait_for(lambda: bool(link_lines(follower, 0, FAILING, leader)), 15, 0.05)
-    time.sleep(1.7)
+    time.sleep(1.7)  # The kernel's retransmission timer expires.
     set_filter(follower, "output", f"ip daddr {leader.host} tcp flags syn drop")
     assert wait_for(lambda: bool(link_lines(follower, 0, RESTORED, leader)), 15, 0.05)
     since, began = len(follower.log()), time.monotonic()
@@ -87,7 +87,7 @@ def change_controller(cluster: Cluster, kills: bool) -> None:
         active.kill()
     else:
         active.stop()
-    time.sleep(4)
+    time.sleep(4)  # No broker may be fenced in this time.
     active.start()
 
 
@@ -105,5 +105,5 @@ def firewall_in_front_of_the_brokers_fences_nobody(cluster: Cluster) -> list[str
         change_controller(cluster, kills=number % 2 == 1)
         for broker in cluster.brokers:
             set_filter(broker)
-        time.sleep(2)
+        time.sleep(2)  # No broker may be fenced without the filter either.
     return [line for node in controllers for line in node.log().splitlines() if "fencing a broker" in line]

@@ -7,6 +7,7 @@ import signal
 import subprocess
 import time
 
+from tests.harness.checks import wait_until
 from tests.harness.load import Load
 from tests.harness.nodes import MANY_SHARDS, OLDEST_KAFKA, PREVIOUS_KAFKA, STABLE_LEADERS, Cluster, Plan, wait_for
 from tests.harness.scenario import Need, Skip, Tier, scenario
@@ -75,12 +76,12 @@ def leader_killed_under_load(cluster: Cluster) -> list[str]:
     replicas = [n.id for n in cluster.expendable()[:3]]  # who comes last does not get to lead
     cluster.assign("killed", replicas, "--config", "min.insync.replicas=2", partitions=3)
     load = Load(cluster, "killed", 3)
-    time.sleep(2)
+    load.wait_for_records(20000)
     for _ in range(3):
         leader = cluster.wait_for_leader("killed")
         leader.kill()
         cluster.wait_for_leader("killed", other_than=leader)
-        time.sleep(1)
+        load.wait_for_records()
         leader.start()
         cluster.wait_for_isr("killed", 3)
     return load.stop()
@@ -277,7 +278,7 @@ def controllers_killed_under_load(cluster: Cluster) -> list[str]:
     for node in [n for n in cluster.nodes if n.is_controller]:
         load.wait_for_records()
         node.kill()
-        time.sleep(3)
+        time.sleep(3)  # The quorum's fetch timeout expires.
         node.start()
         cluster.wait_for_isr("controllers", 3)
     return load.stop() + compare(cluster, "controllers")
@@ -306,7 +307,7 @@ def leader_paused_under_load(cluster: Cluster) -> list[str]:
     cluster.assign("paused", [n.id for n in cluster.expendable()[:3]], "--config", "min.insync.replicas=2")
     load = Load(cluster, "paused")
     for _ in range(2):
-        time.sleep(2)
+        time.sleep(2)  # The short session applies only after several punctual heartbeats.
         leader = cluster.wait_for_leader("paused")
         cluster.excluded = [leader]
         leader.pause()
@@ -324,7 +325,7 @@ def rolling_restart_under_load(cluster: Cluster) -> list[str]:
     load = Load(cluster, "rolling", 20)
     problems = []
     for node in cluster.nodes:
-        time.sleep(1)
+        load.wait_for_records()
         if not node.stop():
             problems.append(f"node {node.id} does not stop by itself")
         if node.is_broker and cluster.leader("rolling") is None:
@@ -384,8 +385,9 @@ def interrupted_drain_is_resumed(cluster: Cluster) -> list[str]:
     broker = cluster.brokers[-1]
     words = [cluster.binary, "cluster", "drain", str(broker.id), "--execute", "--at-once", "1", "--bootstrap", cluster.bootstrap]
     words += ["--throttle", "1"]  # so that it is still running when the signal comes
+    before = placement(cluster, "interrupted")
     process = subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
-    time.sleep(2)
+    wait_until(lambda: placement(cluster, "interrupted") not in ([], before), "the first reassignment has begun")
     process.send_signal(signal.SIGINT)
     said = process.communicate(timeout=30)[1]
     problems = [] if process.returncode == 1 and "not completed" in said else [f"interrupted: {process.returncode} {said}"]
@@ -405,7 +407,7 @@ def migration_to_the_other_implementation_and_back(cluster: Cluster) -> list[str
     problems = []
     for turn in range(2):
         for node in sorted(cluster.nodes, key=lambda n: n is cluster.active_controller()):
-            time.sleep(1)
+            load.wait_for_records()
             if not node.stop():
                 problems.append(f"node {node.id} does not stop by itself")
             node.plan = Plan("A" if node.plan.kind == "R" else "R", node.plan.roles)
@@ -416,6 +418,11 @@ def migration_to_the_other_implementation_and_back(cluster: Cluster) -> list[str
             for partition in range(3):
                 cluster.wait_for_isr("kind", 3, partition, seconds=120)
     return problems + load.stop() + compare(cluster, "kind")
+
+
+def placement(cluster: Cluster, topic: str) -> list[list[int]]:
+    answer = cluster.query("topic", "describe", topic)
+    return [part["replicas"] for part in answer[0]["partitions"]] if answer else []
 
 
 def read_plain(cluster: Cluster, topic: str) -> list[str]:

@@ -141,7 +141,7 @@ def a_lowered_epoch_keeps_a_follower_out_until_the_scrub(cluster: Cluster) -> li
     cluster.assign("t", [1, 2, 3])
     follower = lower_an_epoch_while_a_follower_is_down(cluster)
     wait_until(lambda: "has a wrong leader epoch; run `ringmain scrub`" in follower.log(), "the follower warns")
-    time.sleep(2)
+    time.sleep(2)  # The follower must neither truncate nor join the ISR in this time.
     require_equal("the ISR", sorted(json.loads(must(cluster, "topic", "describe", "t", "--json"))[0]["partitions"][0]["isr"]), [2, 3])
     require_equal("the truncated files", list(follower.data.glob("t-0/*.truncated")), [])
     must(cluster, "scrub")

@@ -211,7 +211,7 @@ def slow_handshakes_fence_no_healthy_broker(cluster: Cluster) -> list[str]:
         time.sleep(12)  # each controller probes the brokers once
         began, lengths = time.time(), (len(first.log()), len(second.log()))
         victim.kill()
-        time.sleep(10)
+        time.sleep(10)  # No other broker may be fenced in this time.
         log = first.log()[lengths[0] :] + second.log()[lengths[1] :]
     fenced = re.findall(r'msg="fencing a broker.* broker=(\d+)', log)
     return [] if fenced == [str(victim.id)] else [TimingProblem(f"broker {victim.id} was killed, and {fenced} were fenced", began, time.time())]

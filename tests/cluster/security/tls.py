@@ -419,7 +419,7 @@ def tls_consumers_that_pause_are_served_by_a_small_broker(cluster: Cluster) -> l
             assert wait_for(lambda: frames.produce(consumers[0], "orders", [0], batch, -1) == [0], PATIENCE)
         for consumer in consumers:
             consumer.sendall(frames.request(frames.FETCH, 4, fetch))
-        time.sleep(12)
+        time.sleep(12)  # The broker must not drop a response while the consumers do not read.
         for consumer in reversed(consumers):  # the last one does not have to wait for the others
             site.check("a response lacks records", len(frames.receive(consumer)) > batch_count * len(batch))
     return site.problems

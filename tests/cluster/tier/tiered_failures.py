@@ -62,7 +62,7 @@ def overlapping_segments_are_read_and_counted_once_and_all_expire(cluster: Clust
         wait_for_offset(new, TOPIC, EARLIEST_LOCAL, 8)
         problems = differences({"segments": ([0, 2, 3, 6], segment_starts(store)), "records": (list(range(8)), numbers_of(cluster))})
         alter(cluster, f"retention.bytes={6 * size + size // 2}")  # 9 records are stored, but there are only 8
-        time.sleep(3)
+        time.sleep(3)  # Retention must delete nothing in this time.
         problems += differences({"the start with 1.5 records too many": (0, offset(new, TOPIC, EARLIEST))})
         alter(cluster, "retention.ms=1")
         wait_until(lambda: not store.keys(TOPIC), "all objects have expired")
@@ -103,7 +103,9 @@ def a_leader_without_a_controller_and_with_an_outdated_retention_deletes_nothing
         wait_for_offset(leader, TOPIC, EARLIEST_LOCAL, 3)
         keys, retention_seconds = store.keys(TOPIC), time.monotonic() - began + 15
         alter(cluster, f"retention.ms={int(retention_seconds * 1000)}")
-        time.sleep(1)
+        describe = ("config", "describe", "topic", TOPIC, "--json")
+        if not cluster.wait_on_every_broker(lambda: str(int(retention_seconds * 1000)) in cluster.run(*describe).stdout):
+            return ["a broker does not apply retention.ms"]
         cluster.excluded = [leader]
         cluster.cut_off(leader)
         alter(cluster, "retention.ms=-1")

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import json
-import time
 
-from tests.harness.checks import differences, must
+from tests.harness.checks import differences, must, require, wait_until
 from tests.harness.load import Load, check
 from tests.harness.migration import apache_settings, switch
 from tests.harness.minio import Minio
-from tests.harness.nodes import Cluster, wait_for
+from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.tiered import EARLIEST, EARLIEST_LOCAL, LATEST, SETTINGS, TIERED, add_replica, first_segment, offset
 
@@ -26,13 +25,20 @@ def wait_until_more_is_remote(cluster: Cluster) -> None:
         raise RuntimeError(f"node {leader.id} ({leader.plan.kind}) does not tier the offsets below {end}")
 
 
+def wait_until_it_appends(cluster: Cluster, leader: Node) -> None:
+    require(cluster.wait_on_every_broker(lambda: cluster.leader(TOPIC) is leader), f"every broker knows that node {leader.id} leads")
+    wait_until(lambda: offset(leader, TOPIC, LATEST) > 0, f"node {leader.id} serves offsets")
+    end = offset(leader, TOPIC, LATEST)
+    wait_until(lambda: offset(leader, TOPIC, LATEST) > end, f"node {leader.id} appends records")
+
+
 def hand_over(cluster: Cluster, old: int, new: int) -> list[str]:
     """The new replica builds its state from a segment that the old one uploaded, and then leads and uploads."""
     wait_until_more_is_remote(cluster)
     add_replica(cluster, TOPIC, [old, new])
     problems = [f"node {new} copied the whole log"] * (first_segment(cluster.node(new), TOPIC) == 0)
     add_replica(cluster, TOPIC, [new])
-    time.sleep(1)
+    wait_until_it_appends(cluster, cluster.node(new))
     wait_until_more_is_remote(cluster)
     return problems + [f"node {new} has moved the log start"] * (offset(cluster.node(new), TOPIC, EARLIEST) != 0)
 

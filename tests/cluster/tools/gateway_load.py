@@ -127,7 +127,7 @@ def gateway_stays_quick_and_small_beside_waiting_clients(cluster: Cluster) -> li
         before_mib = gateway.resident_mib()
         held = [gateway.send(b"GET /topics/large/events?offset=earliest HTTP/1.1\r\nHost: localhost\r\n\r\n")]
         alone = median_produce_seconds(gateway)
-        time.sleep(3)
+        time.sleep(3)  # The memory must not grow in this time.
         assert gateway.resident_mib() < before_mib + 30, "a reader that stalls at 100 MB of records"
 
         for number in range(1000):

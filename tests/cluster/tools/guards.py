@@ -116,7 +116,7 @@ def check_groups(commands: Commands) -> None:
     gone.epoch = -1
     gone.beat()
     left = time.time()
-    time.sleep(1)
+    time.sleep(1)  # The groups must be measurably older than the restart.
     coordinator.stop()
     coordinator.start()
     cluster.wait_on_every_broker(lambda: len(cluster.query("group", "list") or []) == 6)

@@ -228,7 +228,7 @@ def sql_window_waits_for_a_leader_that_does_not_respond(cluster: Cluster) -> lis
     hung.pause()
     counts.process.send_signal(signal.SIGCONT)
     sql.write(cluster, "clicks", 0, [Record(b"", timestamp=2 * HOUR_MS)])
-    time.sleep(3)
+    time.sleep(3)  # The window must not close while a leader hangs.
     hung.resume()
     checks.equal("the second window", counts.next_values(), (2,))
     checks.equal("the exit code", counts.end(), 0)
