@@ -169,7 +169,7 @@ def records_are_refused_to_other_machines(cluster: Cluster) -> list[str]:
     return [] if statuses == [200, 403, 404, 404, 404, 200] else [f"the statuses are {statuses}"]
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SMALL)
+@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SMALL, apart=True)
 def the_console_opens_within_a_second_with_10000_partitions(cluster: Cluster) -> list[str]:
     """Needs an idle machine."""
     node = cluster.nodes[0]

@@ -259,7 +259,7 @@ def routes_behave_as_confluent_documents_them(cluster: Cluster) -> list[str]:
     return [*problems, *check_groups(registry), *check_client_expectations(registry)]
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Rbc", settings={"ringmain.shards": "1"}, start=False, timed=True)
+@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Rbc", settings={"ringmain.shards": "1"}, start=False, timed=True, apart=True)
 def bad_schemas_do_not_delay_produce(cluster: Cluster) -> list[str]:
     registry = start_registries(cluster)[0]
     cluster.create("orders", replicas=1)

@@ -266,7 +266,7 @@ def insert_fails_unless_it_knows_whether_the_registry_is_on(cluster: Cluster) ->
     start_registries(cluster)[0].register("t-value", ORDER)
     cluster.create("t", replicas=1)
     with changed_responses(cluster, b"/ringmain/listener", lambda response: response[:-2] + struct.pack(">h", 500)):
-        fails(cluster, 1, "500", "sql", "INSERT INTO t (n, city) VALUES (1, 'a')", "--timeout", "1000")
+        fails(cluster, 1, "500", "sql", "INSERT INTO t (n, city) VALUES (1, 'a')", "--timeout", "4000")
     require_equal("the records", must(cluster, "consume", "t", "--exit"), "")
     return []
 

@@ -116,7 +116,7 @@ def median_produce_seconds(gateway: Gateway) -> float:
     return statistics.median(once() for _ in range(300))
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=ONE_NODE)
+@scenario(Tier.ALL, nodes="Rbc", settings=ONE_NODE, apart=True)
 def gateway_stays_quick_and_small_beside_waiting_clients(cluster: Cluster) -> list[str]:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with Gateway(cluster, "--max-instances", "1000") as gateway:

@@ -153,9 +153,13 @@ def check_refusals(commands: Commands) -> None:
     commands.shows("topic create new", "ringmain.policy.min.replication.factor is 2", 1)
     commands.shows("topic alter orders --partitions 3", "ringmain.policy.max.partitions is 2", 1)
     commands.expect("no wait for a refused change", on_terminal(commands.cluster, "topic alter orders --config retention.ms=1", ""), (1, False))
-    commands.cluster.run("produce", "implicit", "--timeout", "300", text="record\n")
-    logged = wait_for(lambda: any('topic="implicit" error=POLICY_VIOLATION' in node.log() for node in commands.cluster.nodes), 60)
-    commands.expect("automatic creation is refused", logged, True)
+
+    def is_creation_refused() -> bool:
+        """On a busy machine, the command can time out before it has asked for the topic."""
+        commands.cluster.run("produce", "implicit", "--timeout", "300", text="record\n")
+        return any('topic="implicit" error=POLICY_VIOLATION' in node.log() for node in commands.cluster.nodes)
+
+    commands.expect("automatic creation is refused", wait_for(is_creation_refused, 60), True)
 
 
 @scenario(Tier.CI, nodes="Rbc", settings=SETTINGS)

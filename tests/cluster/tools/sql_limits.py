@@ -130,7 +130,7 @@ def sql_returns_each_row_once_when_the_leader_dies(cluster: Cluster) -> list[str
     return checks.problems
 
 
-@scenario(Tier.ALL, nodes="Rbc")
+@scenario(Tier.ALL, nodes="Rbc", apart=True)
 def sql_shows_a_new_record_at_once_and_outlasts_a_restart(cluster: Cluster) -> list[str]:
     checks, delays = Checks(cluster), []
     sql.create(cluster, "live")
