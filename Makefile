@@ -9,6 +9,7 @@
 #   make METRICS=off   the same without counters and histograms in build-nometrics/
 #   make CLIENTS=off   the same without the table of clients in build-noclients/
 #   make CROSS=arm64   the same for another architecture in build-arm64/ (tuning/cross.mk)
+#   make SYMBOLS=-g    with variables and types for a debugger, as in the package
 #   make CCACHE=ccache   compiles through that cache
 #   make install, make uninstall, make deb   see docs/install.md
 #   make fuzz       every libFuzzer target for FUZZ_SECONDS (default 60) each
@@ -25,9 +26,14 @@ CC      ?= gcc
 PREFIX  ?= /usr/local
 VERSION := 0.6.0
 
+# Line tables are enough for backtraces and profiles. Variables and types add a fifth to the time of a build.
+SYMBOLS  ?= $(if $(DEBUG)$(filter deb,$(MAKECMDGOALS)),-g,-g1)
+
 CPPFLAGS += -I. -D_GNU_SOURCE -DRINGMAIN_VERSION='"$(VERSION)"'
 WARN     := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith -Wwrite-strings -Wvla -Wno-unused-parameter
-CFLAGS   += -std=gnu11 -pipe -O2 -g -fno-strict-aliasing -fno-omit-frame-pointer -pthread $(WARN) $(if $(CI),-Werror)
+CFLAGS   += -std=gnu11 -pipe -O2 $(SYMBOLS) -fno-strict-aliasing -fno-omit-frame-pointer -pthread $(WARN) $(if $(CI),-Werror)
+# The same objects make the program and the tests' shared library. With the last two options, calls and thread-local variables stay direct.
+CFLAGS   += -fPIC -fno-semantic-interposition -ftls-model=initial-exec
 LDFLAGS  += -pthread -Wl,--build-id
 LIBS     := -luring -ljemalloc -llz4 -lzstd -lsnappy -lz -lssl -lcrypto -lexpat -lpcre2-8 -lm
 
@@ -55,11 +61,18 @@ endif
 
 ifneq ($(SAN),)
 CPPFLAGS += -DRINGMAIN_SANITIZER -DRINGMAIN_SLOW_CHECKS
-# gcc's flow warnings see ghosts in instrumented code
-CFLAGS   += -O1 $(if $(DEBUG),,-g1) -Wno-format-truncation -Wno-maybe-uninitialized -Wno-stringop-overflow
-# SAN=address includes UBSan, so that one build serves both.
-SANITIZE := -fsanitize=$(SAN) $(if $(filter address,$(SAN)),-fsanitize=undefined)
-CFLAGS   += $(SANITIZE) -fno-sanitize-recover=undefined
+SANITIZE := -fsanitize=$(SAN)
+ifeq ($(SAN),address)
+# One build serves ASan, UBSan and libFuzzer, which needs clang.
+CC       := $(or $(shell command -v clang-14),clang)
+SANITIZE += -fsanitize=undefined
+COVERAGE := -fsanitize=fuzzer-no-link
+CFLAGS   += $(COVERAGE)
+else
+# gcc's flow analysis gives false warnings in instrumented code.
+CFLAGS   += -Wno-format-truncation -Wno-maybe-uninitialized -Wno-stringop-overflow
+endif
+CFLAGS   += -O1 $(SANITIZE) -fno-sanitize-recover=undefined
 LDFLAGS  += $(SANITIZE)
 LIBS     := $(filter-out -ljemalloc,$(LIBS))
 endif
@@ -68,6 +81,7 @@ SOURCES  := $(sort $(shell find io core replication net -name '*.c' 2>/dev/null)
 MAIN     := net/main.c
 OBJECTS  := $(patsubst %.c,$(BUILD)/%.o,$(filter-out $(MAIN),$(SOURCES)))
 LIBRARY  := $(BUILD)/libringmain.a
+SHARED   := $(BUILD)/libringmain.so
 UNIT     := $(sort $(shell find tests/unit -name '*_test.c' 2>/dev/null))
 ifneq ($(RINGMAIN_QUICK_UNIT),)
 UNIT     := $(filter-out $(file <tests/support/slow_unit_tests.txt),$(UNIT))
@@ -76,29 +90,29 @@ ifneq ($(T),)
 UNIT     := $(foreach test,$(UNIT),$(if $(findstring $(T),$(test)),$(test)))
 endif
 UNIT_BIN := $(patsubst %.c,$(BUILD)/%,$(UNIT))
+FUZZERS  := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/fuzz/fuzz_*.c))
 SIM_SRC  := $(sort $(shell find tests/sim -name '*.c' 2>/dev/null))
 SIM_BIN  := $(if $(SIM_SRC),$(BUILD)/tests/sim/sim)
 SUPPORT  := $(patsubst %.c,$(BUILD)/%.o,$(sort $(shell find tests/support -name '*.c' 2>/dev/null)))
 
-# Builds for tests share the library, so that a change of one file links it alone and none of the programs.
+# Unit tests use the shared library, so that a change of one file links it alone and none of the programs.
+# A program itself must name jemalloc. Otherwise C++ libraries allocate with it and free with libc.
+WITH_SHARED := -Wl,--no-as-needed -Wl,-rpath,$(CURDIR)/$(BUILD)
+
+# In builds for tests, all programs use it.
 ifneq ($(SAN)$(DEBUG),)
-LIBRARY  := $(BUILD)/libringmain.so
-CFLAGS   += -fPIC
-# The program itself must name jemalloc. Otherwise C++ libraries allocate with it and free with libc.
-LDFLAGS  += -Wl,--no-as-needed
-LDFLAGS  += -Wl,-rpath,$(CURDIR)/$(BUILD)
+LIBRARY  := $(SHARED)
+LDFLAGS  += $(WITH_SHARED)
 NEEDS    := | # the library is there, however new it is
 endif
 
 Q := $(if $(V),,@)
 
-.PHONY: all deps run check check-all test unit unit-programs sim interop conformance fuzz lint lint-quick format clean tests bench bench-io bench-metrics bench-clients bench-micro bench-groups bench-cleaning docs
+.PHONY: all deps run check check-all test unit unit-programs sim interop conformance fuzz fuzzers lint lint-quick format clean tests bench bench-io bench-metrics bench-clients bench-micro bench-groups bench-cleaning docs
 all: $(if $(wildcard $(MAIN)),$(BUILD)/ringmain,$(LIBRARY))
 
 $(BUILD)/%.o: %.c | $(if $(CROSS),$(SYSROOT)/.packages)
-	@mkdir -p $(@D)
-	@echo "  CC   $<"
-	$(Q)$(CCACHE) $(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
+	$(Q)[ -d $(@D) ] || mkdir -p $(@D); echo "  CC   $<"; $(CCACHE) $(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 
 # The revision is compiled into main.o alone, and its file is rewritten only when it changes.
 $(BUILD)/revision: FORCE
@@ -124,17 +138,20 @@ $(BUILD)/core/wire/crc32c.o: CFLAGS += $(if $(CROSS),-O2)
 # The unit tests' own code takes longer to optimize than to run.
 $(BUILD)/tests/unit/%.o: CFLAGS += -O0 $(if $(NEEDS),,-g0)
 
-# Debug information and the build id take most of the time to link them. The programs of `make test` have both.
-UNIT_LDFLAGS := -Wl,--strip-debug -Wl,--build-id=none
-$(BUILD)/tests/unit/%_test: LDFLAGS += $(if $(NEEDS),,$(UNIT_LDFLAGS))
+# The fuzzers are guided by the broker's code, and not by that of the tests or the command line.
+$(BUILD)/tests/unit/%.o $(BUILD)/tests/support/%.o $(BUILD)/tests/sim/%.o $(BUILD)/tests/raft/% $(BUILD)/net/tools/cli/%.o: COVERAGE :=
 
 # gold links them in less than half the time.
 GOLD := $(if $(shell command -v ld.gold),-fuse-ld=gold)
 $(BUILD)/tests/unit/%_test: private LDFLAGS += $(GOLD)
 
+# The administrative commands wait for the network, so -O2 would only lengthen the build.
+ADMIN := $(filter-out $(patsubst %,$(BUILD)/net/tools/cli/%/%,bench dump records),$(filter $(BUILD)/net/tools/cli/% $(BUILD)/net/tune/%,$(OBJECTS)))
+$(ADMIN): CFLAGS += $(if $(NEEDS),,-O1)
+
 # With a sanitizer, optimizing these takes longer than all their tests run.
 ifneq ($(SAN),)
-$(BUILD)/net/tools/cli/%.o $(BUILD)/net/tune/%.o $(BUILD)/net/tools/sql/%.o $(BUILD)/net/tools/rest/%.o $(BUILD)/net/client/%.o: CFLAGS += -O0
+$(BUILD)/net/tools/cli/%.o $(BUILD)/net/tune/%.o: CFLAGS += -O0
 endif
 
 $(BUILD)/libringmain.a: $(OBJECTS)
@@ -143,18 +160,23 @@ $(BUILD)/libringmain.a $(BUILD)/tests/libsupport.a:
 	@echo "  AR   $@"
 	$(Q)rm -f $@ && $(AR) rcs $@ $^
 
-$(BUILD)/libringmain.so: $(OBJECTS)
+$(SHARED): $(OBJECTS)
 	@echo "  LD   $@"
-	$(Q)$(CC) $(LDFLAGS) -shared -Wl,-soname,$(@F) -o $@ $^ $(LIBS)
+	$(Q)$(CC) $(LDFLAGS) -shared -Wl,-Bsymbolic-functions -Wl,-soname,$(@F) -o $@ $^ $(LIBS)
 
 $(BUILD)/ringmain: $(BUILD)/net/main.o $(NEEDS) $(LIBRARY)
 	@echo "  LD   $@"
 	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(if $(NEEDS),$(LIBRARY)) $(LIBS)
 
-# With the helpers in an archive, a test of one module does not link the whole broker. No symbol refers to filter.o.
-$(BUILD)/tests/unit/%_test: $(BUILD)/tests/unit/%_test.o $(BUILD)/tests/support/filter.o $(BUILD)/tests/libsupport.a $(NEEDS) $(LIBRARY)
+# No symbol refers to filter.o, so the archive does not supply it.
+$(BUILD)/tests/unit/%_test: $(BUILD)/tests/unit/%_test.o $(BUILD)/tests/support/filter.o $(BUILD)/tests/libsupport.a | $(SHARED)
 	@echo "  LD   $@"
-	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(if $(NEEDS),$(LIBRARY)) -lcmocka $(LIBS)
+	$(Q)$(CC) $(LDFLAGS) $(WITH_SHARED) -o $@ $^ $(SHARED) -lcmocka $(LIBS)
+
+# With SAN=address. jansson is the oracle of fuzz_json.
+$(FUZZERS): %: %.o $(BUILD)/tests/sim/host.o | $(SHARED)
+	@echo "  LD   $@"
+	$(Q)$(CC) $(LDFLAGS) $(GOLD) -fsanitize=fuzzer -o $@ $^ $(SHARED) $(LIBS) $(if $(filter fuzz_json,$(@F)),-ljansson)
 
 $(BUILD)/tests/sim/sim: $(patsubst %.c,$(BUILD)/%.o,$(SIM_SRC)) $(SUPPORT) $(NEEDS) $(LIBRARY)
 	@echo "  LD   $@"
@@ -169,6 +191,7 @@ $(BUILD)/tests/raft/raft: $(RAFT) $(wildcard replication/raft/*.h tests/raft/*.h
 
 tests: all $(UNIT_BIN) $(SIM_BIN) $(BUILD)/tests/raft/raft
 .SECONDARY: $(UNIT:%.c=$(BUILD)/%.o)
+fuzzers: $(FUZZERS)
 
 deps:
 	tests/support/deps.sh
@@ -209,7 +232,7 @@ check: $(if $(FULL_CHECK),lint-quick) all
 check-all: FULL_CHECK = 1
 check-all: export RINGMAIN_SIMULATIONS = sample
 check-all: $(if $(PARTS),tests,lint-quick check)
-	$(Q)tests/support/run_beyond_check.sh $(BUILD) $(or $(PARTS),ci rest)
+	$(Q)python3 tests/ci/run.py --build $(BUILD) $(or $(PARTS),ci rotation rest)
 
 sim: $(SIM_BIN) $(BUILD)/tests/raft/raft
 	$(Q)tests/support/run_sim.sh $(BUILD) $(if $(FULL_CHECK),all)
