@@ -32,7 +32,8 @@
   requirements    what a test needs from the machine
   results         the counts of passed, failed and skipped checks
   runner          selects tests by name and tier, and runs each in its own process
-  shares          divides a suite by cost, for the rotation in CI
+  scheduler       decides which tests run at the same time
+  costs           the measured time of each test
   scenario        the decorator that declares a scenario in tests/cluster
 
 A script that is run directly puts the root of the repository on sys.path before it imports `tests.harness`."""

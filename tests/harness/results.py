@@ -6,10 +6,21 @@ from __future__ import annotations
 
 import os
 import threading
+from typing import NamedTuple
 
 
 class Skip(Exception):
     """The test cannot run on this machine or with these nodes. The argument is the reason."""
+
+
+class Totals(NamedTuple):
+    passed: int = 0
+    failed: int = 0
+    skipped: int = 0
+
+    @property
+    def is_complete_pass(self) -> bool:
+        return self.passed > 0 and self.failed == self.skipped == 0
 
 
 class Results:
@@ -18,10 +29,17 @@ class Results:
         self.passed = self.failed = self.skipped = 0
         self._lock = threading.Lock()
 
-    def count(self, is_good: bool) -> None:
+    def add(self, totals: Totals) -> None:
         with self._lock:
-            self.passed += is_good
-            self.failed += not is_good
+            self.passed += totals.passed
+            self.failed += totals.failed
+            self.skipped += totals.skipped
+
+    def totals(self) -> Totals:
+        return Totals(self.passed, self.failed, self.skipped)
+
+    def count(self, is_good: bool) -> None:
+        self.add(Totals(passed=is_good, failed=not is_good))
 
     def check(self, what: str, is_good: object, detail: object = "") -> bool:
         self.count(bool(is_good))
@@ -33,8 +51,7 @@ class Results:
         if os.environ.get("RINGMAIN_REQUIRE_ALL"):
             self.check(what, False, f"cannot run: {reason}")
             return
-        with self._lock:
-            self.skipped += 1
+        self.add(Totals(skipped=1))
         print(f"SKIP {self.suite}: {what}: {reason}", flush=True)
 
     def finish(self) -> int:

@@ -3,29 +3,35 @@
 from __future__ import annotations
 
 import argparse
+import contextlib
 import enum
 import importlib
+import mmap
 import os
+import pickle
 import signal
 import sys
 import time
 import traceback
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import NoReturn
+from typing import NamedTuple, NoReturn
 
-from tests.harness import shares
+from tests.harness import costs
+from tests.harness.costs import Cost
 from tests.harness.nodes import end_with_parent
 from tests.harness.requirements import Need, missing
-from tests.harness.results import Results, Skip
+from tests.harness.results import Results, Skip, Totals
+from tests.harness.scheduler import Job, Mode, Scheduler
 
-PASSED, FAILED, SKIPPED = 0, 1, 77  # exit status of a test's process
+PREPARE_SECONDS = 3600
+CORES = len(os.sched_getaffinity(0))
 
 
 class Tier(enum.Enum):
     """The smallest run that includes a test. CI includes `make check`, and `make check-all` includes both.
-    CI also runs one share of ALL (tests/support/run_share.sh)."""
+    CI also runs one share of ALL (tests/ci/rotation.py)."""
 
     CHECK = "check"
     CI = "ci"
@@ -38,7 +44,16 @@ class Case:
     tier: Tier
     needs: tuple[Need, ...]
     seconds: int  # it fails when it takes longer
-    run: Callable[[], list[str]]  # returns the problems that it found
+    run: Callable[[], list[str] | Totals]  # returns the problems that it found, or the totals of a whole suite
+    part: str  # the tests that can be selected together, such as "peers"
+    prepare: Callable[[], object] = lambda: None  # downloads and builds, which do not count towards `seconds`
+    mode: Mode = Mode.SHARED
+    after: str = ""  # the name of a case that must pass first, such as a build
+
+
+class Outcome(NamedTuple):
+    totals: Totals
+    cost: Cost = Cost(0, 0)
 
 
 class TimeLimit(BaseException):
@@ -59,8 +74,7 @@ def make_parser(description: str | None) -> argparse.ArgumentParser:
     parser.add_argument("binary")
     parser.add_argument("names", nargs="*", help="run the tests whose name contains one of these")
     parser.add_argument("--tier", action="append", choices=[tier.value for tier in Tier], help="run the tests of exactly this tier")
-    parser.add_argument("--share", type=shares.share, metavar="I/N", help="run the Ith of N shares of the selected tests")
-    parser.add_argument("--jobs", type=int, default=1, help="number of tests to run in parallel")
+    parser.add_argument("--jobs", type=int, default=1, help="the most tests to run in parallel")
     parser.add_argument("--list", action="store_true", help="print the selected tests instead of running them")
     return parser
 
@@ -69,47 +83,94 @@ def _raise_time_limit(number: int, frame: object) -> NoReturn:
     raise TimeLimit("the test did not finish in time")
 
 
-def _run_in_child(case: Case) -> int:
+def _skipped(case: Case, reason: object) -> Outcome:
+    results = Results(case.part)
+    results.skip(case.name, reason)
+    return Outcome(results.totals())
+
+
+def _failed(case: Case, reason: str) -> Outcome:
+    print(f"FAILED {case.name}: {reason}", flush=True)
+    return Outcome(Totals(failed=1))
+
+
+def _cpu_seconds() -> float:
+    with contextlib.suppress(ChildProcessError):  # A child's time counts once it has been waited for.
+        while os.waitpid(-1, os.WNOHANG)[0]:
+            pass
+    return sum(os.times()[:4])
+
+
+def _run_in_child(case: Case) -> Outcome:
     end_with_parent()
     signal.signal(signal.SIGALRM, _raise_time_limit)
-    signal.alarm(case.seconds)
-    began = time.monotonic()
+    began, cpu_before = time.monotonic(), 0.0
     try:
-        problems = case.run()
+        signal.alarm(PREPARE_SECONDS)
+        case.prepare()
+        began, cpu_before = time.monotonic(), _cpu_seconds()
+        signal.alarm(case.seconds)
+        result = case.run()
     except Skip as reason:
-        print(f"{case.name}: {reason}")
-        return SKIPPED
+        return _skipped(case, reason)
     except (Exception, TimeLimit) as error:
         frames = traceback.extract_tb(error.__traceback__)[2:]
-        problems = [f"{type(error).__name__}: {error}", *getattr(error, "__notes__", [])]
-        problems += [f"{Path(frame.filename).name}:{frame.lineno}: {frame.line}" for frame in frames]
-    verdict = f"{'FAILED' if problems else 'passed'} {case.name} in {time.monotonic() - began:.0f} s"
-    print("\n    ".join([verdict, *problems]))
-    return FAILED if problems else PASSED
+        result = [f"{type(error).__name__}: {error}", *getattr(error, "__notes__", [])]
+        result += [f"{Path(frame.filename).name}:{frame.lineno}: {frame.line}" for frame in frames]
+    totals, problems = (result, []) if isinstance(result, Totals) else (Totals(failed=1) if result else Totals(passed=1), result)
+    cost = Cost(time.monotonic() - began, _cpu_seconds() - cpu_before)
+    verdict = "FAILED" if totals.failed else "passed" if totals.passed else "skipped"
+    print("\n    ".join([f"{verdict} {case.name} in {cost.seconds:.0f} s", *problems]))
+    return Outcome(totals, cost)
 
 
-def _fork(case: Case) -> int:
+def _fork(case: Case, outcome: mmap.mmap) -> int:
     sys.stdout.flush()
     pid = os.fork()
     if pid == 0:
-        status = FAILED
         try:
-            status = _run_in_child(case)
+            outcome.write(pickle.dumps(_run_in_child(case)))
             sys.stdout.flush()
+            os._exit(0)
         finally:
-            os._exit(status)
+            os._exit(1)
     return pid
 
 
-def _reap(running: dict[int, Case], results: Results) -> None:
-    pid, wait_status = os.wait()
-    case, status = running.pop(pid), os.waitstatus_to_exitcode(wait_status)
-    if status == SKIPPED:
-        results.skip(case.name, "it does not apply here")
-    elif status in (PASSED, FAILED):
-        results.count(status == PASSED)
-    else:
-        results.check(case.name, False, f"ended with status {status}")
+def _job_of(case: Case, measured: dict[str, Cost]) -> Job:
+    """A test without a measurement is taken to last a twentieth of its limit."""
+    load = 0.55 if {Need.KAFKA, Need.CHROMIUM} & set(case.needs) else 0.3
+    cost = measured.get(case.name, Cost(case.seconds / 20, load * case.seconds / 20))
+    return Job(case.name, case.mode, cost.seconds, cost.load, case.after)
+
+
+def run_queue(cases: Sequence[Case], max_jobs: int) -> Iterator[tuple[Case, Outcome]]:
+    """Yields each case when it has ended."""
+    by_name, measured = {case.name: case for case in cases}, costs.read()
+    assert len(by_name) == len(cases), f"two tests are named {[case.name for case in cases if by_name[case.name] is not case]}"
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background job ignores it, and so would the programs under test
+    scheduler = Scheduler((_job_of(case, measured) for case in cases), CORES, max_jobs)
+    running: dict[int, tuple[Job, mmap.mmap]] = {}
+    totals: dict[str, Totals] = {}
+    while scheduler.waiting or running:
+        if job := scheduler.take():
+            case = by_name[job.name]
+            if reason := missing(case.needs):
+                outcome = _skipped(case, reason)
+            elif case.after and not totals[case.after].is_complete_pass:
+                outcome = (_failed if totals[case.after].failed else _skipped)(case, f'it needs "{case.after}"')
+            else:
+                memory = mmap.mmap(-1, mmap.PAGESIZE)
+                running[_fork(case, memory)] = (job, memory)
+                continue
+        else:
+            pid, status = os.wait()
+            job, memory = running.pop(pid)
+            case, code = by_name[job.name], os.waitstatus_to_exitcode(status)
+            outcome = pickle.loads(memory) if code == 0 and memory[0] else _failed(case, f"ended early with status {code}")
+        scheduler.finish(job)
+        totals[job.name] = outcome.totals
+        yield case, outcome
 
 
 def run_cases(suite: str, cases: Sequence[Case], arguments: argparse.Namespace) -> int:
@@ -120,23 +181,10 @@ def run_cases(suite: str, cases: Sequence[Case], arguments: argparse.Namespace) 
         if not any(part in case.name for case in cases):
             results.check(f"no test matches {part!r}", False)
     cases = [case for case in cases if not arguments.names or any(part in case.name for part in arguments.names)]
-    if arguments.share:
-        number, count = arguments.share
-        costs = [shares.estimate_cost(case.name, case.needs, case.seconds) for case in cases]
-        cases = cases[shares.divide(costs, count)[number - 1]]
     if arguments.list:
         for case in cases:
             print(f"{case.tier.value:6}{case.name}", *sorted({need.name.lower() for need in case.needs}))
         return int(results.failed > 0)
-    signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background job ignores it, and so would the programs under test
-    running: dict[int, Case] = {}
-    for case in cases:
-        if reason := missing(case.needs):
-            results.skip(case.name, reason)
-            continue
-        while len(running) >= arguments.jobs:
-            _reap(running, results)
-        running[_fork(case)] = case
-    while running:
-        _reap(running, results)
+    for _, outcome in run_queue(cases, arguments.jobs):
+        results.add(outcome.totals)
     return results.finish()

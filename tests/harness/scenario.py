@@ -17,10 +17,11 @@ from dataclasses import dataclass
 
 from tests.harness.network import Network, enter_private_loopback
 from tests.harness.nodes import KAFKA_VERSION, Cluster, Plan
-from tests.harness.programs import install_kafka
+from tests.harness.programs import install_kafka, previous_release
 from tests.harness.requirements import Need, is_met
 from tests.harness.results import Skip
 from tests.harness.runner import Case, Tier, name_of
+from tests.harness.scheduler import Mode
 from tests.harness.stalls import ATTEMPTS, StallMonitor
 
 __all__ = ["Need", "Skip", "Tier", "cases", "scenario"]
@@ -42,13 +43,18 @@ class Scenario:
     seconds: int
     prepare: Callable[[], object] | None
     timed: bool
+    apart: bool
     kafka: str
 
-    def run(self, binary: str) -> list[str]:
+    def install(self) -> None:
         if self.kafka != KAFKA_VERSION:
             install_kafka(self.kafka)
         if self.prepare is not None:
             self.prepare()
+        elif Need.PREVIOUS_RELEASE in self.needs:
+            previous_release()
+
+    def run(self, binary: str) -> list[str]:
         attempt = 1
         while (problems := self.attempt(binary, self.timed and attempt < ATTEMPTS)) is None:
             attempt += 1
@@ -79,7 +85,9 @@ class Scenario:
     def case(self, binary: str) -> Case:
         needs = self.needs + (Need.KAFKA,) * ("A" in (self.nodes or "")) + (Need.NAMESPACES,) * self.namespaces
         name = name_of(self.function) + (f"[{self.nodes}]" if self.nodes else "") + f"[{self.kafka}]" * (self.kafka != KAFKA_VERSION)
-        return Case(name, self.tier, needs, self.seconds, lambda: self.run(binary))
+        folder = self.function.__module__.split(".")[-2]
+        mode = Mode.APART if self.apart else Mode.TIMED if self.timed else Mode.SHARED
+        return Case(name, self.tier, needs, self.seconds, lambda: self.run(binary), folder, self.install, mode)
 
 
 _SCENARIOS: list[Scenario] = []
@@ -97,6 +105,7 @@ def scenario(
     seconds: int = 400,
     prepare: Callable[[], object] | None = None,
     timed: bool = False,
+    apart: bool = False,
     kafka: str = KAFKA_VERSION,
 ) -> Callable[[Function], Function]:
     """
@@ -107,13 +116,14 @@ def scenario(
     proxies     controllers are reached through proxies, for Cluster.cut_off
     namespaces  each node has a network namespace, for Cluster.isolate and Cluster.unplug
     prepare     runs first, while packages can still be downloaded; the scenario itself has only a loopback interface
-    timed       it is repeated, within `seconds`, if stalls of the machine explain its problems (stalls.py)
+    timed       it runs on a lightly loaded machine, and is repeated within `seconds` if stalls explain its problems (stalls.py)
+    apart       it has a time limit of about a second, so no other test of real processes runs beside it
     kafka       the version of the Apache Kafka nodes; Ringmain nodes are formatted with its feature levels
     """
 
     def register(function: Function) -> Function:
         _SCENARIOS.append(
-            Scenario(function, tier, tuple(needs), nodes, settings or {}, start, proxies, namespaces, seconds, prepare, timed, kafka))
+            Scenario(function, tier, tuple(needs), nodes, settings or {}, start, proxies, namespaces, seconds, prepare, timed, apart, kafka))
         return function
 
     return register

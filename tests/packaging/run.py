@@ -7,7 +7,6 @@ import functools
 import os
 import sys
 import tempfile
-from collections.abc import Callable
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
@@ -21,23 +20,25 @@ from tests.packaging.support import TESTS, Test
 TIME_LIMIT_SECONDS = 900
 
 
-def run_test(test: Test, prepare: Callable[[], object], binary: str, folder: str) -> list[str]:
-    prepare()
+def run_test(test: Test, binary: str, folder: str) -> list[str]:
     enter_private_loopback()
     checks = Results(name_of(test))
     test(checks, binary, Path(tempfile.mkdtemp(dir=folder)))
     return [] if checks.passed > 0 and checks.failed == 0 else [f"{checks.passed} checks passed and {checks.failed} failed"]
 
 
+def cases(binary: str, folder: str) -> list[Case]:
+    """The caller removes the folder, because its process does not see what the tests have mounted in it."""
+    import_all((path for path in Path(__file__).parent.glob("*.py") if path.stem != "run"), "tests.packaging.")
+    run = functools.partial(run_test, binary=os.path.abspath(binary), folder=folder)
+    return [Case(name_of(test), tier, (Need.NAMESPACES, Need.KCAT), TIME_LIMIT_SECONDS, functools.partial(run, test), "packaging", prepare)
+            for test, tier, prepare in TESTS]
+
+
 def main() -> int:
     arguments = make_parser(__doc__).parse_args()
-    binary = os.path.abspath(arguments.binary)
-    import_all((path for path in Path(__file__).parent.glob("*.py") if path.stem != "run"), "tests.packaging.")
-    # This process removes the folder, because it does not see what the tests have mounted in it.
     with tempfile.TemporaryDirectory(prefix="ringmain-packaging-") as folder:
-        cases = [Case(name_of(test), tier, (Need.NAMESPACES, Need.KCAT), TIME_LIMIT_SECONDS,
-                      functools.partial(run_test, test, prepare, binary, folder)) for test, tier, prepare in TESTS]
-        return run_cases("packaging", cases, arguments)
+        return run_cases("packaging", cases(arguments.binary, folder), arguments)
 
 
 if __name__ == "__main__":

@@ -30,10 +30,11 @@ from tap import Exchange, Gate
 
 from tests.harness import wire
 from tests.harness.nodes import Node
+from tests.harness.scheduler import Mode
 from tests.harness.wire import Code
 
 
-@test(Tier.ALL)
+@test(Tier.ALL, Mode.TIMED)
 def observer_finds_the_leader_and_follows_quietly(stage: Stage) -> None:
     leader, observer = stage.cast("Ac,Rb", dynamic=1)
     led_by(stage, leader)
@@ -180,7 +181,7 @@ def records_of_a_diverging_epoch_are_truncated(stage: Stage) -> None:
     assert any(e.answer["DivergingEpoch"]["Epoch"] > 0 for e in stage.control.seen("Fetch", ours.id) if e.reply)
 
 
-@test(Tier.ALL)
+@test(Tier.ALL, Mode.APART)
 def second_successor_lets_the_first_go_ahead(stage: Stage) -> None:
     node, *absent = stage.cast("Rc,Ac,Ac", PATIENT | {"controller.quorum.election.timeout.ms": "20000"})
     play(stage, *absent)

@@ -14,10 +14,11 @@ from tap import Gate
 
 from tests.harness import frames, wire
 from tests.harness.nodes import JAVA
+from tests.harness.scheduler import Mode
 from tests.harness.wire import Code
 
 
-@test(Tier.ALL)
+@test(Tier.ALL, Mode.TIMED)
 def kafka_follows_and_absent_voters_get_begin_quorum_epoch(stage: Stage) -> None:
     leader, follower, absent = stage.cast("Rc,Ac,Ac", QUIET)
     play(stage, absent)
@@ -61,7 +62,7 @@ def only_a_majority_commits(stage: Stage) -> None:
     in_step(leader, slow)
 
 
-@test(Tier.ALL)
+@test(Tier.ALL, Mode.TIMED)
 def leader_without_followers_resigns(stage: Stage) -> None:
     leader, follower, _ = stage.cast("Rc,Ac,Ac")
     led_by(stage, leader, follower)
@@ -73,7 +74,7 @@ def leader_without_followers_resigns(stage: Stage) -> None:
     same(votes[0].request["ReplicaEpoch"], before + 2)
 
 
-@test(Tier.ALL)
+@test(Tier.ALL, Mode.APART)
 def leader_that_stops_hands_over(stage: Stage) -> None:
     leader, follower, _ = stage.cast("Rc,Ac,Ac", QUIET)
     led_by(stage, leader, follower)

@@ -4,7 +4,6 @@ The files quorum_*.py test the metadata quorum, broker_*.py the brokers. Each te
 
 from __future__ import annotations
 
-import argparse
 import functools
 import signal
 import sys
@@ -13,7 +12,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1]))
+sys.path[:0] = [str(HERE.parents[1]), str(HERE)]
 
 from stage import TESTS, Stage
 
@@ -37,12 +36,12 @@ def check_survivors(stage: Stage, restarts: bool) -> None:
             node.start()
 
 
-def run(function: Callable[[Stage], None], arguments: argparse.Namespace) -> list[str]:
+def run(function: Callable[[Stage], None], binary: str, is_oracle: bool, restarts: bool) -> list[str]:
     began = time.monotonic()
-    with Stage(arguments.binary, "A" if arguments.oracle else "R") as stage:
+    with Stage(binary, "A" if is_oracle else "R") as stage:
         try:
             function(stage)
-            check_survivors(stage, arguments.restart)
+            check_survivors(stage, restarts)
         except BaseException:
             for port, traffic in (("control", stage.control), ("data", stage.data)):
                 (stage.folder / port).write_text("".join(f"{e.asked - began:.3f} {e}\n" for e in traffic.exchanges[-3000:]))
@@ -50,17 +49,21 @@ def run(function: Callable[[Stage], None], arguments: argparse.Namespace) -> lis
     return []
 
 
+def cases(binary: str, is_oracle: bool = False, restarts: bool = False) -> list[runner.Case]:
+    runner.import_all([*HERE.glob("quorum_*.py"), *HERE.glob("broker_*.py")])
+    run_test = functools.partial(run, binary=binary, is_oracle=is_oracle, restarts=restarts)
+    return [
+        runner.Case(runner.name_of(function), tier, (Need.KAFKA,), SECONDS, functools.partial(run_test, function), "peers", mode=mode)
+        for function, tier, mode in TESTS
+    ]
+
+
 def main() -> int:
     parser = runner.make_parser(__doc__)
     parser.add_argument("--oracle", action="store_true", help="use Apache Kafka in place of Ringmain, to validate the tests")
     parser.add_argument("--restart", action="store_true", help="after each test, restart the Apache Kafka nodes on their data")
     arguments = parser.parse_intermixed_args()
-    runner.import_all([*HERE.glob("quorum_*.py"), *HERE.glob("broker_*.py")])
-    cases = [
-        runner.Case(runner.name_of(function), tier, (Need.KAFKA,), SECONDS, functools.partial(run, function, arguments))
-        for function, tier in TESTS
-    ]
-    return runner.run_cases("peers", cases, arguments)
+    return runner.run_cases("peers", cases(arguments.binary, arguments.oracle, arguments.restart), arguments)
 
 
 if __name__ == "__main__":

@@ -14,17 +14,18 @@ from tap import Tap, Traffic, hang_up, lose
 
 from tests.harness.nodes import START_SECONDS, Cluster, Node, Plan, process_of
 from tests.harness.runner import Tier
+from tests.harness.scheduler import Mode
 
 T = TypeVar("T")
 Test = Callable[["Stage"], None]
-TESTS: list[tuple[Test, Tier]] = []
+TESTS: list[tuple[Test, Tier, Mode]] = []
 
 
-def test(tier: Tier) -> Callable[[Test], Test]:
+def test(tier: Tier, mode: Mode = Mode.SHARED) -> Callable[[Test], Test]:
     """Every test here needs Apache Kafka's jars, and gets a Stage without nodes."""
 
     def register(function: Test) -> Test:
-        TESTS.append((function, tier))
+        TESTS.append((function, tier, mode))
         return function
 
     return register

@@ -10,7 +10,7 @@ if [ "${2:-}" = full ]; then
     for tool in clang-format shellcheck ruff mypy gofmt; do
         PATH=build/lint/bin:$PATH installed $tool || skip "lint with $tool" "it is not installed"
     done
-    simulations=${RINGMAIN_SIMULATIONS:-all} # "sample" if run_beyond_check.sh follows, which runs them all
+    simulations=${RINGMAIN_SIMULATIONS:-all} # "sample" if tests/ci/run.py follows, which runs more
 else
     echo "Left to make check FULL_CHECK=1 and CI: lint, the slowest unit tests, most simulations, and the clients in Go, Java, JavaScript and Python"
     export RINGMAIN_ONLY_C_CLIENTS=1 RINGMAIN_QUICK_UNIT=1

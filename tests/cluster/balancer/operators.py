@@ -19,7 +19,7 @@ def stored_bytes(node: Node) -> int:
     return sum(path.stat().st_size for path in node.data.glob("orders-?/*.log"))
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=OFF | STABLE_LEADERS | {THROTTLE: "1000000", "replica.fetch.max.bytes": "262144"})
+@scenario(Tier.ALL, nodes="Rbc,Rb", settings=OFF | STABLE_LEADERS | {THROTTLE: "1000000", "replica.fetch.max.bytes": "262144"}, timed=True)
 def copying_stays_within_a_tenth_of_the_throttle(cluster: Cluster) -> list[str]:
     """The lower limits need a machine that does not stall."""
     fill(cluster, "orders", [1], 4, 12000)

@@ -43,7 +43,7 @@ def interrupt_fetcher(follower: Node, leader: Node, hook: str, rule: str, second
     return problems + [f"{rule}: restored only {delay:.1f} s after the repair"] * (delay > REPAIR_MAX_SECONDS)
 
 
-@scenario(Tier.ALL, needs=[Need.NFTABLES], nodes="Rc,Rb,Rb", namespaces=True)
+@scenario(Tier.ALL, needs=[Need.NFTABLES], nodes="Rc,Rb,Rb", namespaces=True, timed=True)
 def interrupted_link_is_logged_and_restored_at_once(cluster: Cluster) -> list[str]:
     leader, follower = cluster.brokers
     cluster.assign("orders", [leader.id, follower.id])

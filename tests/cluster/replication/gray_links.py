@@ -78,7 +78,7 @@ def cut_link_to_the_active_controller_costs_seconds(cluster: Cluster) -> list[st
     return problems
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings={"log.retention.check.interval.ms": "2000"}, seconds=2700, timed=True)
+@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings={"log.retention.check.interval.ms": "2000"}, seconds=2700, timed=True, apart=True)
 def ten_minutes_of_full_load_change_no_isr(cluster: Cluster) -> list[str]:
     limits = ("min.insync.replicas=2", "segment.bytes=134217728", "retention.bytes=134217728", "file.delete.delay.ms=1000")
     loads = []

@@ -132,7 +132,7 @@ def a_blocked_segment_roll_does_not_stop_the_other_drive(cluster: Cluster) -> li
     return compare(cluster, "followed")
 
 
-@scenario(Tier.CI, nodes="Rb,Rbc,Rb", settings=LATE_FENCING, start=False)
+@scenario(Tier.CI, nodes="Rb,Rbc,Rb", settings=LATE_FENCING, start=False, timed=True)
 def a_shard_that_only_follows_and_blocks_in_a_segment_roll_gets_its_broker_fenced(cluster: Cluster) -> list[str]:
     """The broker has one log directory, so its calls have no time limit."""
     node = cluster.node(1)

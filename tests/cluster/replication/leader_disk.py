@@ -80,7 +80,7 @@ def block_writes(cluster: Cluster, path: str) -> list[str]:
     return problems + load.stop() + compare(cluster, "orders")
 
 
-@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", start=False, timed=True)
 def a_leader_blocked_in_a_write_is_fenced(cluster: Cluster) -> list[str]:
     problems = block_writes(cluster, "/orders-0/")
     if not problems and "a write to a log directory does not return" not in cluster.node(1).log():
@@ -88,7 +88,7 @@ def a_leader_blocked_in_a_write_is_fenced(cluster: Cluster) -> list[str]:
     return problems
 
 
-@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", start=False, timed=True)
 def a_leader_on_a_frozen_file_system_disconnects_clients(cluster: Cluster) -> list[str]:
     """The metadata log is on the same file system, so the control shard blocks too."""
     return block_writes(cluster, f"{cluster.node(1).data}/")

@@ -223,13 +223,13 @@ static void a_large_log_is_read_fast(void **state)
     struct group_machine fresh;
     struct timespec begin, end;
     group_init(&fresh, world->mem, 7);
-    clock_gettime(CLOCK_MONOTONIC, &begin);
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &begin);
     replay_log(world, &fresh);
-    clock_gettime(CLOCK_MONOTONIC, &end);
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &end);
     double seconds = (double)(end.tv_sec - begin.tv_sec) + (double)(end.tv_nsec - begin.tv_nsec) / 1e9;
     assert_int_equal(fresh.offset_count, OFFSETS);
     printf("%d offsets in %.3f s\n", OFFSETS, seconds);
-    assert_true(seconds < 5); /* a second on an idle machine; sanitizers and neighbours are not idle */
+    assert_true(seconds < 5); /* about a second of CPU time, and more with a sanitizer */
     group_fini(&fresh);
 }
 

@@ -1,0 +1,171 @@
+"""The suites that are programs of their own, as cases of the queue. `make check FULL_CHECK=1` has the rest."""
+
+from __future__ import annotations
+
+import functools
+import re
+import shlex
+import subprocess
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from tests.harness.network import enter_private_loopback
+from tests.harness.nodes import TOP
+from tests.harness.requirements import Need, is_met
+from tests.harness.results import Totals
+from tests.harness.runner import CORES, Case, Tier
+from tests.harness.scheduler import Mode
+
+BACKGROUND_SECONDS = 7200  # At a low priority, a command's time depends on the rest of the queue.
+PATIENT = f"RINGMAIN_SUITE_SECONDS={BACKGROUND_SECONDS} RINGMAIN_TEST_PATIENCE=8"
+MAKE = f"make -s -j{CORES}"
+HELPERS, ASAN, TSAN = "build of the helper programs", "build with ASan", "build with TSan"
+THREADED = ("unit/io/", "journal/threads_test", "partition/watch_test")
+
+
+def run_command(function: str, name: str, seconds: int, command: str) -> Totals:
+    """`function` is `run` or `step` of totals.sh, which decides what counts as passed."""
+    script = f'. tests/support/totals.sh; {function} "$@"; finish'
+    done = subprocess.run(["bash", "-c", script, "bash", name, str(seconds), "bash", "-c", command], cwd=TOP, stdout=subprocess.PIPE)
+    output, _, totals = done.stdout.decode(errors="replace").rstrip().rpartition("\n")
+    print(output)
+    counts = re.fullmatch(r"(\d+) passed, (\d+) failed, (\d+) skipped", totals)
+    return Totals(*map(int, counts.groups())) if counts else Totals(failed=1)
+
+
+@dataclass(frozen=True)
+class Part:
+    name: str
+    tier: Tier
+
+    def suite(self, name: str, seconds: int, command: str, mode: Mode = Mode.SHARED, after: str = "", *, function: str = "run",
+              prepare: Callable[[], object] = lambda: None) -> Case:
+        run = functools.partial(run_command, function, name, seconds, command)
+        return Case(name, self.tier, (), seconds + 60, run, self.name, prepare, mode, after)
+
+    def background(self, name: str, command: str, after: str = "", *, nice: int = 19, function: str = "run") -> Case:
+        command = f"{PATIENT} nice -n {nice} bash -c {shlex.quote(command)}"
+        return self.suite(name, BACKGROUND_SECONDS, command, Mode.BACKGROUND, after, function=function)
+
+
+def _own_ports() -> None:
+    if is_met(Need.NAMESPACES):
+        enter_private_loopback()
+
+
+def _faults(build: str, binary: str) -> Iterator[Case]:
+    part = Part("restarts", Tier.CI)
+    yield part.suite("restart", 400, f"tests/limits/restart.sh {binary}", Mode.ALONE)
+    yield part.suite("stop", 400, f"python3 tests/limits/stop.py {binary}", Mode.ALONE)
+    offsets = f"""work=$(mktemp -d); trap 'rm -rf "$work"' EXIT; python3 tests/limits/offsets.py {binary} "$work/offsets" """
+    yield part.suite("offsets", 300, offsets, Mode.ALONE)
+
+    part = Part("faults", Tier.CI)
+    yield part.suite("crash", 300, f"tests/crash/run.sh {binary} ${{CRASH_KILLS:-20}}")
+    yield part.suite("crash during compaction", 300, f"tests/crash/compaction.sh {binary} 5")
+    yield part.suite("crash with a journal", 100, f"tests/crash/journal.sh {binary}")
+    yield part.suite("crash during transactions", 300, f"tests/crash/transactions.sh {binary} ${{CRASH_KILLS:-20}}")
+    yield part.suite("limits", 400, f"tests/limits/run.sh {binary}", Mode.TIMED)
+    yield part.suite("kernel", 600, f"tests/limits/kernel.sh {build}")
+
+    part = Part("epoll", Tier.CI)
+    refused = f"{build}/tests/support/without_io_uring"
+    programs = f"{refused} {build}/bench/limits/limit {build}/bench/limits/http"
+    yield part.background(HELPERS, f"{MAKE} BUILD={build} {programs}", nice=0, function="step")
+    yield part.suite("interop on epoll", 900, f"{refused} EPERM tests/interop/run.sh {binary}", after=HELPERS)
+    yield part.suite("crash on epoll", 300, f"{refused} ENOSYS tests/crash/run.sh {binary} ${{CRASH_KILLS:-10}}", after=HELPERS)
+    yield part.suite("journal on epoll", 100, f"{refused} ENOSYS tests/crash/journal.sh {binary}", after=HELPERS)
+    yield part.suite("fallback", 200, f"tests/limits/fallback.sh {build}", after=HELPERS)
+    # Another user's tests do not share root's counter of ports.
+    yield part.suite("unprivileged", 900, f"tests/limits/unprivileged.sh {build}", after=HELPERS, prepare=_own_ports)
+
+
+def _sanitizers() -> Iterator[Case]:
+    part = Part("sanitizers", Tier.CI)
+    yield part.background(ASAN, f"{MAKE} SAN=address tests fuzzers", function="step")
+    for folder in sorted(path.relative_to(TOP) for path in TOP.glob("tests/unit/*") if path.is_dir()):
+        name, command = f"{folder} with ASan", f"tests/support/run_unit.sh build-address {folder}/"
+        if folder == Path("tests/unit/io"):  # These use the real clock, and the locked memory that brokers use.
+            yield part.suite(name, 1500, command, Mode.APART, ASAN)
+        else:
+            yield part.background(name, command, ASAN, nice=10)
+    yield part.background("simulation with ASan", "build-address/tests/sim/sim --seeds 60", ASAN)
+    for walk in ("cuts", "io", "allocations"):
+        yield part.background(f"walk over {walk} with ASan", f"build-address/tests/sim/sim --walk {walk} --workers 2 --every 100", ASAN)
+    yield part.background("corpora of the fuzzers", "tests/fuzz/run.sh 0", ASAN, nice=10)
+
+
+def every_run(build: str) -> Iterator[Case]:
+    binary = f"{build}/ringmain"
+    yield from _faults(build, binary)
+    yield from _sanitizers()
+    yield Part("simulations", Tier.CI).background("simulations", f"tests/support/run_sim.sh {build}")
+    yield Part("tidy", Tier.CI).background("clang-tidy", "tests/lint/tidy.sh", function="step")
+    yield Part("benchmark", Tier.CI).suite("benchmark smoke", 600, "make -s bench PEER=none BENCH=--smoke", after=HELPERS)
+
+    part = Part("conformance", Tier.CI)
+    yield part.suite("gaps to Apache Kafka", 200, "python3 tests/conformance/gaps.py")
+    yield part.suite("differential test", 600, f"tests/conformance/run.sh {binary}")
+    yield part.suite("differential test of clusters", 300, f"python3 tests/conformance/cluster.py {binary}")
+    yield part.suite("differential test of controllers", 300, f"python3 tests/conformance/decisions.py {binary}")
+    yield part.suite("differential test of ACLs", 600, f"python3 tests/conformance/acls.py {binary}")
+
+    part = Part("tuning", Tier.CI)
+    yield part.suite("tuning", 300, f"tests/tuning/run.sh {binary}")
+    yield part.suite("tune", 600, f"python3 tests/tuning/tune.py {binary}")
+
+    part = Part("histories", Tier.CI)
+    yield part.suite("checker of histories", 100, "python3 tests/histories/check_test.py")
+    yield part.suite("histories", 1200, f"python3 tests/histories/run.py {binary} --seconds 180")
+
+    part = Part("harness", Tier.CI)
+    yield part.suite("accounting", 200, f"python3 tests/support/accounting_test.py {build}")
+    yield part.suite("ports", 100, "python3 tests/support/ports_test.py")
+    yield part.suite("scheduler", 100, "python3 tests/ci/scheduler_test.py")
+    yield part.suite("rules of the rotation", 300, "python3 tests/ci/rotation_test.py")
+
+
+def in_rotation(build: str) -> Iterator[Case]:
+    """Each part is a share."""
+    binary = f"{build}/ringmain"
+    for quarter in (2, 3, 4):
+        yield Part(f"seeds-{quarter}", Tier.ALL).background(f"quarter {quarter} of the seeds", f"tests/support/run_sim.sh {build} {quarter}")
+    yield Part("walks", Tier.ALL).background("all steps of the walks", f"tests/support/run_sim.sh {build} walks")
+    yield Part("fuzzers", Tier.ALL).suite("fuzzers", 900, "tests/fuzz/run.sh 5", after=ASAN)
+    yield Part("cross", Tier.ALL).background("the other architecture", f"tests/cross/run.sh {binary}", nice=10)
+
+    part = Part("threads", Tier.ALL)
+    yield part.background(TSAN, " && ".join(f"{MAKE} SAN=thread T={tests} all unit-programs" for tests in THREADED), nice=10, function="step")
+    for tests in THREADED:
+        yield part.suite(f"{tests} with TSan", 600, f"tests/support/run_unit.sh build-thread {tests}", Mode.APART, TSAN)
+    yield part.suite("histories with TSan", 1200, "python3 tests/histories/run.py build-thread/ringmain --seconds 120", after=TSAN)
+
+    part = Part("controls", Tier.ALL)
+    for control in ("acks-1", "reused-sequence", "late-end"):
+        yield part.suite(f"histories, control {control}", 2400, f"python3 tests/histories/run.py {binary} --control {control}")
+
+
+def on_request(build: str) -> Iterator[Case]:
+    """Only `make check-all` runs these."""
+    binary = f"{build}/ringmain"
+    histories = f"python3 tests/histories/run.py {binary}"
+    emulator = "debootstrap qemu-system-x86_64"
+    suites = "franz-go kafka-go sarama kafka-python librdkafka librdkafka-consumer librdkafka-topics librdkafka-share rskafka kafka"
+    for part, name, seconds, command in (
+        ("more_conformance", "differential test of compaction", 600, f"tests/conformance/compaction.sh {binary}"),
+        ("podman", "the image under Podman", 5400, "python3 tests/packaging/podman.py"),
+        ("more_cross", "the other architecture, the rest", 3600, f"tests/cross/run.sh {binary} slow"),
+        ("aged", "aged log directories", 3600, f"python3 tests/limits/aged.py {binary}"),
+        ("more_balancer", "the balancer over two virtual days", 1800, f"{build}/tests/sim/sim --scenario all --hours 48"),
+        ("more_histories", "histories, control stale-verification", 2400, f"{histories} --control stale-verification"),
+        ("more_histories", "an hour of histories", 5400, f"{histories} --seconds 3600"),
+        ("more_histories", "histories with an Apache Kafka node", 1800, f"{histories} --nodes Abc,Rbc,Rbc --seconds 300"),
+        ("fuzz", "fuzz", 3600, "tests/fuzz/run.sh ${FUZZ_SECONDS:-60}"),
+        ("mutations", "mutations", 43200, "python3 tests/mutation/run.py"),
+        ("old_kernel", "old kernel", 10800, f". tests/support/totals.sh; require old_kernel {emulator}; tests/limits/old_kernel.sh"),
+        *(("suites", f"suite {suite}", 7200, f"python3 tests/suites/run.py {binary} {suite}") for suite in suites.split()),
+        *(("arm64_kernel", f"arm64 kernel, {pages} pages", 7200, f"tests/cross/arm64_kernel.sh {pages}") for pages in ("4k", "16k")),
+        *(("kernel_tls", f"kernel TLS, {age} kernel", 1800, f"tests/limits/kernel_tls.sh {age}") for age in ("old", "new")),
+    ):
+        yield Part(part, Tier.ALL).suite(name, seconds, command, Mode.ALONE)

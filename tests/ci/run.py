@@ -1,0 +1,161 @@
+"""Runs the tests that `make check FULL_CHECK=1` leaves out, from one queue. Each NAME selects tests:
+
+  ci        those of every run of CI, and the share of the rotation that is due
+  due       only that share
+  rotation  all shares
+  rest      what neither of them has
+  or the name of a part, a share or a test, as --list prints them
+
+The result of each share that has run completely is written to tests/ci/rotation.txt. Commit that file."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import sys
+import tempfile
+from collections import defaultdict
+from pathlib import Path
+
+sys.path[0] = str(Path(__file__).resolve().parents[2])
+
+from tests.ci import commands
+from tests.ci.rotation import FAILED, RECORD, Rotation, share_of
+from tests.cluster import run as cluster
+from tests.harness import costs
+from tests.harness.nodes import TOP
+from tests.harness.results import Results
+from tests.harness.runner import CORES, Case, Outcome, Tier, run_queue
+from tests.packaging import run as packaging
+from tests.peers import run as peers
+
+
+class Catalog:
+    """Each test is in exactly one group: a part of every run of CI, a share, or a part that runs on request."""
+
+    def __init__(self, build: str, folder: str) -> None:
+        binary = f"{build}/ringmain"
+        scenarios = [*cluster.cases(binary), *peers.cases(binary), *packaging.cases(binary, folder)]
+        self.every_run = [*commands.every_run(build), *(case for case in scenarios if case.tier == Tier.CI)]
+        self.in_rotation = [*commands.in_rotation(build), *(case for case in scenarios if case.tier == Tier.ALL)]
+        self.on_request = list(commands.on_request(build))
+        self.cases = {case.name: case for case in (*self.every_run, *self.in_rotation, *self.on_request)}
+        assert len(self.cases) == len(self.every_run) + len(self.in_rotation) + len(self.on_request), "two tests have one name"
+        self.groups = {name: case.part for name, case in self.cases.items()}  # by test
+        self.shares: dict[str, list[Case]] = defaultdict(list)
+        for case in self.in_rotation:
+            self.shares[share_of(case)].append(case)
+            self.groups[case.name] = f"share:{share_of(case)}"
+
+    def select(self, name: str, due_shares: list[str]) -> list[Case]:
+        due = [case for share in due_shares for case in self.shares[share]]
+        named = [case for case in self.cases.values() if name in (case.name, self.groups[case.name])]
+        return {"ci": self.every_run + due, "due": due, "rotation": self.in_rotation, "rest": self.on_request}.get(name, named)
+
+    def with_builds(self, cases: list[Case]) -> list[Case]:
+        names = {name for case in cases for name in (case.name, case.after)}
+        return [case for case in self.cases.values() if case.name in names]
+
+
+class Progress:
+    """The commit on which each test has passed, kept in the build folder so that a long run can be resumed."""
+
+    def __init__(self, path: Path, catalog: Catalog, rotation: Rotation, resumes: bool) -> None:
+        self.path, self.catalog, self.rotation = path, catalog, rotation
+        self.commit = rotation.tested_commit()
+        self.passed: dict[str, str] = json.loads(path.read_text()) if resumes and path.exists() else {}
+
+    def add(self, case: Case, outcome: Outcome) -> None:
+        if self.commit is None:
+            return
+        self.passed.pop(case.name, None)
+        if outcome.totals.is_complete_pass:
+            self.passed[case.name] = self.commit
+        self.path.write_text(json.dumps(self.passed))
+        if outcome.totals.failed and case in self.catalog.in_rotation:
+            self.rotation.record(share_of(case), FAILED)
+
+    def record_passes(self, selected: list[Case]) -> None:
+        """A resumed share counts as passed on the oldest commit that any of its tests had."""
+        for share, cases in sorted(self.catalog.shares.items()):
+            if not all(case in selected for case in cases):
+                continue
+            if self.commit is None or self.commit != self.rotation.tested_commit():
+                print(f"The share {share} is not recorded, because the files differ from a commit or have changed meanwhile.")
+            elif all(case.name in self.passed for case in cases):
+                commit = max({self.passed[case.name] for case in cases}, key=self.rotation.age)
+                self.rotation.record(share, commit)
+                print(f"The share {share} has passed on {commit}. Commit {RECORD}.")
+
+
+def print_times(catalog: Catalog, outcomes: dict[str, Outcome]) -> None:
+    spent: dict[str, list[costs.Cost]] = defaultdict(list)
+    for name, outcome in outcomes.items():
+        spent[catalog.groups[name]].append(outcome.cost)
+    for group, each in sorted(spent.items()):
+        seconds, cpu_seconds = map(sum, zip(*each, strict=True))
+        print(f"### {group} took {seconds:.0f} s in {len(each)} jobs, and {cpu_seconds:.0f} s of CPU time")
+
+
+def save_cost(catalog: Catalog, case: Case, outcome: Outcome) -> None:
+    if outcome.totals.is_complete_pass:
+        costs.write({name: cost for name, cost in costs.read().items() if name in catalog.cases} | {case.name: outcome.cost})
+
+
+def run(catalog: Catalog, rotation: Rotation, selected: list[Case], arguments: argparse.Namespace) -> int:
+    progress = Progress(Path(arguments.build, "passed.json"), catalog, rotation, arguments.resume)
+    left = [case for case in selected if case.name not in progress.passed]
+    if arguments.resume:
+        print(f"{len(selected) - len(left)} tests have passed before, and do not run again.")
+    results, outcomes = Results("queue"), {}
+    for case, outcome in run_queue(catalog.with_builds(left), arguments.jobs):
+        outcomes[case.name] = outcome
+        results.add(outcome.totals)
+        progress.add(case, outcome)
+        if arguments.save_costs:
+            save_cost(catalog, case, outcome)
+    print_times(catalog, outcomes)
+    progress.record_passes(selected)
+    for name in (name for name, outcome in outcomes.items() if outcome.totals.failed):
+        print(f"FAILED in {catalog.groups[name]}. To run it again: python3 tests/ci/run.py '{name}'")
+    return results.finish()
+
+
+def make_parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("names", nargs="*", metavar="NAME")
+    parser.add_argument("--build", default="build", metavar="FOLDER", help="where `make tests` has put the programs")
+    parser.add_argument("--jobs", type=int, default=5 * CORES, help="the most tests of real processes to run in parallel")
+    parser.add_argument("--list", action="store_true", help="print the selected tests, or all, instead of running them")
+    parser.add_argument("--resume", action="store_true", help="leave out the tests that the previous run has passed")
+    parser.add_argument("--save-costs", action="store_true", help="write the measured times to tests/harness/costs.txt")
+    parser.add_argument("--passed", metavar="COMMIT", help="run nothing, and record that CI has passed on this commit elsewhere")
+    return parser
+
+
+def main(folder: str) -> int:
+    parser = make_parser()
+    arguments = parser.parse_intermixed_args()
+    os.chdir(TOP)
+    catalog = Catalog(arguments.build, folder)
+    rotation = Rotation(TOP, catalog.shares)
+    if arguments.passed:
+        commit = rotation.resolve(arguments.passed) or parser.error(f"there is no commit {arguments.passed}")
+        print(f"Recorded in {RECORD}: {', '.join(rotation.record_run_of_ci(commit)) or 'nothing new'}")
+        return 0
+    if not arguments.names and not arguments.list:
+        parser.error("name the tests to run")
+    due, selected = rotation.due(), []
+    for name in arguments.names or ("ci", "rotation", "rest"):
+        selected += catalog.select(name, due) or parser.error(f"no part, share or test is named {name!r}; --list prints them")
+    if arguments.list:
+        print(*sorted({f"{catalog.groups[case.name]:22}{case.mode.name.lower():11}{case.name}" for case in selected}), sep="\n")
+        return 0
+    print(f"Due in the rotation: {', '.join(due)}", flush=True)
+    return run(catalog, rotation, selected, arguments)
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory(prefix="ringmain-packaging-") as packaging_folder:
+        sys.exit(main(packaging_folder))
