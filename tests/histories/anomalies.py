@@ -2,45 +2,26 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Iterator
-from itertools import pairwise
 from typing import NamedTuple
 
-from tests.harness.nodes import START_SECONDS
+from tests.histories import responses
 from tests.histories.facts import Facts, Stored, session_of
-from tests.histories.history import COPIERS, COPIES, PLAIN, TRANSACTION_SECONDS, Event
+from tests.histories.history import COPIERS, COPIES, PLAIN, Event
+from tests.histories.traffic import ADDS, SEQUENCE_ERRORS, Request
 
+ATOMICITY = ("torn transaction", "aborted transaction visible", "committed transaction lost", "not copied once")
 PROMISES = {
     "1, nothing acknowledged is lost or changed": (
         *("lost record", "moved record", "foreign record", "wrong read", "skipped record"),
         *("lost offset", "wrong offset", "lost topic", "diverged replicas"),
     ),
     "2, records are stored once and in order": ("duplicate", "reordered record"),
-    "3, transactions are atomic": ("torn transaction", "aborted transaction visible", "committed transaction lost", "not copied once"),
+    "3, transactions are atomic": (*ATOMICITY, "late EndTxn applied"),
     "4, everything serves again": ("no recovery", "process failed", "incomplete history"),
-    "5, clients live through the faults": ("correct batch refused", "client stopped", "client hung"),
+    "5, clients live through the faults": ("correct batch refused", "wrong error", "client stopped", "client hung"),
 }
-# A client that gives up with only these errors has run out of its time or retries while a broker was unavailable.
-UNAVAILABLE = re.compile(
-    # the network
-    r"timed?[ _-]?out|expir|connect|transport|EOF|broken pipe|bootstrap|out of available brokers|NodeNotReady|BrokerNotFound|circuit breaker"
-    # leaders and replicas
-    r"|not.?(the )?leader|leader.?not.?available|leadership election|not.?enough.?replicas|fewer in-sync replicas"
-    # coordinators
-    r"|not.?coordinat(or|ed)|not the (correct )?coordinator|coordinator.?(is )?not.?(available|found)|load.?in.?progress|still loading|concurrent"
-    # rebalances
-    r"|rebalanc|unknown.?member|illegal.?generation|stale.?member|CommitFailed|MAX_POLL_EXCEEDED|group was not initialized"
-    # the records of an abort, and an abort after a commit whose outcome is unknown
-    r"|purged|aborting buffered records|TransactionAbortedException|did not learn whether|transaction once ended",
-    re.IGNORECASE,
-)
-# These are never excused by other words in their message.
-REJECTED = re.compile(r"sequence|unknown.?producer|id.?mapping|unknown.?server|corrupt|out.?of.?range", re.IGNORECASE)
-INVALID_STATE = re.compile("invalid.?txn.?state|in an invalid state", re.IGNORECASE)
-# The coordinator has ended the producer's transaction. With KIP-890, a commit then gets INVALID_TXN_STATE.
-FENCED = re.compile(INVALID_STATE.pattern + "|fenced|invalid.?producer.?epoch|old epoch|Error code = 90", re.IGNORECASE)
 
 
 class Anomaly(NamedTuple):
@@ -50,6 +31,7 @@ class Anomaly(NamedTuple):
     unit: int = 0
     values: tuple[str, ...] = ()  # the records or offsets concerned
     event: Event = {}
+    request: Request | None = None
 
 
 def _records(facts: Facts) -> Iterator[Anomaly]:
@@ -157,29 +139,21 @@ def _cluster(facts: Facts) -> Iterator[Anomaly]:
             yield Anomaly("diverged replicas", f"{event['name']} has {event['digests']}")
 
 
-def _may_be_fenced(facts: Facts, stop: Event) -> bool:
-    """A transaction has timed out, or the InitProducerId of an earlier attempt has arrived late."""
-    keys = ((stop["session"], stop["unit"] - back) for back in range(3))
-    recent = [facts.transactions[key] for key in keys if key in facts.transactions]
-    start = min((transaction.start for transaction in recent), default=stop["time"] - 1)
-    if facts.was_late(stop["session"], "InitProducerId", min(start, facts.valid_since[stop["session"]]), stop["time"]):
-        return True
-    # A committed transaction cannot time out, but a late request can open the next one early.
-    if not any(facts.was_late(stop["session"], api, start, stop["time"]) for api in ("AddPartitionsToTxn", "AddOffsetsToTxn")):
-        start = max([start, *(after.start for after, before in pairwise(recent) if before.outcome == "committed")])
-    return stop["time"] - start >= TRANSACTION_SECONDS
+def _late_ends(facts: Facts) -> Iterator[Anomaly]:
+    """An EndTxn has ended a transaction that the client began after sending it, even if no record shows that."""
+    traffic = facts.traffic
+    for end in (each for each in traffic.requests if each.api == "EndTxn" and each.has_succeeded and not each.is_delivered):
+        added = [add.end for add in traffic.before(end, *ADDS) if add.has_succeeded and add.connection > end.connection and add.end <= end.sent]
+        others = (other for other in traffic.before(end, "EndTxn") if other.commits == end.commits)
+        if added and facts.decisions_of(end) and not any(other.last_effect >= max(added) for other in others):
+            yield Anomaly("late EndTxn applied", str(end.fields()), end.session, request=end)
 
 
-def _is_expected(facts: Facts, stop: Event, error: str) -> bool:
-    if REJECTED.search(error):
-        return False
-    if FENCED.search(error):
-        return _may_be_fenced(facts, stop)
-    if error.startswith("_FATAL: Unable to produce"):  # librdkafka reports the cause separately.
-        return any(map(FENCED.search, stop["errors"])) and _may_be_fenced(facts, stop)
-    # The coordinators of a new cluster are unavailable too.
-    is_starting = any(stop["time"] <= recovery["time"] for recovery in facts.events["recovery"][:1])
-    return bool(UNAVAILABLE.search(error)) and (is_starting or bool(facts.faults_between(stop["time"] - START_SECONDS, stop["time"])))
+def _responses(facts: Facts) -> Iterator[Anomaly]:
+    for request in facts.traffic.requests:
+        for error in responses.wrong_errors(facts.traffic, request):
+            kind = "correct batch refused" if error in SEQUENCE_ERRORS else "wrong error"
+            yield Anomaly(kind, f"{error} for {request.fields()}", request.session, request=request)
 
 
 def _liveness(facts: Facts) -> Iterator[Anomaly]:
@@ -188,20 +162,19 @@ def _liveness(facts: Facts) -> Iterator[Anomaly]:
             yield Anomaly("no recovery", f"since {event['start']}: {event['missing']}")
     for event in facts.events["exit"]:
         yield Anomaly("process failed", f"{event['process']} at {event['time']}: {event['text']}", event=event)
-    for event in facts.events["refused"]:
-        text = f"node {event['node']} returned error {event['code']} at {event['time']} for {event['batch']}"
-        yield Anomaly("correct batch refused", text, event["session"], event=event)
     for session, event in {event["session"]: event for event in reversed(facts.events["hung"])}.items():
         yield Anomaly("client hung", f"in {event['command']} from {event['start']} to {event['time']}", session, event=event)
     for event in facts.events["stopped"]:
-        if errors := tuple(error for error in event["errors"] if not _is_expected(facts, event, error)):
-            yield Anomaly("client stopped", f"at {event['time']} after {event['errors']}", event["session"], event["unit"], errors, event)
+        yield Anomaly("client stopped", f"at {event['time']} after {event['errors']}", event["session"], event["unit"], event=event)
 
 
 def find(facts: Facts) -> Iterator[Anomaly]:
     yield from _liveness(facts)
+    yield from _responses(facts)
+    for kind in {event["type"] for event in facts.events["unknown"]}:
+        yield Anomaly("incomplete history", f'this version of the checker cannot judge events of the type "{kind}"')
     if not facts.events["topics"]:
         yield Anomaly("incomplete history", "the final state of the cluster is missing, so promises 1 to 3 were not checked")
         return
-    for rule in (_records, _order, _reads, _offsets, _transactions, _copies, _cluster):
+    for rule in (_records, _order, _reads, _offsets, _transactions, _late_ends, _copies, _cluster):
         yield from rule(facts)

@@ -8,9 +8,11 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from tests.histories.history import Event, worker_of
+from tests.histories.history import CLOCK_SECONDS, Event
+from tests.histories.traffic import Request, Traffic
 
 Partition = tuple[str, int]
+RARE_EVENTS = ("run", "stopped", "fault", "created", "recovery", "exit", "offsets", "replicas", "topics")
 
 
 class Sent(NamedTuple):
@@ -27,6 +29,21 @@ class Stored(NamedTuple):
     producer: int
     epoch: int
     sequence: int
+
+    @property
+    def number(self) -> tuple[int, int, int]:
+        return self.producer, self.epoch, self.sequence
+
+
+class Decision(NamedTuple):
+    """The end of a transaction in its coordinator's log."""
+
+    producer: int
+    epoch: int
+    commits: bool
+    opened: float
+    time: float
+    has_moved: bool  # The log's leader epoch has changed since the transaction began.
 
 
 @dataclass(slots=True)
@@ -48,17 +65,15 @@ class Facts:
     def __init__(self, events: Iterable[Event]) -> None:
         self.sent: dict[str, Sent] = {}  # by value
         self.failures: dict[str, list[float]] = defaultdict(list)  # by session; when the records that failed were sent
-        self.after_failure: set[str] = set()  # the first values that a session got acknowledged by a partition after a failure there
-        self._failing: set[tuple[str, int]] = set()  # session and partition
         self.logs: dict[Partition, list[Stored]] = {}
         self.stored: dict[str, list[Stored]] = {}  # by value
         self.transactions: dict[tuple[str, int], Transaction] = {}  # by session and unit
-        self.valid_since: dict[str, float] = {}  # by session; when it began its last successful commit, or else its first call
         self.groups: dict[str, str] = {}  # by session
         self.reads: dict[tuple[str, Partition], dict[tuple[int, str], list[str]]] = defaultdict(dict)  # by group; who read a record
         self.acknowledged_commits: list[tuple[str, str]] = []  # session and position
         self.commits: list[tuple[str, str]] = []  # group and position, as stored
-        self.late: dict[str, list[Event]] = defaultdict(list)  # by worker
+        self.decisions: dict[tuple[int, int], list[Decision]] = defaultdict(list)  # by producer id and epoch
+        self.traffic = Traffic()
         self.events: dict[str, list[Event]] = defaultdict(list)  # the rare ones, by type
         for event in events:
             self._add(event)
@@ -76,31 +91,27 @@ class Facts:
                     self.stored.setdefault(record.value, []).append(record)
             case "commits":
                 self.commits += map(tuple, event["commits"])
-            case "late":
-                self.late[worker_of(event["session"])].append(event)
+            case "decisions":
+                for decision in map(Decision._make, event["decisions"]):
+                    self.decisions[decision.producer, decision.epoch].append(decision)
+            case "request":
+                self.traffic.add(event)
             case kind:
-                self.events[kind].append(event)
+                self.events[kind if kind in RARE_EVENTS else "unknown"].append(event)
         if event.get("outcome") == "hung":
             self.events["hung"].append({"session": session_of(event.get("value", "")), "command": "send"} | event)
 
     def _add_record(self, event: Event) -> None:
         value, offset = sys.intern(event["value"]), int(event["text"]) if event["outcome"] == "ok" else -1
         self.sent[value] = Sent((sys.intern(event["topic"]), event["partition"]), event["start"], sys.intern(event["outcome"]), offset, event["time"])
-        key = (session_of(value), event["partition"])
         if event["outcome"] != "ok":
             self.failures[session_of(value)].append(event["start"])
-            self._failing.add(key)
-        elif key in self._failing:
-            self._failing.remove(key)
-            self.after_failure.add(value)
         if transaction := self.transaction_of(value):
             transaction.values.append(value)
 
     def _add_call(self, event: Event) -> None:
         session, words, is_ok = sys.intern(event["session"]), event["words"], event["outcome"] == "ok"
         key = (session, event["unit"])
-        if session not in self.valid_since or (is_ok and event["command"] == "commit"):
-            self.valid_since[session] = event["start"]
         match event["command"]:
             case "consumer":
                 self.groups[session] = words[1]
@@ -127,9 +138,15 @@ class Facts:
     def has_apache_nodes(self) -> bool:
         return any("A" in run["nodes"] for run in self.events["run"])
 
-    def faults_between(self, start: float, end: float) -> set[str]:
-        return {fault["name"] for fault in self.events["fault"] if fault["start"] <= end and start <= fault["time"]}
+    def is_apache(self, node: int) -> bool:
+        return any(run["nodes"].split(",")[node - 1].startswith("A") for run in self.events["run"])
 
-    def was_late(self, session: str, api: str, start: float, end: float) -> bool:
-        """Whether such a request of the session's worker, which the client had given up, may have taken effect in this time."""
-        return any(late["api"] == api and late["start"] <= end and start <= late["time"] for late in self.late[worker_of(session)])
+    def faults_between(self, start: float, end: float) -> list[Event]:
+        return [fault for fault in self.events["fault"] if fault["start"] <= end and start <= fault["time"]]
+
+    def decisions_of(self, end: Request) -> list[Decision]:
+        """Those that the request may have caused, if it is an EndTxn of the older protocol."""
+        if end.api != "EndTxn" or end.has_kip_890 or not end.may_have_effect:
+            return []
+        decisions = self.decisions[end.producer, end.epoch]
+        return [each for each in decisions if each.commits == end.commits and end.sent - CLOCK_SECONDS <= each.time <= end.last_effect]

@@ -22,11 +22,12 @@ Steps = Iterator[float]
 Fault = Callable[[list[Node]], Steps]  # It gets all nodes in random order, and most faults affect the first.
 ALL_TOPICS = (*TOPICS, "__consumer_offsets", "__transaction_state")
 STOP_SECONDS = 15
+AFFECTED_NODES = {"kill_all": None, "kill_in_turn": None, "cut_link": 2, "elect_often": 0, "kill_client": 0, "pause_client": 0}  # None is all.
 
 
 class Faults:
-    def __init__(self, cluster: Cluster, programs: list[Program], history: History, seed: int, only: Collection[str]) -> None:
-        """`only` names the faults to use, unless it is empty."""
+    def __init__(self, cluster: Cluster, programs: list[Program], history: History, seed: int, only: Collection[str] | None) -> None:
+        """`only` names the faults to use, unless it is None."""
         assert cluster.network
         self.cluster, self.network, self.programs, self.history = cluster, cluster.network, programs, history
         self.chance = random.Random(seed)
@@ -38,7 +39,7 @@ class Faults:
             ((self.isolate, self.unplug, self.cut_link, self.cut_one_way), 24),
             ((self.kill_client, self.kill_client, self.pause_client), 20),
         ]
-        self._series = [(chosen, gap) for faults, gap in series if (chosen := tuple(f for f in faults if not only or f.__name__ in only))]
+        self._series = [(chosen, gap) for faults, gap in series if (chosen := tuple(f for f in faults if only is None or f.__name__ in only))]
         self.administrator = Administrator(cluster, history)
         self._orders: dict[Sequence[Fault], Iterator[int]] = {}
         self._stopped: set[int] = set()  # the nodes that are meant not to run
@@ -159,6 +160,7 @@ class Faults:
                 self.history.add("exit", process=program.library, text=f"status {program.process.returncode} after {tail}")
                 program.launch()
             elif program.is_hung:
+                self.history.add("fault", name="kill_client", targets=[], start=now())
                 program.kill()
                 program.launch()
 
@@ -168,18 +170,21 @@ class Faults:
             yield gap
             fault, nodes, start = faults[next(order)], self.chance.sample(self.cluster.nodes, len(self.cluster.nodes)), now()
             yield from fault(nodes)
-            self.history.add("fault", name=fault.__name__, targets=[node.id for node in nodes], start=start)
+            targets = nodes[: AFFECTED_NODES.get(fault.__name__, 1)]
+            self.history.add("fault", name=fault.__name__, targets=[node.id for node in targets], start=start)
         yield end - now()
 
     def run(self, seconds: float) -> None:
         """Starts faults for this long, and returns when all have ended."""
-        due = {self._run_series(faults, gap, now() + seconds): 0.0 for faults, gap in self._series}
+        end = now() + seconds
+        due = {self._run_series(faults, gap, end): 0.0 for faults, gap in self._series}
         while due:
             steps = min(due, key=due.__getitem__)
             time.sleep(max(0, due.pop(steps) - now()))
             self.supervise()
             if (wait := next(steps, None)) is not None:
                 due[steps] = now() + wait
+        time.sleep(max(0, end - now()))  # Without a series, only the proxy has faults.
 
 
 class Administrator(threading.Thread):

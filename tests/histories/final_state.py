@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import io
+import struct
 import time
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -11,11 +12,14 @@ from typing import TypeVar
 
 from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.wire import Fields, flat, one
+from tests.histories.facts import Decision
 from tests.histories.faults import ALL_TOPICS
 from tests.histories.history import PARTITIONS, TOPICS, History, now
-from tests.histories.messages import CONTROL, TRANSACTIONAL, Batch, batches, call
+from tests.histories.messages import CONTROL, Batch, batches, call, fetched_batches
 
 PATIENCE_SECONDS = 120
+TRANSACTION_VALUE = struct.Struct(">2xqh4xb")  # the beginning of TransactionLogValue
+ONGOING, PREPARE_COMMIT = 1, 2
 T = TypeVar("T")
 
 
@@ -46,21 +50,26 @@ def _fetch(topic: str, partition: int, offset: int, node: Node) -> Fields:
 
 
 def _committed_batches(cluster: Cluster, topic: str, partition: int) -> Iterator[Batch]:
-    """As in the Java client's CompletedFetch."""
     offset = 0
     while (response := _from_any_broker(cluster, partial(_fetch, topic, partition, offset)))["HighWatermark"] > offset:
         if not response["Records"]:
             raise Unavailable(f"{topic}-{partition} returns nothing at offset {offset}")
-        ahead = sorted(((entry["FirstOffset"], entry["ProducerId"]) for entry in response["AbortedTransactions"] or []), reverse=True)
-        aborted = set()
-        for batch in batches(response["Records"]):
+        for batch, is_aborted in fetched_batches(response):
             offset = batch.offset + batch.last_delta + 1
-            while ahead and ahead[-1][0] < offset:
-                aborted.add(ahead.pop()[1])
-            if batch.attributes & CONTROL:
-                aborted.discard(batch.producer)
-            elif not (batch.attributes & TRANSACTIONAL and batch.producer in aborted):
+            if not (is_aborted or batch.attributes & CONTROL):
                 yield batch
+
+
+def _decisions(cluster: Cluster, partition: int) -> Iterator[Decision]:
+    opening: dict[bytes, Batch] = {}  # by transactional id
+    for batch in _committed_batches(cluster, "__transaction_state", partition):
+        for _, key, value in batch.records():
+            producer, epoch, state = TRANSACTION_VALUE.unpack_from(value)
+            if state == ONGOING:
+                opening.setdefault(key, batch)
+            elif first := opening.pop(key, None):
+                has_moved = first.leader_epoch != batch.leader_epoch
+                yield Decision(producer, epoch, state == PREPARE_COMMIT, first.timestamp / 1000, batch.timestamp / 1000, has_moved)
 
 
 def _commits(cluster: Cluster, partition: int) -> Iterator[tuple[str, str]]:
@@ -110,6 +119,7 @@ def record(cluster: Cluster, history: History, groups: set[str]) -> None:
             ]
             history.add("log", topic=topic, partition=partition, records=records)
         history.add("commits", commits=list(_commits(cluster, partition)))
+        history.add("decisions", decisions=list(_decisions(cluster, partition)))
     for group in sorted(groups):
         history.add("offsets", group=group, offsets=_from_any_broker(cluster, partial(_offsets, group)))
     topics = _from_any_broker(cluster, lambda node: call(node, "Metadata", 9, {"Topics": None}))["Topics"]

@@ -4,9 +4,8 @@
   call       session, unit, command, words, start, outcome, text   a command of sessions.py has ended
   record     value, topic, partition, start, outcome, text         a record was acknowledged with the offset in `text`, or not
   stopped    session, unit, errors                                 a producer or consumer cannot go on, and is replaced
-  fault      name, targets, start                                  a fault has ended; one of a single node had the first target
-  late       session, api, start                                   a broker got a request whose response the client did not get in time
-  refused    session, node, batch, code                            a batch with the expected sequence number got a sequence error
+  fault      name, targets, start                                  a fault has ended; the targets are its nodes or its topic
+  request    the fields of traffic.Request                         the proxy has seen a request and its response, or the end of its connection
   created    topic                                                 the creation of a topic was acknowledged
   recovery   start, missing                                        what did not work again after a round of faults
   exit       process, text                                         a node or client ended by itself, or a sanitizer reported an error
@@ -15,6 +14,7 @@ These describe the cluster at the end:
 
   log        topic, partition, records     what read_committed returns, as [offset, value, producer id, epoch, sequence]
   commits    commits                       the same for __consumer_offsets, as [group, "TOPIC,PARTITION,OFFSET"]
+  decisions  decisions                     the commits and aborts in __transaction_state, as facts.Decision
   offsets    group, offsets                what OffsetFetch returns, as "TOPIC,PARTITION,OFFSET"
   replicas   name, digests                 of a partition's bytes on each of its nodes
   topics     topics                        the last line of a complete history
@@ -37,12 +37,13 @@ COPIERS = "copiers"  # the group that copies PLAIN to COPIES
 PARTITIONS = 3
 # The client programs have the same time-outs.
 REQUEST_SECONDS, TRANSACTION_SECONDS = 4, 20
+CLOCK_SECONDS = 0.25  # A broker reads its clock once in each iteration of its event loop, so its times can be this early.
 MAX_FAILED_UNITS = 8  # in a row, after which a worker replaces its client
 
 
 def now() -> float:
     """The wall clock, so that events can be found in the logs of nodes and clients."""
-    return round(time.time(), 3)
+    return round(time.time(), 6)
 
 
 def worker_of(session: str) -> str:

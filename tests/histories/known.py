@@ -1,223 +1,233 @@
 """Anomalies whose cause is a client's bug, a flaw of the protocol, or a node of Apache Kafka.
 
-They are counted and printed under these names, and do not fail a run. docs/histories.md describes them. A rule names the library and
-requires the evidence of its cause, so that it does not explain a fault of the broker. check_test.py tests both sides of each."""
+They are printed under these names, and do not fail a run. docs/histories.md describes them. A rule needs the requests that prove its
+cause, so a history without them has no excuse. No rule reads a client's error text. known_test.py tests both sides of each."""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 
 from tests.harness.nodes import START_SECONDS
-from tests.histories.anomalies import FENCED, INVALID_STATE, Anomaly
-from tests.histories.facts import Facts, session_of, worker_of
-from tests.histories.history import MAX_FAILED_UNITS, REQUEST_SECONDS, TRANSACTION_SECONDS, Event
+from tests.histories import responses
+from tests.histories.anomalies import ATOMICITY, Anomaly
+from tests.histories.facts import Facts, Stored, Transaction, session_of
+from tests.histories.history import REQUEST_SECONDS
+from tests.histories.traffic import ADDS, SEQUENCE_ERRORS, Request
 
-OLD_PROTOCOL = "librdkafka sarama aiokafka kafkajs"  # They keep their epoch from one transaction to the next.
-ATOMICITY = ("torn transaction", "aborted transaction visible", "committed transaction lost", "not copied once")
 NEAR_SECONDS = 30
+SETTLE_SECONDS = 60  # after a fault, for which a client may still meet its effects
 FAILOVER_SECONDS = 5
-UNKNOWN_PRODUCER_ID = 59
+REBALANCE_SECONDS = 15  # The clients allow a rebalance up to 12 s.
+RESTARTS = ("kill", "kill_all", "kill_in_turn", "restart", "stop")
 
 
-def _is(anomaly: Anomaly, libraries: str, *kinds: str) -> bool:
-    return anomaly.session.partition(".")[0] in libraries.split() and anomaly.kind in kinds
+def _writes(facts: Facts, value: str) -> list[Request]:
+    return facts.traffic.by_value[session_of(value), value]
 
 
-def _affects_nodes(fault: str) -> bool:
-    return not fault.startswith("elect") and "client" not in fault
+# ---- records -------------------------------------------------------------------------------------------------------------
 
 
-def _librdkafka_waits(facts: Facts, anomaly: Anomaly) -> bool:
-    """One call has outlasted all its time-outs after a broker was away. A request that a broker does not answer would have ended it."""
-    call = anomaly.event
-    if not _is(anomaly, "librdkafka", "client hung") or call["command"] not in ("offsets", "commit-offsets"):
+def _was_taken_for_a_retry(facts: Facts, batch: Request) -> bool:
+    """The log has its rival at the acknowledged offset. Only Apache Kafka may also take it for the retry of an aborted batch."""
+    rivals = (rival for rival in facts.traffic.rivals(batch) if (rival.sequence, rival.next_sequence) == (batch.sequence, batch.next_sequence))
+    for rival in rivals:
+        copies = facts.stored.get(rival.values[0], [])
+        if Stored(batch.offset, rival.values[0], batch.producer, batch.epoch, batch.sequence) in copies:
+            return True
+        if not copies and batch.is_transactional and facts.is_apache(batch.node) and rival.offset in (-1, batch.offset):
+            return True
+    return False
+
+
+def _reuses_sequence(facts: Facts, anomaly: Anomaly) -> bool:
+    if anomaly.kind not in ("lost record", "torn transaction", "committed transaction lost"):
         return False
-    faults = facts.faults_between(call["start"] - START_SECONDS, call["time"])
-    if call["command"] == "offsets" and not facts.has_apache_nodes():
-        # Ringmain ends this wait once (net/conn/wakeup.h), which is enough for an earlier fault or a controlled shutdown alone.
-        faults = facts.faults_between(call["start"] - FAILOVER_SECONDS, call["time"]) - {"stop"}
-    return any(map(_affects_nodes, faults))
+    acknowledgements = ([batch for batch in _writes(facts, value) if batch.has_succeeded] for value in anomaly.values)
+    return all(batches and all(_was_taken_for_a_retry(facts, batch) for batch in batches) for batches in acknowledgements)
 
 
-def _librdkafka_aborts_nothing(facts: Facts, anomaly: Anomaly) -> bool:
-    if not _is(anomaly, "librdkafka", "client stopped") or not (transaction := facts.transactions.get((anomaly.session, anomaly.unit))):
+def _is_stored_as_sent(facts: Facts, record: Stored) -> bool:
+    sent = ((batch.producer, batch.epoch, batch.sequence + batch.values.index(record.value)) for batch in _writes(facts, record.value))
+    return record.producer >= 0 and record.number in sent
+
+
+def _was_made_to_bump(facts: Facts, anomaly: Anomaly) -> bool:
+    """Ringmain asks for a retry of a batch that has only overtaken another, because a sequence error makes the client bump its epoch."""
+    times = [batch.start for value in anomaly.values for batch in _writes(facts, value)]
+    refusals = (each for each in facts.traffic.between(anomaly.session, min(times), max(times)) if SEQUENCE_ERRORS.intersection(each.errors))
+    has_given_up = any(min(times) - NEAR_SECONDS < time <= max(times) for time in facts.failures[anomaly.session])
+    gaps = (each for each in refusals if responses.follows_gap(facts.traffic, each))
+    return not has_given_up and any(each.is_delivered and not facts.is_apache(each.node) for each in gaps)
+
+
+def _renumbers(facts: Facts, anomaly: Anomaly) -> bool:
+    """The log has the records once for each number that the client gave them, and in the order of those numbers."""
+    if anomaly.kind not in ("duplicate", "reordered record"):
         return False
-    is_empty = transaction.outcome == "aborted" and all(facts.sent[value].outcome != "ok" for value in transaction.values)
-    return is_empty and all(error.startswith("INVALID_TXN_STATE: Failed to end transaction") for error in anomaly.values)
+    records = sorted(record for value in anomaly.values for record in facts.stored[value])
+    is_ordered = all(
+        earlier.producer != later.producer or earlier.number < later.number for place, later in enumerate(records) for earlier in records[:place]
+    )
+    return is_ordered and all(_is_stored_as_sent(facts, record) for record in records) and not _was_made_to_bump(facts, anomaly)
 
 
-def _kafkajs_misfilters(facts: Facts, anomaly: Anomaly) -> bool:
-    if not _is(anomaly, "kafkajs", "wrong read") or (value := anomaly.values[0]) not in facts.sent:
+def _misreports(facts: Facts, anomaly: Anomaly) -> bool:
+    if anomaly.kind not in ("moved record", "lost record"):
         return False
-    transaction = facts.transaction_of(value)
-    return transaction is not None and transaction.outcome != "committed" and value not in facts.stored
-
-
-def _replaces_failed_record(facts: Facts, value: str) -> bool:
-    """Its offset holds a failed record of the same producer, which is not visible if its transaction was aborted."""
-    if value not in facts.after_failure:
-        return False
+    batches = _writes(facts, value := anomaly.values[0])
+    offsets = {batch.offset + batch.values.index(value) for batch in batches if batch.has_succeeded}
+    if anomaly.kind == "moved record":
+        return offsets == {facts.stored[value][0].offset}
+    # The acknowledgement of a later sequence number also tells a client that the earlier ones are stored.
     sent = facts.sent[value]
-    other = next((record.value for record in facts.logs.get(sent.partition, []) if record.offset == sent.offset), None)
-    if other is None:
-        return facts.transaction_of(value) is not None
-    return session_of(other) == session_of(value) and facts.sent[other].outcome != "ok"
+    meanwhile = facts.traffic.between(anomaly.session, sent.time, sent.end)
+    is_implied = any(each.has_succeeded and each.partitions == [sent.partition[1]] for each in meanwhile)
+    return bool(meanwhile) and not offsets and not is_implied
 
 
-def _kafkajs_reuses_sequence(facts: Facts, anomaly: Anomaly) -> bool:
-    return _is(anomaly, "kafkajs", "lost record", "torn transaction") and all(_replaces_failed_record(facts, value) for value in anomaly.values)
-
-
-def _kafkajs_omits_abort(facts: Facts, anomaly: Anomaly) -> bool:
-    """No send has succeeded since an AddPartitionsToTxn that may have opened a transaction, and that has had the time to expire."""
-    if not _is(anomaly, "kafkajs", "client stopped") or not all(map(FENCED.search, anomaly.values)):
+def _delivers_aborted(facts: Facts, anomaly: Anomaly) -> bool:
+    if anomaly.kind != "wrong read" or (value := anomaly.values[0]) in facts.stored:
         return False
-    succeeded = (sent.end for value, sent in facts.sent.items() if sent.outcome == "ok" and session_of(value) == anomaly.session)
-    last_success, latest_opening = max(succeeded, default=facts.valid_since[anomaly.session]), anomaly.event["time"] - TRANSACTION_SECONDS
-    return last_success < latest_opening and facts.was_late(anomaly.session, "AddPartitionsToTxn", last_success, latest_opening)
+    fetches = [each for each in facts.traffic.by_session[anomaly.session] if each.api == "Fetch"]
+    return any(value in fetch.aborted for fetch in fetches) and not any(value in fetch.values for fetch in fetches)
 
 
-def _reuses_aborted_sequence(facts: Facts, anomaly: Anomaly) -> bool:
-    """A send to that partition has failed in a transaction that was aborted before the refusal. KafkaJS cannot continue then."""
-    if _is(anomaly, "kafkajs", "client stopped"):
-        return all(error.startswith("UNKNOWN_PRODUCER_ID") for error in anomaly.values) and anomaly.event["errors"][0] not in anomaly.values
-    if _is(anomaly, "librdkafka", "client stopped"):  # It has recovered, and has stopped later for an expected reason.
-        first, last = anomaly.event["errors"][0], anomaly.event["errors"][-1]
-        is_refusal = all(error.startswith(("UNKNOWN_PRODUCER_ID", "_STATE: Unable to produce")) for error in anomaly.values)
-        return is_refusal and first.startswith("_PURGE") and last.startswith("_FENCED")
-    if not _is(anomaly, "kafkajs librdkafka", "correct batch refused") or anomaly.event["code"] != UNKNOWN_PRODUCER_ID:
-        return False
-    earlier = (other for other in facts.transactions.values() if other.session == anomaly.session and other.end < anomaly.event["time"])
-    aborted = (facts.sent[value] for other in earlier if other.outcome == "aborted" for value in other.values)
-    return any(sent.outcome != "ok" and f"[{sent.partition[1]}]" in anomaly.event["batch"] for sent in aborted)
+# ---- transactions --------------------------------------------------------------------------------------------------------
 
 
-def _sarama_fails_between_transactions(facts: Facts, anomaly: Anomaly) -> bool:
-    return (
-        _is(anomaly, "sarama", "client stopped")
-        and all(re.search("invalid transition attempted|transaction is not ready", error) for error in anomaly.values)
-        and anomaly.event["errors"][0] not in anomaly.values
-    )
+def _transactions_of(facts: Facts, anomaly: Anomaly) -> list[Transaction]:
+    """A copy that does not follow the previous one may be the fault of either."""
+    if anomaly.kind == "not copied once":
+        return [transaction for value in anomaly.values if value and (transaction := facts.transaction_of(value))]
+    return [facts.transactions[anomaly.session, anomaly.unit]]
 
 
-def _sarama_reads_previous_response(facts: Facts, anomaly: Anomaly) -> bool:
-    """A send has outlasted the read timeout and failed. If a broker had sent a response twice, the proxy would have failed."""
-    if not _is(anomaly, "sarama", "client stopped"):
-        return False
-    matches = [re.search(r"correlation ID didn't match, wanted (\d+), got (\d+)", error) for error in anomaly.values]
-    failed = (sent for value, sent in facts.sent.items() if sent.outcome != "ok" and session_of(value) == anomaly.session)
-    return all(match and int(match[1]) == int(match[2]) + 1 for match in matches) and any(
-        sent.end - sent.time >= REQUEST_SECONDS and anomaly.event["time"] - sent.end < NEAR_SECONDS for sent in failed
-    )
-
-
-def _aiokafka_leaves_gap(facts: Facts, anomaly: Anomaly) -> bool:
-    return (
-        _is(anomaly, "aiokafka", "client stopped")
-        and all("OutOfOrderSequenceNumber" in error for error in anomaly.values)
-        and any(error.startswith(("LeaderNotAvailable", "NotLeaderForPartition")) for error in anomaly.event["errors"])
-    )
-
-
-def _sarama_leaves_gap(facts: Facts, anomaly: Anomaly) -> bool:
-    return (
-        _is(anomaly, "sarama", "client stopped")
-        and all("out of order sequence number" in error for error in anomaly.values)
-        and anomaly.event["errors"][0] not in anomaly.values
-    )
-
-
-def _sarama_reuses_sequence(facts: Facts, anomaly: Anomaly) -> bool:
-    """It got the offset of another record of its producer, which was under way when a failure made sarama bump the epoch."""
-    if not _is(anomaly, "sarama", "lost record") or (sent := facts.sent[anomaly.values[0]]).offset < 0:
-        return False
-    other = next((record.value for record in facts.logs.get(sent.partition, []) if record.offset == sent.offset), "")
-    if session_of(other) != anomaly.session:
-        return False
-    retried = facts.sent[other]
-    failed = (each for value, each in facts.sent.items() if each.outcome != "ok" and session_of(value) == anomaly.session)
-    return any(retried.time <= each.end <= retried.end for each in failed)
-
-
-def _has_distinct_epochs(facts: Facts, value: str) -> bool:
-    return len({(copy.producer, copy.epoch) for copy in facts.stored[value]}) == len(facts.stored[value])
-
-
-def _resends_in_new_epoch(facts: Facts, anomaly: Anomaly) -> bool:
-    """No broker can recognize a batch under another epoch. The failure of another record has caused the bump."""
-    if not _is(anomaly, "sarama librdkafka", "duplicate") or facts.transaction_of(value := anomaly.values[0]):
-        return False
-    has_failed = any(facts.sent[value].time - NEAR_SECONDS < time <= facts.sent[value].end for time in facts.failures[anomaly.session])
-    return has_failed and _has_distinct_epochs(facts, value)
-
-
-def _may_change_coordinator(facts: Facts, late: Event) -> bool:
-    during = (fault for fault in facts.events["fault"] if fault["start"] <= late["time"] and late["start"] <= fault["time"])
-    return any(_affects_nodes(fault["name"]) or fault["targets"] == ["__transaction_state"] for fault in during)
+def _could_not_be_recognized(facts: Facts, end: Request, start: float, stop: float) -> bool:
+    """The coordinator's log shows that it ended a transaction that was open in this time, and that had begun in an earlier leader epoch."""
+    decisions = (decision for decision in facts.decisions_of(end) if decision.opened <= stop and start <= decision.time)
+    return any(decision.has_moved or facts.is_apache(end.node) for decision in decisions)
 
 
 def _late_end(facts: Facts, anomaly: Anomaly) -> bool:
-    """An EndTxn was under way when this transaction began. Ringmain ignores it, unless the coordinator was loaded again meanwhile."""
-    first_unit = anomaly.unit
-    if _is(anomaly, "aiokafka", "client stopped"):  # It skips the sequence numbers of the refused batch, so the next units fail too.
-        errors, first_unit = [error for error in anomaly.values if "OutOfOrderSequenceNumber" not in error], first_unit - MAX_FAILED_UNITS + 1
-    else:
-        errors = list(anomaly.values)
-    is_rejected = anomaly.kind == "client stopped" and bool(errors) and all(map(INVALID_STATE.search, errors))
-    if not _is(anomaly, OLD_PROTOCOL, *ATOMICITY, *["client stopped"] * is_rejected):
-        return False
-    starts = [facts.transactions[key].start for unit in {first_unit, anomaly.unit} if (key := (anomaly.session, unit)) in facts.transactions]
-    return any(
-        late["api"] == "EndTxn" and late["start"] <= start <= late["time"] and (facts.has_apache_nodes() or _may_change_coordinator(facts, late))
-        for late in facts.late[worker_of(anomaly.session)]
-        for start in starts
+    if anomaly.kind == "late EndTxn applied" and (late := anomaly.request):
+        return _could_not_be_recognized(facts, late, late.start, late.end)
+    return anomaly.kind in ATOMICITY and any(
+        _could_not_be_recognized(facts, request, transaction.start, transaction.end)
+        for transaction in _transactions_of(facts, anomaly)
+        for request in facts.traffic.between(transaction.session, transaction.start, transaction.start)
     )
 
 
+def _joins_next_transaction(facts: Facts, transaction: Transaction, value: str) -> bool:
+    """The client had begun its next transaction in the same epoch while the write was under way, or without sending an abort."""
+    writes = [write for write in facts.traffic.by_value[transaction.session, value] if write.may_have_effect]
+    for write in writes:
+        is_batch = write.api == "Produce"
+        # A batch is stored at most once in an epoch. An offset is stored again by each request.
+        stored_by = min(each.last_effect for each in writes if each is write or (is_batch and each.has_succeeded and each.epoch == write.epoch))
+        adds = (add for add in facts.traffic.in_epoch(write, ADDS[not is_batch]) if set(write.partitions) <= set(add.partitions))
+        ends = [end for end in facts.traffic.in_epoch(write, "EndTxn") if end.start >= transaction.start]
+        if not any(end.commits for end in ends):
+            continue
+        first = min(ends, key=lambda end: end.start)
+        if first.commits or any(add.last_effect >= first.sent and add.sent <= stored_by for add in adds):
+            return True
+    return False
+
+
 def _late_write(facts: Facts, anomaly: Anomaly) -> bool:
-    """Each visible part was still under way when its transaction was aborted."""
-    if not _is(anomaly, OLD_PROTOCOL, "aborted transaction visible"):
+    if anomaly.kind == "not copied once":
+        copies = ((facts.transaction_of(value), value) for value in anomaly.values if value)
+        return any(each and each.outcome == "aborted" and _joins_next_transaction(facts, each, value) for each, value in copies)
+    return anomaly.kind == "aborted transaction visible" and all(
+        _joins_next_transaction(facts, facts.transactions[anomaly.session, anomaly.unit], value) for value in anomaly.values
+    )
+
+
+# ---- clients that stop or hang -------------------------------------------------------------------------------------------
+
+
+def _was_forgotten_by_apache(facts: Facts, batch: Request) -> bool:
+    """The batch and a later one had been sent before a restart."""
+    if batch.api != "Produce" or batch.errors != ["OUT_OF_ORDER_SEQUENCE_NUMBER"] or not facts.is_apache(batch.node):
         return False
-    end = facts.transactions[anomaly.session, anomaly.unit].end
-    apis = {"Produce" if value in facts.sent else "TxnOffsetCommit" for value in anomaly.values}
-    has_acknowledged = any(facts.sent[value].outcome == "ok" for value in anomaly.values if value in facts.sent)
-    return not has_acknowledged and all(facts.was_late(anomaly.session, api, end, end) for api in apis)
-
-
-def _follows_apache_restart(facts: Facts, refusal: Event) -> bool:
-    """The node is Apache Kafka, and the producer had lost a response when nodes were stopped."""
-    stops = (fault for fault in facts.events["fault"] if fault["name"] in ("kill", "kill_all", "kill_in_turn", "restart", "stop"))
-    return facts.events["run"][0]["nodes"].split(",")[refusal["node"] - 1][0] == "A" and any(
-        0 < refusal["time"] - stop["start"] < START_SECONDS and facts.was_late(refusal["session"], "Produce", stop["start"], stop["time"])
-        for stop in stops
+    others = facts.traffic.batches_before(batch)
+    return any(
+        any(other.values == batch.values and other.sent <= fault["time"] for other in others)
+        and any(other.sequence > batch.sequence and other.sent <= fault["time"] for other in others)
+        for fault in facts.events["fault"]
+        if fault["name"] in RESTARTS and batch.node in fault["targets"] and 0 < batch.end - fault["start"] < START_SECONDS
     )
 
 
 def _apache_forgets_batches(facts: Facts, anomaly: Anomaly) -> bool:
-    """franz-go then sends the batches again in a new epoch."""
-    refusals = [event for event in facts.events["refused"] if event["session"] == anomaly.session and _follows_apache_restart(facts, event)]
-    if anomaly.kind == "duplicate" and _has_distinct_epochs(facts, value := anomaly.values[0]):
-        return any(0 < refusal["time"] - facts.sent[value].time < START_SECONDS for refusal in refusals)
-    return anomaly.event in refusals
+    return anomaly.kind == "correct batch refused" and anomaly.request is not None and _was_forgotten_by_apache(facts, anomaly.request)
+
+
+def _has_wrong_error(facts: Facts, requests: list[Request]) -> bool:
+    return any(responses.wrong_errors(facts.traffic, each) and not _was_forgotten_by_apache(facts, each) for each in requests)
+
+
+def _was_served(facts: Facts, requests: list[Request]) -> bool:
+    """The brokers responded in time, were available, named running nodes, and did not keep asking for a retry."""
+    for request in requests:
+        limit = REBALANCE_SECONDS if request.api in ("JoinGroup", "SyncGroup") else REQUEST_SECONDS - 1
+        down = {node for fault in facts.faults_between(request.end, request.end) if fault["name"] in RESTARTS for node in fault["targets"]}
+        if request.is_cut_off or request.end - request.sent > limit or responses.UNAVAILABLE.intersection(request.errors):
+            return False
+        if not {-1, *down}.isdisjoint(request.referred):
+            return False
+    latest = {request.api: request for request in requests if request.has_response}
+    return not any(responses.ROUTINE.intersection(request.errors) for request in latest.values())
+
+
+def _gives_up(facts: Facts, anomaly: Anomaly) -> bool:
+    if anomaly.kind != "client stopped":
+        return False
+    time, settle = anomaly.event["time"], START_SECONDS if facts.has_apache_nodes() else SETTLE_SECONDS
+    requests = facts.traffic.between(anomaly.session, time - NEAR_SECONDS, time)
+    is_starting = any(time <= recovery["time"] for recovery in facts.events["recovery"][:1])  # The coordinators are unavailable then.
+    has_fault = is_starting or bool(facts.faults_between(time - settle, time))
+    return not _has_wrong_error(facts, requests) and (has_fault or (bool(requests) and _was_served(facts, requests)))
+
+
+def _should_have_been_woken(facts: Facts, anomaly: Anomaly) -> bool:
+    """Ringmain ends librdkafka's wait for a stopped group coordinator once (net/conn/wakeup.h), which is enough without a further fault."""
+    call = anomaly.event
+    faults = {fault["name"] for fault in facts.faults_between(call["start"] - FAILOVER_SECONDS, call["time"])} - {"stop"}
+    has_further_fault = any(not fault.startswith("elect") and "client" not in fault for fault in faults)
+    return anomaly.session.startswith("librdkafka.") and call["command"] == "offsets" and not (facts.has_apache_nodes() or has_further_fault)
+
+
+def _waits_for_nothing(facts: Facts, anomaly: Anomaly) -> bool:
+    if anomaly.kind != "client hung" or _should_have_been_woken(facts, anomaly):
+        return False
+    start, end = anomaly.event["start"], anomaly.event["time"]
+    requests = facts.traffic.between(anomaly.session, start - SETTLE_SECONDS, end)
+    recent = [request for request in requests if request.end >= end - NEAR_SECONDS]
+    return bool(requests) and not _has_wrong_error(facts, requests) and _was_served(facts, recent)
+
+
+def _crashes(facts: Facts, anomaly: Anomaly) -> bool:
+    if anomaly.kind != "process failed":
+        return False
+    time, sessions = anomaly.event["time"], (name for name in facts.traffic.by_session if name.partition(".")[0] == anomaly.event["process"])
+    requests = [request for session in sessions for request in facts.traffic.between(session, time - SETTLE_SECONDS, time)]
+    return bool(requests) and not _has_wrong_error(facts, requests)
 
 
 RULES: dict[str, Callable[[Facts, Anomaly], bool]] = {
-    "librdkafka waits for the group coordinator without a limit": _librdkafka_waits,
-    "librdkafka aborts a transaction that has not begun": _librdkafka_aborts_nothing,
-    "KafkaJS misreads the list of aborted transactions": _kafkajs_misfilters,
-    "KafkaJS reuses the sequence number of a failed send": _kafkajs_reuses_sequence,
-    "KafkaJS does not abort a transaction whose first response was lost": _kafkajs_omits_abort,
-    "the client reuses the sequence number of an aborted batch": _reuses_aborted_sequence,
-    "sarama cannot begin a transaction after a failed send": _sarama_fails_between_transactions,
-    "sarama is one response behind after ApiVersions has timed out": _sarama_reads_previous_response,
-    "aiokafka skips the sequence numbers of an expired batch": _aiokafka_leaves_gap,
-    "sarama keeps the sequence numbers of the batches behind a failed one": _sarama_leaves_gap,
-    "sarama reuses the sequence numbers of records that were under way at an epoch bump": _sarama_reuses_sequence,
-    "the client sends a batch again in a new epoch": _resends_in_new_epoch,
-    "a late EndTxn ends the next transaction": _late_end,
-    "a late write joins the next transaction": _late_write,
+    "the client sent different records under one sequence number": _reuses_sequence,
+    "the client sent a record again under a new epoch or sequence number": _renumbers,
+    "the client reported a result that no broker had returned": _misreports,
+    "the client delivered a record that the broker had marked as aborted": _delivers_aborted,
+    "a late EndTxn ended the next transaction at a coordinator that could not recognize it": _late_end,
+    "a write of an aborted transaction joined the next one": _late_write,
     "Apache Kafka remembers only one batch after a restart": _apache_forgets_batches,
+    "the client gave up, and every error code was correct": _gives_up,
+    "the client waited, although the brokers served all its requests": _waits_for_nothing,
+    "the client's process ended, and every error code was correct": _crashes,
 }
 
 

@@ -10,11 +10,12 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from tests.harness import wire
-from tests.harness.frames import receive, send
+from tests.harness.frames import crc32c, receive, send
 from tests.harness.nodes import Node
 from tests.harness.wire import Fields
 
-BATCH_HEADER = struct.Struct(">qi9xhi16xqhii")
+BATCH_HEADER = struct.Struct(">qiixIhi8xqqhii")
+CRC_START = 21
 TRANSACTIONAL, CONTROL = 16, 32
 
 
@@ -30,7 +31,10 @@ def decode(api: str, side: str, version: int, frame: bytes) -> Fields:
     header, body = _codecs(api, side, version)
     source = io.BytesIO(frame)
     header.decode(source)
-    return body.decode(source)
+    fields = body.decode(source)
+    if side == "Response" and source.read(1):
+        raise ValueError(f"a response to {api} v{version} has extra bytes")
+    return fields
 
 
 def call(node: Node, api: str, version: int, body: Fields, seconds: float = 30) -> Fields:
@@ -48,8 +52,11 @@ def _read_signed(source: io.BytesIO) -> int:
 class Batch(NamedTuple):
     offset: int
     length: int
+    leader_epoch: int
+    crc: int
     attributes: int
     last_delta: int
+    timestamp: int
     producer: int
     epoch: int
     sequence: int
@@ -64,6 +71,12 @@ class Batch(NamedTuple):
             _read_signed(record)  # the timestamp
             yield _read_signed(record), record.read(max(_read_signed(record), 0)), record.read(max(_read_signed(record), 0))
 
+    def values(self) -> list[str]:
+        return [value.decode(errors="replace") for _, _, value in self.records()]
+
+    def is_intact(self) -> bool:
+        return crc32c(self.data[CRC_START:]) == self.crc
+
 
 def batches(data: bytes) -> Iterator[Batch]:
     """Up to a partial batch or a segment's preallocated zeros."""
@@ -75,3 +88,15 @@ def batches(data: bytes) -> Iterator[Batch]:
             return
         yield Batch._make((*header, data[position:end]))
         position = end
+
+
+def fetched_batches(partition: Fields) -> Iterator[tuple[Batch, bool]]:
+    """Each with whether it is aborted, as in the Java client's CompletedFetch."""
+    ahead = sorted(((entry["FirstOffset"], entry["ProducerId"]) for entry in partition["AbortedTransactions"] or []), reverse=True)
+    aborted = set()
+    for batch in batches(partition["Records"] or b""):
+        while ahead and ahead[-1][0] <= batch.offset + batch.last_delta:
+            aborted.add(ahead.pop()[1])
+        if batch.attributes & CONTROL:
+            aborted.discard(batch.producer)
+        yield batch, bool(batch.attributes & TRANSACTIONAL) and batch.producer in aborted

@@ -1,61 +1,50 @@
-"""The proxy between the clients and the brokers. It loses and delays requests and responses, and keeps their order on a connection.
+"""The proxy between the clients and the brokers. It loses and delays requests and responses, keeps their order on a connection, and
+writes each request with its response to the history.
 
-A delayed request still reaches the broker after the client has closed the connection, as it can with TCP. The requests of producers and
-their error codes are written to requests.log, and those that matter to the checker also to the history."""
+A delayed request still reaches the broker after the client has closed the connection, as it can with TCP. Two faults aim at the older
+transaction protocol: an EndTxn is held back until the middle of the next transaction, and a batch loses its response at every retry."""
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
 import functools
+import itertools
 import random
 import socket
 import struct
 import threading
-from collections import defaultdict, deque
-from dataclasses import dataclass, field
+from collections import Counter, deque
+from typing import NamedTuple
 
 from tests.harness import wire
 from tests.harness.nodes import Node
-from tests.histories.history import REQUEST_SECONDS, History, now
-from tests.histories.messages import batches, decode
+from tests.histories.history import REQUEST_SECONDS, TRANSACTION_SECONDS, History, now
+from tests.histories.inspection import read_request, read_response
+from tests.histories.traffic import WRITES, Request
 
 BROKER_PORT = 9094  # of the listener that advertises the proxy
-WRITES = ("Produce", "InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn")
-SEQUENCE_ERRORS = (45, 59)  # OUT_OF_ORDER_SEQUENCE_NUMBER, UNKNOWN_PRODUCER_ID
-REMEMBERED_BATCHES = 5  # by a partition, for each producer
+LOST_RESPONSES = 8  # of one batch, which is more than KafkaJS retries
+DRAIN_SECONDS = 60
 
 
-@dataclass
-class Sequences:
-    """Of one producer epoch in one partition."""
+class Chances(NamedTuple):
+    """Of a fault, for each request or response."""
 
-    expected: int = 0  # after the acknowledged batches
-    unacknowledged: set[range] = field(default_factory=set)
-
-    def must_accept(self, batch: range) -> bool:
-        """Whether the batch is the next one or a remembered duplicate, whichever of the unacknowledged batches were stored."""
-        has_rival = any(other != batch and other.start <= batch.start for other in self.unacknowledged)
-        return batch.start == self.expected > 0 and not has_rival and len(self.unacknowledged) <= REMEMBERED_BATCHES
-
-    def acknowledge(self, batch: range) -> None:
-        self.expected = max(self.expected, batch.stop)
-        self.unacknowledged = {other for other in self.unacknowledged if other.stop > self.expected}
+    write: float = 0.02
+    other: float = 0.004
+    late_end: float = 0.05
+    lost_batch: float = 0.004
 
 
-@dataclass
-class Request:
-    api: str
-    version: int
-    session: str
-    start: float
-    summary: str = ""
-    # By partition, as a session writes to one topic. The flag is must_accept at the time when the broker got the request.
-    batches: dict[int, tuple[Sequences, range, bool]] = field(default_factory=dict)
+NO_FAULTS = Chances(0, 0, 0, 0)
 
 
-async def read_frame(reader: asyncio.StreamReader) -> bytes:
-    return await reader.readexactly(int.from_bytes(await reader.readexactly(4), "big"))
+async def read_frame(reader: asyncio.StreamReader) -> bytes | None:
+    try:
+        return await reader.readexactly(int.from_bytes(await reader.readexactly(4), "big"))
+    except (OSError, EOFError):
+        return None
 
 
 def write_frame(writer: asyncio.StreamWriter, frame: bytes) -> None:
@@ -64,93 +53,78 @@ def write_frame(writer: asyncio.StreamWriter, frame: bytes) -> None:
 
 
 class Connection:
-    def __init__(self, proxy: Proxy, node: int) -> None:
-        self.proxy, self.node = proxy, node
-        self.writes: dict[bytes, Request] = {}  # by correlation id
-        self.unanswered: deque[bytes] = deque()  # correlation ids
-        self.is_abandoned = False  # by the client
+    def __init__(self, proxy: Proxy, node: int, client: asyncio.StreamWriter, broker: asyncio.StreamWriter) -> None:
+        self.proxy, self.node, self.client, self.broker = proxy, node, client, broker
+        self.number = next(proxy.numbers)
+        self.pending: deque[tuple[bytes, list[Request]]] = deque()  # with their correlation ids
 
-    def _inspect_request(self, request: Request, frame: bytes) -> None:
-        body = decode(request.api, "Request", request.version, frame)
-        request.summary = " ".join(f"{key}={value}" for key, value in body.items() if key.endswith(("ProducerEpoch", "Committed")))
-        for partition in (partition for topic in body.get("TopicData", []) for partition in topic["PartitionData"]):
-            for batch in (batch for batch in batches(partition["Records"]) if batch.producer >= 0):
-                state = self.proxy.sequences[batch.producer, batch.epoch, partition["Index"]]
-                numbers = range(batch.sequence, batch.sequence + batch.record_count)
-                state.unacknowledged.add(numbers)
-                request.batches[partition["Index"]] = (state, numbers, state.must_accept(numbers))
-                request.summary += f"[{partition['Index']}] {batch.producer}/{batch.epoch} {batch.sequence}+{batch.record_count} "
-
-    def _inspect_response(self, request: Request, frame: bytes) -> None:
-        body = decode(request.api, "Response", request.version, frame)
-        if request.api == "AddPartitionsToTxn":
-            self._log(request, [p["PartitionErrorCode"] for topic in body["ResultsByTopicV3AndBelow"] for p in topic["ResultsByPartition"]])
-            return
-        partitions = [partition for topic in body.get("Responses", []) for partition in topic["PartitionResponses"]]
-        self._log(request, {p["Index"]: (p["ErrorCode"], p["BaseOffset"]) for p in partitions} or wire.flat(body)["ErrorCode"])
-        for partition in (partition for partition in partitions if partition["Index"] in request.batches):
-            (state, numbers, was_correct), code = request.batches[partition["Index"]], partition["ErrorCode"]
-            if code == 0:
-                state.acknowledge(numbers)
-            elif code in SEQUENCE_ERRORS and was_correct and state.must_accept(numbers):
-                self.proxy.has_seen_refusal = True
-                self.proxy.history.add("refused", session=request.session, node=self.node, batch=request.summary, code=code)
-
-    def _log(self, request: Request, result: object) -> None:
-        what = f"{request.session} node {self.node} {request.api} v{request.version} {request.summary}"
-        self.proxy.log.write(f"{request.start:.3f} {now():.3f} {what} -> {result}\n")
-
-    def _note_late(self, request: Request) -> None:
-        self.proxy.history.add("late", session=request.session, api=request.api, start=request.start)
-
-    async def _disturb(self, is_write: bool) -> None:
-        if not self.proxy.is_faulty or random.random() > (0.02 if is_write else 0.004):
-            return
+    async def _survives(self, request: Request) -> bool:
+        """Delays a request or its response, and decides whether it is lost with the client's connection."""
+        if random.random() >= (self.proxy.chances.write if request.api in WRITES else self.proxy.chances.other):
+            return True
         await asyncio.sleep(random.choice((0, random.random(), random.random(), REQUEST_SECONDS + random.uniform(0, 4))))
-        if random.random() < 0.4:
-            raise ConnectionResetError
+        return random.random() >= 0.4
 
-    async def carry_requests(self, client: asyncio.StreamReader, broker: asyncio.StreamWriter) -> None:
-        with contextlib.suppress(OSError, EOFError):
-            while True:
-                frame = await read_frame(client)
-                key, version, correlation, length = struct.unpack_from(">hh4sh", frame)
-                request = Request(wire.apis()[key], version, frame[10 : 10 + length].decode(), now())
-                await self._disturb(request.api in WRITES)
-                if request.api in WRITES:
-                    self._inspect_request(request, frame)
-                    self.writes[correlation] = request
-                self.unanswered.append(correlation)
-                write_frame(broker, frame)
-        self.is_abandoned = True
+    async def _hold_until_next_transaction(self, request: Request) -> None:
+        self.client.close()
+        acknowledged, deadline = self.proxy.acknowledged[request.session], now() + TRANSACTION_SECONDS
+        while self.proxy.acknowledged[request.session] == acknowledged and self.proxy.chances.late_end and now() < deadline:
+            await asyncio.sleep(0.005)
 
-    async def carry_responses(self, broker: asyncio.StreamReader, client: asyncio.StreamWriter) -> None:
-        with contextlib.suppress(OSError, EOFError):
-            while True:
-                frame = await read_frame(broker)
-                if not self.unanswered or self.unanswered.popleft() != frame[:4]:
-                    raise RuntimeError(f"node {self.node} has sent a response twice or out of order")
-                if request := self.writes.get(frame[:4]):
-                    self._inspect_response(request, frame)
-                await self._disturb(request is not None)
-                if request and (self.is_abandoned or now() - request.start > REQUEST_SECONDS - 1):
-                    self._note_late(request)
-                self.writes.pop(frame[:4], None)
-                write_frame(client, frame)
+    def _loses_response(self, batch: Request) -> bool:
+        if batch.api != "Produce" or not batch.values or not batch.is_transactional or batch.has_kip_890 or not self.proxy.chances.lost_batch:
+            return False
+        losses = self.proxy.lost_responses[batch.values[0]]
+        if is_lost := losses < LOST_RESPONSES if losses else random.random() < self.proxy.chances.lost_batch:
+            self.proxy.lost_responses[batch.values[0]] += 1
+        return is_lost
 
-    def finish(self) -> None:
-        for request in self.writes.values():
-            self._log(request, "the client got no response")
-            self._note_late(request)
+    async def carry_requests(self, client: asyncio.StreamReader) -> None:
+        while not self.client.is_closing() and (frame := await read_frame(client)):
+            key, version, correlation, length = struct.unpack_from(">hh4sh", frame)
+            request = Request(frame[10 : 10 + length].decode(), self.node, self.number, wire.apis()[key], version, now())
+            parts = read_request(request, frame)
+            self.pending.append((correlation, parts))
+            if request.api == "EndTxn" and random.random() < self.proxy.chances.late_end:
+                await self._hold_until_next_transaction(request)
+            elif not await self._survives(request):
+                return
+            for part in parts:
+                part.sent = now()
+            write_frame(self.broker, frame)
+
+    async def carry_responses(self, broker: asyncio.StreamReader) -> None:
+        while frame := await read_frame(broker):
+            if not self.pending or self.pending[0][0] != frame[:4]:
+                raise RuntimeError(f"node {self.node} has sent a response twice or out of order")
+            parts = self.pending[0][1]
+            read_response(parts, frame)
+            for part in parts:
+                part.end, part.has_response = now(), True
+                self.proxy.acknowledged[part.session] += part.api == "Produce" and part.has_succeeded
+            if not self.client.is_closing() and (any(map(self._loses_response, parts)) or not await self._survives(parts[0])):
+                self.client.close()
+            for part in self.pending.popleft()[1]:
+                part.is_delivered = not self.client.is_closing()
+                self.proxy.history.add("request", **part.fields())
+            write_frame(self.client, frame)
+
+    def awaits_write(self) -> bool:
+        return any(parts[0].sent and parts[0].api in WRITES for _, parts in self.pending)
+
+    def finish(self, has_broker_closed: bool) -> None:
+        for part in (part for _, parts in self.pending for part in parts):
+            part.end, part.is_cut_off = part.end or now(), has_broker_closed
+            self.proxy.history.add("request", **part.fields())
 
 
 class Proxy:
     def __init__(self, brokers: list[Node], history: History) -> None:
         self.history = history
-        self.log = history.path.with_name("requests.log").open("w", buffering=1)
-        self.is_faulty = False
-        self.has_seen_refusal = False
-        self.sequences: dict[tuple[int, int, int], Sequences] = defaultdict(Sequences)
+        self.chances = NO_FAULTS
+        self.numbers = itertools.count(1)  # of connections
+        self.acknowledged: Counter[str] = Counter()  # batches, by session
+        self.lost_responses: Counter[str] = Counter()  # by the first value of a batch
         self.addresses: dict[int, str] = {}  # by node
         self._tasks: set[asyncio.Task[None] | None] = set()  # The loop itself keeps only weak references.
         loop = asyncio.new_event_loop()
@@ -161,22 +135,25 @@ class Proxy:
             loop.run_until_complete(asyncio.start_server(functools.partial(self._serve, node), sock=listener))
         threading.Thread(target=loop.run_forever, daemon=True).start()
 
+    def is_idle(self) -> bool:
+        """Every request is then in the history."""
+        return not self._tasks
+
     async def _carry(self, node: Node, from_client: asyncio.StreamReader, to_client: asyncio.StreamWriter) -> None:
         from_broker, to_broker = await asyncio.wait_for(asyncio.open_connection(node.host, BROKER_PORT), REQUEST_SECONDS)
-        connection = Connection(self, node.id)
-        requests = asyncio.create_task(connection.carry_requests(from_client, to_broker))
-        responses = asyncio.create_task(connection.carry_responses(from_broker, to_client))
-        done, _ = await asyncio.wait((requests, responses), return_when=asyncio.FIRST_COMPLETED)
+        connection = Connection(self, node.id, to_client, to_broker)
+        requests = asyncio.create_task(connection.carry_requests(from_client))
+        responses = asyncio.create_task(connection.carry_responses(from_broker))
+        await asyncio.wait((requests, responses), return_when=asyncio.FIRST_COMPLETED)
         to_client.close()
-        requests.cancel()
-        deadline = now() + 60
-        while connection.writes and not responses.done() and now() < deadline:  # The responses tell when they took effect.
-            await asyncio.sleep(0.1)
-        responses.cancel()
+        deadline = now() + DRAIN_SECONDS
+        while connection.awaits_write() and not responses.done() and now() < deadline:  # The responses tell when they took effect.
+            await asyncio.wait([responses], timeout=0.1)
+        connection.finish(responses.done())
+        for task in (requests, responses):
+            if not task.cancel() and (error := task.exception()):
+                self.history.add("exit", process="proxy", text=repr(error))
         to_broker.close()
-        connection.finish()
-        for error in filter(None, (task.exception() for task in done)):
-            self.history.add("exit", process="proxy", text=repr(error))
 
     async def _serve(self, node: Node, from_client: asyncio.StreamReader, to_client: asyncio.StreamWriter) -> None:
         self._tasks.add(asyncio.current_task())

@@ -10,26 +10,24 @@ import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import NamedTuple
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests.harness.network import Network
 from tests.harness.nodes import Cluster, Plan, wait_for
-from tests.harness.programs import build_release
 from tests.harness.requirements import Need, missing
 from tests.harness.results import Results
 from tests.histories import check, final_state
+from tests.histories.controls import ATTEMPTS, CONTROLS, Control
 from tests.histories.faults import Faults
 from tests.histories.history import PARTITIONS, TOPICS, History, now
 from tests.histories.messages import call
-from tests.histories.proxy import BROKER_PORT, Proxy
+from tests.histories.proxy import BROKER_PORT, DRAIN_SECONDS, NO_FAULTS, Proxy
 from tests.histories.sessions import Program, install
 from tests.histories.workers import workers_of
 
 ROUND_SECONDS = 60
 RECOVERY_SECONDS = 300
-REFUSAL_SECONDS = 600  # The control that needs a race goes on until the race has occurred.
 SETTINGS = {
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,PROXIED:PLAINTEXT",
     "min.insync.replicas": "2",
@@ -44,21 +42,6 @@ SETTINGS = {
     # The internal logs are read from their beginning.
     "metadata.log.max.snapshot.interval.ms": "0",
     "log.cleaner.min.compaction.lag.ms": "604800000",
-}
-
-
-class Control(NamedTuple):
-    """A run that breaks a promise on purpose. The defaults describe an ordinary run."""
-
-    anomaly: str = ""  # that the checker must report
-    faults: tuple[str, ...] = ()  # Only those that cause it are used, so that a short run is enough.
-    acks: str = "all"
-    release: str = ""  # the commit that replaces the binary
-
-
-CONTROLS = {
-    "acks-1": Control("lost record", ("isolate", "elect_often"), acks="1"),
-    "stale-verification": Control("correct batch refused", ("elect_often",), release="cad0198"),  # 0.5.0
 }
 
 
@@ -116,7 +99,7 @@ class Run:
 
     def _recover(self) -> bool:
         """Waits until every replica is in sync, a topic can be created, and every worker has made progress."""
-        self.proxy.is_faulty = self.administrator.is_active = False
+        self.proxy.chances, self.administrator.is_active = NO_FAULTS, False
         start = now()
         lacking = (
             self._wait_for_none(lambda: unreplicated(self.cluster))
@@ -143,13 +126,12 @@ class Run:
 
     def run_rounds(self, seconds: float) -> None:
         has_recovered = self._recover()
-        awaits_refusal = self.control.anomaly == "correct batch refused"
-        end = now() + (max(seconds, REFUSAL_SECONDS) if awaits_refusal else seconds)
-        while has_recovered and now() < end and not (awaits_refusal and self.proxy.has_seen_refusal):
+        end = now() + seconds
+        while has_recovered and now() < end:
             seconds_left = end - now()
-            if not self.control.faults and not self._work_during_outage():
+            if self.control.faults is None and not self._work_during_outage():
                 return
-            self.proxy.is_faulty = self.administrator.is_active = True
+            self.proxy.chances, self.administrator.is_active = self.control.chances, self.control.faults != ()
             self._reset_progress()
             self.faults.run(min(ROUND_SECONDS, seconds_left))
             has_recovered = self._recover()
@@ -164,6 +146,8 @@ class Run:
             program.kill()
         for worker in self.workers:
             worker.join()
+        if not wait_for(self.proxy.is_idle, 2 * DRAIN_SECONDS):
+            self.history.add("exit", process="proxy", text="its connections have not ended, so the history lacks their requests")
         start = now()
         try:
             final_state.record(self.cluster, self.history, {worker.group for worker in self.workers if worker.group})
@@ -181,7 +165,7 @@ class Run:
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary")
-    parser.add_argument("--seconds", type=float, default=180, help="how long faults are started")
+    parser.add_argument("--seconds", type=float, help="how long faults are started; 180, or less for a control")
     parser.add_argument("--nodes", default="Rbc,Rbc,Rbc", help="R is Ringmain, A Apache Kafka, b a broker and c a controller")
     parser.add_argument("--control", choices=CONTROLS, help="break a promise on purpose, and pass only if the checker reports that")
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 31), help="of the faults; the timing is not repeatable")
@@ -192,6 +176,22 @@ def parse_arguments() -> argparse.Namespace:
     return arguments
 
 
+def run_once(arguments: argparse.Namespace, binary: str, commands: dict[str, list[str]], control: Control) -> set[str]:
+    """Returns the kinds of anomalies without a known cause."""
+    with Cluster(binary, Plan.read(arguments.nodes), SETTINGS, Network.open()) as cluster:
+        history = History(cluster.folder / "history.jsonl")
+        history.add("run", nodes=arguments.nodes)
+        print(f"nodes {arguments.nodes}, seed {arguments.seed}, in {cluster.folder}", flush=True)
+        run = Run(cluster, history, commands, arguments.seed, control)
+        run.run_rounds(arguments.seconds or control.seconds)
+        run.finish()
+        found = check.report(history.path)
+        cluster.keeps_folder = arguments.keep or (bool(found) and not control.anomalies)
+        if cluster.keeps_folder:
+            print(f"The logs and data are kept. To check again: python3 tests/histories/check.py {history.path}")
+    return found
+
+
 def main() -> int:
     arguments = parse_arguments()
     results = Results(f"histories, control {arguments.control}" if arguments.control else "histories")
@@ -199,19 +199,15 @@ def main() -> int:
         results.skip("the run", reason)
         return results.finish()
     commands = install()
-    control = CONTROLS.get(arguments.control, Control())
-    binary = build_release(control.release) if control.release else arguments.binary
-    with Cluster(binary, Plan.read(arguments.nodes), SETTINGS, Network.open()) as cluster:
-        history = History(cluster.folder / "history.jsonl")
-        history.add("run", nodes=arguments.nodes)
-        print(f"nodes {arguments.nodes}, seed {arguments.seed}, in {cluster.folder}", flush=True)
-        run = Run(cluster, history, commands, arguments.seed, control)
-        run.run_rounds(arguments.seconds)
-        run.finish()
-        check.report(history.path, results, control.anomaly)
-        cluster.keeps_folder = arguments.keep or results.failed > 0
-        if cluster.keeps_folder:
-            print(f"The logs and data are kept. To check again: python3 tests/histories/check.py {history.path}")
+    if control := CONTROLS.get(arguments.control):
+        binary, is_found = control.build(arguments.binary), False
+        for _ in range(ATTEMPTS):
+            if is_found := not run_once(arguments, binary, commands, control).isdisjoint(control.anomalies):
+                break
+            arguments.seed += 1
+        results.check(f"the checker reports one of {control.anomalies}", is_found)
+    else:
+        check.count_promises(run_once(arguments, arguments.binary, commands, Control()), results)
     return results.finish()
 
 

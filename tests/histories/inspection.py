@@ -1,0 +1,78 @@
+"""Copies what the checker needs from the frames of a request and its response. A frame that is malformed raises an exception."""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+from collections.abc import Iterator
+
+from tests.harness.nodes import TOP
+from tests.harness.wire import Fields
+from tests.histories.history import PLAIN, TOPICS
+from tests.histories.messages import CONTROL, TRANSACTIONAL, batches, decode, fetched_batches
+from tests.histories.traffic import WRITES, Request
+
+ERROR_NAMES = {int(code): name for code, name in re.findall(r"E\((-?\d+), (\w+),", (TOP / "core/wire/error.h").read_text())}
+
+
+def _errors(message: Fields) -> Iterator[str]:
+    for name, value in message.items():
+        if name.endswith("ErrorCode") and value:
+            yield ERROR_NAMES.get(value, str(value))
+        elif isinstance(value, list) and value and isinstance(value[0], dict):
+            for element in value:
+                yield from _errors(element)
+
+
+def read_request(request: Request, frame: bytes) -> list[Request]:
+    """Returns the request itself, or one for each batch."""
+    if request.api not in WRITES:
+        return [request]
+    body = decode(request.api, "Request", request.version, frame)
+    body = {name.removeprefix("V3AndBelow"): value for name, value in body.items()}
+    request.producer, request.epoch = body.get("ProducerId", -1), body.get("ProducerEpoch", -1)
+    request.is_transactional, request.commits = bool(body["TransactionalId"]), body.get("Committed", False)
+    entries = [entry for topic in body.get("Topics", []) for entry in topic["Partitions"]]
+    if request.api == "AddPartitionsToTxn":
+        request.partitions = entries
+    elif request.api == "TxnOffsetCommit":  # The workers commit offsets of one topic only.
+        request.values = [f"{PLAIN},{entry['PartitionIndex']},{entry['CommittedOffset']}" for entry in entries]
+    return [
+        dataclasses.replace(request, producer=batch.producer, epoch=batch.epoch, partitions=[partition["Index"]], sequence=batch.sequence,
+                            values=batch.values())
+        for topic in body.get("TopicData", [])
+        for partition in topic["PartitionData"]
+        for batch in batches(partition["Records"])
+    ] or [request]
+
+
+def _read_fetch(request: Request, body: Fields) -> None:
+    committed: list[str] = []
+    aborted: list[str] = []
+    for partition in (partition for topic in body["Responses"] for partition in topic["Partitions"]):
+        for batch, is_aborted in fetched_batches(partition):
+            if not batch.is_intact():
+                raise ValueError(f"node {request.node} has returned a corrupt batch at offset {batch.offset}")
+            if batch.attributes & (TRANSACTIONAL | CONTROL) == TRANSACTIONAL:
+                (aborted if is_aborted else committed).extend(batch.values())
+    request.values, request.aborted = committed, aborted
+
+
+def read_response(parts: list[Request], frame: bytes) -> None:
+    request = parts[0]
+    # The response to an unsupported version of ApiVersions has version 0.
+    body = decode(request.api, "Response", 0 if request.api == "ApiVersions" and frame[4:6] != b"\0\0" else request.version, frame)
+    if request.api == "Metadata":  # Other topics may be just being created.
+        body["Topics"] = [topic for topic in body["Topics"] if topic["Name"] in TOPICS or not topic["Name"]]
+        request.referred = sorted({partition["LeaderId"] for topic in body["Topics"] for partition in topic["Partitions"]})
+    request.errors = sorted(set(_errors(body)))
+    if request.api == "Produce":
+        results = {result["Index"]: result for topic in body["Responses"] for result in topic["PartitionResponses"]}
+        for batch, result in ((batch, results[index]) for batch in parts for index in batch.partitions):
+            batch.errors, batch.offset = list(_errors(result)), result["BaseOffset"]
+    elif request.api == "Fetch":
+        _read_fetch(request, body)
+    elif request.api == "FindCoordinator":
+        request.referred = [coordinator["NodeId"] for coordinator in body.get("Coordinators", [body])]
+    elif "ProducerEpoch" in body and not request.errors:
+        request.granted = [body["ProducerId"], body["ProducerEpoch"]]

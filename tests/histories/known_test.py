@@ -1,0 +1,119 @@
+"""Each known cause, and similar faults of the broker that it must not excuse, for check_test.py."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from tests.histories.example import KNOWN, NO_RESPONSE, PRODUCER, Cases, Example
+from tests.histories.responses_test import OUT_OF_ORDER, REFUSED, UNKNOWN_PRODUCER, WRONG
+
+
+def late_abort(nodes: str, has_moved: bool, decided: float = 11.5) -> Example:
+    """The first attempt of an abort arrives between the two records of the next transaction."""
+    history = Example("librdkafka", nodes).begin().request("EndTxn", sent=11.5, is_delivered=False).end("abort")
+    history.begin().produce(1, 0, 9).request("AddPartitionsToTxn", partitions=[0]).produce(2, 1, 0).end("commit").log(2)
+    return history.add("decisions", decisions=[(PRODUCER, 0, False, decided - 2, decided, has_moved)])
+
+
+def hang(history: Example, command: str = "commit-offsets") -> Example:
+    return history.call(command, "g", outcome="hung", start=100, time=220)
+
+
+def faults_that_resemble_bugs_of_clients() -> Cases:
+    for sequence in (0, 2):
+        truncated = Example("sarama").produce(1, 0, 0).batch(2, 1, **NO_RESPONSE).send(2, outcome="error").fault().produce(3, sequence, 0)
+        yield f"a failover loses a record, and sequence {sequence} takes its offset", truncated.log(3, sequences=(sequence,)), "lost record"
+
+    forgotten = Example("librdkafka").begin().batch(0, 0, **NO_RESPONSE).send(0, outcome="error").end("abort")
+    for number in range(1, 201):
+        forgotten.begin().produce(number, number, number - 1).end("commit")
+    forgotten.log(*range(1, 201), epochs=(0,) * 200).begin().batch(201, 201, UNKNOWN_PRODUCER)
+    yield "the broker forgets a producer 200 transactions after its only failed send", forgotten, REFUSED
+
+    for nodes, sequence, verdict in (("Rbc", 0, "torn transaction"), ("Abc", 0, KNOWN), ("Abc", 1, "torn transaction")):
+        torn = Example("kafkajs", nodes).begin().batch(0, 0, **NO_RESPONSE).send(0, outcome="error").end("abort")
+        torn.begin().produce(1, sequence, 50).produce(2, sequence + 1, 0).end("commit").log(2)
+        yield f"a commit on {nodes} lacks the record with sequence {sequence} after a failed send", torn, verdict
+
+    cut = late_abort("Rbc", has_moved=False).fault(name="cut_link", start=0)
+    yield "a late EndTxn takes effect while a link is cut, and the coordinator has not moved", cut, "late EndTxn applied, torn transaction"
+
+    paused = Example("librdkafka").fault(name="pause", start=1, time=2).request("OffsetCommit", start=100, end=220, **NO_RESPONSE)
+    yield "a commit gets no response 98 s after a pause", hang(paused), "client hung"
+
+
+def records() -> Cases:
+    for sequence, offset, verdict in ((0, 0, KNOWN), (1, 0, "lost record"), (0, 1, "lost record")):
+        reused = Example().batch(1, 0, **NO_RESPONSE).send(1, outcome="unknown").produce(2, sequence, offset).log(1, sequences=(0,))
+        yield f"a record with sequence {sequence} gets offset {offset} after a failed one", reused, verdict
+    yield "no request shows the reuse", Example("kafkajs").send(1, outcome="unknown").send(2, 0).log(1), "lost record"
+    again = Example().batch(1, 0).send(1, outcome="unknown").produce(2, 0, 0).batch(2, 1, offset=1).log(1, sequences=(0,))
+    yield "the record was also acknowledged under its own sequence number", again, "lost record"
+
+    for sent, stored, verdict in ((1, 1, KNOWN), (0, 0, "duplicate"), (0, 1, "duplicate")):
+        twice = Example().batch(0, 0, **NO_RESPONSE).produce(0, 0, 1, epoch=sent).log(0, 0, epochs=(0, stored))
+        yield f"a retry has epoch {sent}, and is stored with {stored}", twice, verdict
+    for outcome, verdict in (("error", KNOWN), ("ok", "duplicate")):
+        bumped = Example().send(9, outcome=outcome).batch(0, 0, **NO_RESPONSE).batch(5, 5, OUT_OF_ORDER, partitions=[1]).produce(0, 0, 1, epoch=1)
+        yield f"a gap raises the epoch after a record that is {outcome}", bumped.log(0, 0, 9, epochs=(0, 1, 1)), verdict
+    for first, second, verdict in ((1, 0, KNOWN), (0, 1, "reordered record")):
+        swapped = Example().produce(1, first, 1).produce(2, second, 0).log(2, 1, sequences=(second, first))
+        yield f"records with the sequences {first} and {second} are swapped", swapped, verdict
+
+    for offset, verdict in ((0, KNOWN), (4, "moved record")):
+        yield f"the client reports offset 4 after a response with {offset}", Example().batch(1, 0, offset=offset).send(1, 4).log(1), verdict
+    for errors, verdict in ((["NOT_ENOUGH_REPLICAS"], KNOWN), ([], "lost record")):
+        refused = Example().batch(1, 0, "NOT_ENOUGH_REPLICAS", end=5).batch(2, 1, *errors, end=5).send(1)
+        yield f"the client acknowledges a refused record, and the next one got {errors}", refused, verdict
+
+    for marks, verdict in ((["aborted"], KNOWN), (["values"], "wrong read"), (["aborted", "values"], "wrong read"), ([], "wrong read")):
+        read = Example("kafkajs").transaction().call("abort").read(1, 0)
+        for mark in marks:
+            read.request("Fetch", **{mark: [read.values[1]]})
+        yield f"an aborted record is read, and responses have it among {marks}", read, verdict
+
+
+def transactions() -> Cases:
+    yield "a late EndTxn reaches a coordinator that has moved", late_abort("Rbc", has_moved=True), KNOWN
+    yield "a late EndTxn reaches Apache Kafka", late_abort("Abc", has_moved=False), KNOWN
+    yield "the coordinator has moved during the earlier transaction", late_abort("Rbc", has_moved=True, decided=6), "torn transaction"
+    for sent, epoch, is_known in ((10.5, 0, True), (5, 0, False), (8, 0, False), (10.5, 1, False)):
+        late = Example().begin().batch(1, 0, sent=sent).send(1, outcome="unknown").end("abort").begin(epoch=epoch).end("commit").log(1)
+        yield f"an aborted batch arrives at {sent}, and epoch {epoch} continues at 10", late, KNOWN if is_known else "aborted transaction visible"
+    retried = Example().begin().batch(1, 0).batch(1, 0, sent=11.5).send(1).end("abort").begin().end("commit").log(1)
+    yield "only a retry of an aborted batch is late", retried, "aborted transaction visible"
+    yield "the client has sent no abort", Example().begin().produce(1, 0, 0).call("abort").begin().end("commit").log(1), KNOWN
+
+
+def stopped_clients() -> Cases:
+    yield "a client stops with an unknown text after a fault", Example().fault().batch(0, 0, "NOT_ENOUGH_REPLICAS").stop("new text"), KNOWN
+    yield "a client stops after successful responses", Example().batch(0, 0).stop("out of order sequence number"), KNOWN
+    yield "a client stops after its own gap", Example().batch(0, 0).batch(2, 2, OUT_OF_ORDER).stop("new text"), KNOWN
+    yield "a client runs out of retries without a fault", Example().batch(0, 0, "NOT_ENOUGH_REPLICAS").stop("timeout"), "client stopped"
+    yield "a client reaches no broker without a fault", Example().stop("timeout"), "client stopped"
+    late = Example().fault().request("EndTxn", "NOT_COORDINATOR", start=100).stop("timeout", time=101)
+    yield "a coordinator is unavailable long after a fault", late, "client stopped"
+    hidden = Example().fault().request("Fetch", "UNKNOWN_SERVER_ERROR").stop("timeout")
+    yield "the client's text hides a wrong code", hidden, f"client stopped, {WRONG}"
+    yield "a client's process crashes", Example().batch(0, 0).add("exit", process="java", text=""), KNOWN
+    yield "the proxy fails", Example().batch(0, 0).add("exit", process="proxy", text=""), "process failed"
+    for nodes, name, verdict in (("Abc", "kill", KNOWN), ("Abc", "pause", REFUSED), ("Rbc", "kill", REFUSED)):
+        restarted = Example(nodes=nodes).batch(0, 0, is_delivered=False).batch(1, 1, is_delivered=False).fault(name=name)
+        yield f"{nodes} refuses a retry after a {name}", restarted.batch(0, 0, OUT_OF_ORDER), verdict
+
+
+def hung_clients() -> Cases:
+    responses: list[dict[str, Any]] = [
+        {"referred": [1]}, {"referred": [-1]}, {"errors": ["NOT_COORDINATOR"]}, {"errors": ["REBALANCE_IN_PROGRESS"]}, {"end": 215},
+        {"is_cut_off": True},
+    ]
+    for fields, verdict in (({"referred": [2]}, KNOWN), *((each, "client hung") for each in responses)):
+        outage = Example().fault(time=300).request("FindCoordinator", start=210, **fields)
+        yield f"a client hangs while node 1 is down, and a response has {fields}", hang(outage), verdict
+    yield "no request shows why a client hangs", hang(Example("librdkafka").fault()), "client hung"
+    for nodes, fault, end, is_known in (("Abc", "stop", 90, True), ("Rbc", "kill", 110, True), ("Rbc", "kill", 90, False), ("Rbc", "stop", 110, False)):
+        waiting = Example("librdkafka", nodes).fault(name=fault, time=end).call("begin").request("AddOffsetsToTxn", start=100)
+        yield f"librdkafka sends no offsets on {nodes}, {fault} until {end}", hang(waiting, "offsets"), KNOWN if is_known else "client hung"
+
+
+CASES = (faults_that_resemble_bugs_of_clients, records, transactions, stopped_clients, hung_clients)
