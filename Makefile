@@ -68,6 +68,8 @@ CC       := $(or $(shell command -v clang-14),clang)
 SANITIZE += -fsanitize=undefined
 COVERAGE := -fsanitize=fuzzer-no-link
 CFLAGS   += $(COVERAGE)
+# gcc checks the tests' code, and accepts these idioms.
+$(BUILD)/tests/%.o: WARN += -Wno-missing-field-initializers -Wno-string-concatenation -Wno-gnu
 else
 # gcc's flow analysis gives false warnings in instrumented code.
 CFLAGS   += -Wno-format-truncation -Wno-maybe-uninitialized -Wno-stringop-overflow
@@ -141,9 +143,9 @@ $(BUILD)/tests/unit/%.o: CFLAGS += -O0 $(if $(NEEDS),,-g0)
 # The fuzzers are guided by the broker's code, and not by that of the tests or the command line.
 $(BUILD)/tests/unit/%.o $(BUILD)/tests/support/%.o $(BUILD)/tests/sim/%.o $(BUILD)/tests/raft/% $(BUILD)/net/tools/cli/%.o: COVERAGE :=
 
-# gold links them in less than half the time.
-GOLD := $(if $(shell command -v ld.gold),-fuse-ld=gold)
-$(BUILD)/tests/unit/%_test: private LDFLAGS += $(GOLD)
+# These link them in less than half the time. gold prints hundreds of warnings about clang's ASan.
+FAST_LD := $(if $(COVERAGE),$(if $(shell command -v ld.lld-14),-fuse-ld=lld),$(if $(shell command -v ld.gold),-fuse-ld=gold))
+$(BUILD)/tests/unit/%_test $(BUILD)/tests/fuzz/%: private LDFLAGS += $(FAST_LD)
 
 # The administrative commands wait for the network, so -O2 would only lengthen the build.
 ADMIN := $(filter-out $(patsubst %,$(BUILD)/net/tools/cli/%/%,bench dump records),$(filter $(BUILD)/net/tools/cli/% $(BUILD)/net/tune/%,$(OBJECTS)))
@@ -173,10 +175,14 @@ $(BUILD)/tests/unit/%_test: $(BUILD)/tests/unit/%_test.o $(BUILD)/tests/support/
 	@echo "  LD   $@"
 	$(Q)$(CC) $(LDFLAGS) $(WITH_SHARED) -o $@ $^ $(SHARED) -lcmocka $(LIBS)
 
+# A broker in which one changed source replaces its object in the library (tests/histories/controls.py).
+$(BUILD)/controls/%: $(BUILD)/controls/%.c
+	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) $(LDFLAGS) -o $@ $< $(BUILD)/net/main.o $(BUILD)/libringmain.a $(LIBS)
+
 # With SAN=address. jansson is the oracle of fuzz_json.
 $(FUZZERS): %: %.o $(BUILD)/tests/sim/host.o | $(SHARED)
 	@echo "  LD   $@"
-	$(Q)$(CC) $(LDFLAGS) $(GOLD) -fsanitize=fuzzer -o $@ $^ $(SHARED) $(LIBS) $(if $(filter fuzz_json,$(@F)),-ljansson)
+	$(Q)$(CC) $(LDFLAGS) -fsanitize=fuzzer -o $@ $^ $(SHARED) $(LIBS) $(if $(filter fuzz_json,$(@F)),-ljansson)
 
 $(BUILD)/tests/sim/sim: $(patsubst %.c,$(BUILD)/%.o,$(SIM_SRC)) $(SUPPORT) $(NEEDS) $(LIBRARY)
 	@echo "  LD   $@"

@@ -188,11 +188,11 @@ static void schema_load_add_document(struct schema_load *load, struct json_span 
         schema_load_fail(load, REGISTRY_UNUSABLE, NULL);
         return;
     }
-    *document =
-        (struct registry_document){.referrer = load->_document,
-                                   .context = load->_reference_context,
-                                   .import = {load->_reference_name, schema_load_text(load, body, "schema")},
-                                   .references = json_items_of(json_member_named(body, SLICE_LITERAL("references")))};
+    *document = (struct registry_document){
+        .referrer = load->_document,
+        .context = load->_reference_context,
+        .import = {.name = load->_reference_name, .text = schema_load_text(load, body, "schema")},
+        .references = json_items_of(json_member_named(body, SLICE_LITERAL("references")))};
     if (load->_document == NULL) {
         load->schema.type = registry_client_type(body, document->import.text);
         document->context = load->schema.context = schema_load_context(load, body);
