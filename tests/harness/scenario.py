@@ -24,7 +24,7 @@ from tests.harness.runner import Case, Tier, name_of
 from tests.harness.scheduler import Mode
 from tests.harness.stalls import ATTEMPTS, StallMonitor
 
-__all__ = ["Need", "Skip", "Tier", "cases", "scenario"]
+__all__ = ["Mode", "Need", "Skip", "Tier", "cases", "scenario"]
 
 DEFAULT_NODES = "Rbc,Rbc,Rbc"
 Function = Callable[[Cluster], list[str]]
@@ -43,7 +43,7 @@ class Scenario:
     seconds: int
     prepare: Callable[[], object] | None
     timed: bool
-    apart: bool
+    mode: Mode
     kafka: str
 
     def install(self) -> None:
@@ -86,7 +86,7 @@ class Scenario:
         needs = self.needs + (Need.KAFKA,) * ("A" in (self.nodes or "")) + (Need.NAMESPACES,) * self.namespaces
         name = name_of(self.function) + (f"[{self.nodes}]" if self.nodes else "") + f"[{self.kafka}]" * (self.kafka != KAFKA_VERSION)
         folder = self.function.__module__.split(".")[-2]
-        mode = Mode.APART if self.apart else Mode.TIMED if self.timed else Mode.SHARED
+        mode = min(self.mode, Mode.TIMED) if self.timed else self.mode
         return Case(name, self.tier, needs, self.seconds, lambda: self.run(binary), folder, self.install, mode)
 
 
@@ -105,7 +105,7 @@ def scenario(
     seconds: int = 400,
     prepare: Callable[[], object] | None = None,
     timed: bool = False,
-    apart: bool = False,
+    mode: Mode = Mode.SHARED,
     kafka: str = KAFKA_VERSION,
 ) -> Callable[[Function], Function]:
     """
@@ -117,13 +117,13 @@ def scenario(
     namespaces  each node has a network namespace, for Cluster.isolate and Cluster.unplug
     prepare     runs first, while packages can still be downloaded; the scenario itself has only a loopback interface
     timed       it runs on a lightly loaded machine, and is repeated within `seconds` if stalls explain its problems (stalls.py)
-    apart       it has a time limit of about a second, so no other test of real processes runs beside it
+    mode        what may run beside it (scheduler.py); a time limit of about a second needs APART or ALONE
     kafka       the version of the Apache Kafka nodes; Ringmain nodes are formatted with its feature levels
     """
 
     def register(function: Function) -> Function:
         _SCENARIOS.append(
-            Scenario(function, tier, tuple(needs), nodes, settings or {}, start, proxies, namespaces, seconds, prepare, timed, apart, kafka))
+            Scenario(function, tier, tuple(needs), nodes, settings or {}, start, proxies, namespaces, seconds, prepare, timed, mode, kafka))
         return function
 
     return register

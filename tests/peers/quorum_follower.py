@@ -34,7 +34,7 @@ from tests.harness.scheduler import Mode
 from tests.harness.wire import Code
 
 
-@test(Tier.ALL, Mode.TIMED)
+@test(Tier.ALL, Mode.APART)
 def observer_finds_the_leader_and_follows_quietly(stage: Stage) -> None:
     leader, observer = stage.cast("Ac,Rb", dynamic=1)
     led_by(stage, leader)

@@ -16,7 +16,7 @@ from tests.harness.browser import Browser
 from tests.harness.checks import require
 from tests.harness.monitoring import MARKUP, PATIENCE_S, SMALL, commit_offset, get, open_metrics_ports, url_of
 from tests.harness.nodes import STABLE_LEADERS, Cluster, Node, wait_for
-from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.scenario import Mode, Need, Tier, scenario
 
 GROUP = f"a/b&c {MARKUP}"
 KEY, VALUE = "</span><b>key</b>", '{"id":12345678901234567890,"note":"<script>alert(2)</script>"}'
@@ -169,7 +169,7 @@ def records_are_refused_to_other_machines(cluster: Cluster) -> list[str]:
     return [] if statuses == [200, 403, 404, 404, 404, 200] else [f"the statuses are {statuses}"]
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SMALL, apart=True)
+@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SMALL, mode=Mode.ALONE)
 def the_console_opens_within_a_second_with_10000_partitions(cluster: Cluster) -> list[str]:
     """Needs an idle machine."""
     node = cluster.nodes[0]

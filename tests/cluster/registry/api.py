@@ -11,7 +11,7 @@ from tests.harness.checks import difference, require, require_equal
 from tests.harness.load import Load, longest_stalls
 from tests.harness.nodes import Cluster
 from tests.harness.registry import SMALL, Registry, avro_record, quote, schema_body, start_registries
-from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.scenario import Mode, Need, Tier, scenario
 from tests.harness.stalls import TimingProblem
 
 # The old schema, a new one that is backward compatible, and one that is not. They are nested in `Outer` and in `outer`.
@@ -259,7 +259,7 @@ def routes_behave_as_confluent_documents_them(cluster: Cluster) -> list[str]:
     return [*problems, *check_groups(registry), *check_client_expectations(registry)]
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Rbc", settings={"ringmain.shards": "1"}, start=False, timed=True, apart=True)
+@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Rbc", settings={"ringmain.shards": "1"}, start=False, timed=True, mode=Mode.ALONE)
 def bad_schemas_do_not_delay_produce(cluster: Cluster) -> list[str]:
     registry = start_registries(cluster)[0]
     cluster.create("orders", replicas=1)

@@ -8,7 +8,7 @@ import time
 from tests.harness.load import Load, longest_stalls
 from tests.harness.network import NET, NOBODY, ip
 from tests.harness.nodes import Cluster, Node, end_with_parent, wait_for
-from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.scenario import Mode, Need, Tier, scenario
 from tests.harness.stalls import TimingProblem, logged_problem
 
 WAIT_MAX_SECONDS = 3.0
@@ -78,7 +78,7 @@ def cut_link_to_the_active_controller_costs_seconds(cluster: Cluster) -> list[st
     return problems
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings={"log.retention.check.interval.ms": "2000"}, seconds=2700, timed=True, apart=True)
+@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings={"log.retention.check.interval.ms": "2000"}, seconds=2700, timed=True, mode=Mode.APART)
 def ten_minutes_of_full_load_change_no_isr(cluster: Cluster) -> list[str]:
     limits = ("min.insync.replicas=2", "segment.bytes=134217728", "retention.bytes=134217728", "file.delete.delay.ms=1000")
     loads = []

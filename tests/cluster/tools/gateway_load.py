@@ -14,7 +14,7 @@ from pathlib import Path
 from tests.harness.gateway import JSON, ONE_NODE, PATIENCE_SECONDS, Gateway, create, values
 from tests.harness.nodes import JAVA, Cluster, end_with_parent, wait_for
 from tests.harness.programs import python_with
-from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.scenario import Mode, Need, Tier, scenario
 from tests.harness.topics import records
 
 BRIDGE_CLIENT = """
@@ -116,7 +116,7 @@ def median_produce_seconds(gateway: Gateway) -> float:
     return statistics.median(once() for _ in range(300))
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=ONE_NODE, apart=True)
+@scenario(Tier.ALL, nodes="Rbc", settings=ONE_NODE, mode=Mode.ALONE)
 def gateway_stays_quick_and_small_beside_waiting_clients(cluster: Cluster) -> list[str]:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with Gateway(cluster, "--max-instances", "1000") as gateway:

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from tests.harness import sql
 from tests.harness.nodes import Cluster, end_with_parent, wait_for
-from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.scenario import Mode, Need, Tier, scenario
 from tests.harness.secure import secure
 from tests.harness.sql import PATIENCE_SECONDS, Checks, Record, Running
 
@@ -130,7 +130,7 @@ def sql_returns_each_row_once_when_the_leader_dies(cluster: Cluster) -> list[str
     return checks.problems
 
 
-@scenario(Tier.ALL, nodes="Rbc", apart=True)
+@scenario(Tier.ALL, nodes="Rbc", mode=Mode.APART)
 def sql_shows_a_new_record_at_once_and_outlasts_a_restart(cluster: Cluster) -> list[str]:
     checks, delays = Checks(cluster), []
     sql.create(cluster, "live")
