@@ -16,10 +16,10 @@ CORES, MAX_JOBS = 2, 6
 
 def simulate(jobs: list[Job]) -> list[tuple[Job, list[Job]]]:
     """Each job in the order of the starts, with those that were running then."""
-    scheduler, starts, now = Scheduler(jobs, CORES, MAX_JOBS), [], 0.0
+    scheduler, starts, now = Scheduler(jobs, MAX_JOBS), [], 0.0
     ends: dict[Job, float] = {}
     while True:
-        while job := scheduler.take():
+        while job := scheduler.take(CORES):
             starts.append((job, list(ends)))
             ends[job] = now + job.seconds
         if not ends:

@@ -24,6 +24,7 @@ from tests.harness.nodes import end_with_parent
 from tests.harness.requirements import Need, missing
 from tests.harness.results import Results, Skip, Totals
 from tests.harness.scheduler import Job, Mode, Scheduler
+from tests.harness.stalls import StealTime
 
 PREPARE_SECONDS = 3600
 CORES = len(os.sched_getaffinity(0))
@@ -149,11 +150,12 @@ def run_queue(cases: Sequence[Case], max_jobs: int) -> Iterator[tuple[Case, Outc
     by_name, measured = {case.name: case for case in cases}, costs.read()
     assert len(by_name) == len(cases), f"two tests are named {[case.name for case in cases if by_name[case.name] is not case]}"
     signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background job ignores it, and so would the programs under test
-    scheduler = Scheduler((_job_of(case, measured) for case in cases), CORES, max_jobs)
+    scheduler = Scheduler((_job_of(case, measured) for case in cases), max_jobs)
+    steal = StealTime()
     running: dict[int, tuple[Job, mmap.mmap]] = {}
     totals: dict[str, Totals] = {}
     while scheduler.waiting or running:
-        if job := scheduler.take():
+        if job := scheduler.take(CORES * (1 - steal.recent_share())):
             case = by_name[job.name]
             if reason := missing(case.needs):
                 outcome = _skipped(case, reason)

@@ -33,14 +33,14 @@ class Job(NamedTuple):
 
 
 class Scheduler:
-    def __init__(self, jobs: Iterable[Job], cores: int, max_jobs: int) -> None:
-        self.cores, self.max_jobs = cores, max_jobs
+    def __init__(self, jobs: Iterable[Job], max_jobs: int) -> None:
+        self.max_jobs = max_jobs
         self.waiting = list(jobs)
         self.running: list[Job] = []
         awaited = {job.after for job in self.waiting}
         self.waiting.sort(key=lambda job: (job.mode, job.name not in awaited, -job.seconds))
 
-    def _fits(self, job: Job) -> bool:
+    def _fits(self, job: Job, cores: float) -> bool:
         others = [other for other in self.running if other.mode != Mode.BACKGROUND]
         if job.mode == Mode.ALONE or any(other.mode == Mode.ALONE for other in others):
             return not self.running
@@ -50,14 +50,14 @@ class Scheduler:
             return True
         if job.mode == Mode.APART or job.mode != others[0].mode or len(others) >= self.max_jobs:
             return False
-        return job.load + sum(other.load for other in others) <= LOAD_PER_CORE[job.mode] * self.cores
+        return job.load + sum(other.load for other in others) <= LOAD_PER_CORE[job.mode] * cores
 
-    def take(self) -> Job | None:
+    def take(self, cores: float) -> Job | None:
         """The job to start now, or None if a running one must end first."""
         unfinished = {job.name for job in (*self.waiting, *self.running)}
         blocked: set[Mode] = set()  # Light jobs do not overtake a heavy one, which would otherwise run last.
         for job in (job for job in self.waiting if job.after not in unfinished and job.mode not in blocked):
-            if self._fits(job):
+            if self._fits(job, cores):
                 self.waiting.remove(job)
                 self.running.append(job)
                 return job

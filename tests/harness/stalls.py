@@ -13,6 +13,7 @@ import threading
 import time
 from collections.abc import Callable
 from datetime import datetime
+from pathlib import Path
 
 from tests.harness.nodes import Node
 
@@ -40,6 +41,27 @@ def logged_problem(node: Node, line: str) -> str:
         logged = datetime.fromisoformat(match[1]).timestamp()
         return TimingProblem(text, logged, logged)
     return text
+
+
+class StealTime:
+    """The CPU time that the host of a virtual machine gives to other guests."""
+
+    WINDOW_SECONDS = 10
+
+    def __init__(self) -> None:
+        self._measured, self._ticks, self._share = time.monotonic(), self._read_ticks(), 0.0
+
+    @staticmethod
+    def _read_ticks() -> list[int]:
+        """The eighth column is the steal time (proc(5))."""
+        return [int(word) for word in Path("/proc/stat").read_text().split()[1:9]]
+
+    def recent_share(self) -> float:
+        if time.monotonic() - self._measured >= self.WINDOW_SECONDS:
+            ticks = self._read_ticks()
+            self._share = (ticks[-1] - self._ticks[-1]) / max(sum(ticks) - sum(self._ticks), 1)
+            self._measured, self._ticks = time.monotonic(), ticks
+        return self._share
 
 
 class StallMonitor:

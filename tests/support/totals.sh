@@ -26,16 +26,17 @@ step() { # NAME SECONDS COMMAND...
     run "$1" "$2" bash -c '"${@:2}" && echo "$1: 1 passed, 0 failed, 0 skipped"' step "$1" "${@:3}"
 }
 
-cpu_ticks() { awk '$1 == "cpu" { printf "%.0f %.0f\n", $2 + $3 + $4 + $7 + $8, $5 + $6 }' /proc/stat; } # busy and idle
+cpu_ticks() { awk '$1 == "cpu" { printf "%.0f %.0f %.0f\n", $2 + $3 + $4 + $7 + $8, $5 + $6, $9 }' /proc/stat; } # busy, idle and steal
 
 timed() { # NAME COMMAND...
-    local began=$SECONDS busy_before idle_before busy idle
+    local began=$SECONDS busy_before idle_before steal_before busy idle steal all
     echo "### $1 ($SECONDS s)"
-    read -r busy_before idle_before <<<"$(cpu_ticks)"
+    read -r busy_before idle_before steal_before <<<"$(cpu_ticks)"
     "${@:2}"
-    read -r busy idle <<<"$(cpu_ticks)"
-    busy=$((busy - busy_before)) idle=$((idle - idle_before))
-    echo "### $1 took $((SECONDS - began)) s, with the CPUs $((100 * busy / (busy + idle + 1))) % busy"
+    read -r busy idle steal <<<"$(cpu_ticks)"
+    busy=$((busy - busy_before)) steal=$((steal - steal_before))
+    all=$((busy + idle - idle_before + steal + 1))
+    echo "### $1 took $((SECONDS - began)) s, with the CPUs $((100 * busy / all)) % busy and $((100 * steal / all)) % steal time"
 }
 
 skip() { # WHAT REASON
