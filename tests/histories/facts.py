@@ -68,6 +68,7 @@ class Facts:
         self.logs: dict[Partition, list[Stored]] = {}
         self.stored: dict[str, list[Stored]] = {}  # by value
         self.transactions: dict[tuple[str, int], Transaction] = {}  # by session and unit
+        self.working_since: dict[str, float] = {}  # by session; when it began its last successful commit, or else its first call
         self.groups: dict[str, str] = {}  # by session
         self.reads: dict[tuple[str, Partition], dict[tuple[int, str], list[str]]] = defaultdict(dict)  # by group; who read a record
         self.acknowledged_commits: list[tuple[str, str]] = []  # session and position
@@ -112,6 +113,8 @@ class Facts:
     def _add_call(self, event: Event) -> None:
         session, words, is_ok = sys.intern(event["session"]), event["words"], event["outcome"] == "ok"
         key = (session, event["unit"])
+        if session not in self.working_since or (is_ok and event["command"].startswith("commit")):
+            self.working_since[session] = event["start"]
         match event["command"]:
             case "consumer":
                 self.groups[session] = words[1]
@@ -137,6 +140,9 @@ class Facts:
 
     def has_apache_nodes(self) -> bool:
         return any("A" in run["nodes"] for run in self.events["run"])
+
+    def nodes(self) -> set[int]:
+        return {number + 1 for run in self.events["run"] for number in range(len(run["nodes"].split(",")))}
 
     def is_apache(self, node: int) -> bool:
         return any(run["nodes"].split(",")[node - 1].startswith("A") for run in self.events["run"])

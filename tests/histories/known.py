@@ -11,7 +11,7 @@ from tests.harness.nodes import START_SECONDS
 from tests.histories import responses
 from tests.histories.anomalies import ATOMICITY, Anomaly
 from tests.histories.facts import Facts, Stored, Transaction, session_of
-from tests.histories.history import REQUEST_SECONDS
+from tests.histories.history import REQUEST_SECONDS, Event
 from tests.histories.traffic import ADDS, SEQUENCE_ERRORS, Request
 
 NEAR_SECONDS = 30
@@ -19,6 +19,12 @@ SETTLE_SECONDS = 60  # after a fault, for which a client may still meet its effe
 FAILOVER_SECONDS = 5
 REBALANCE_SECONDS = 15  # The clients allow a rebalance up to 12 s.
 RESTARTS = ("kill", "kill_all", "kill_in_turn", "restart", "stop")
+# These have no known bugs. If one fails without a visible cause, a successful response has probably had wrong content.
+REFERENCE_CLIENTS = ("java", "franz-go")
+
+
+def _affects_nodes(fault: Event) -> bool:
+    return not fault["name"].startswith("elect") and "client" not in fault["name"]
 
 
 def _writes(facts: Facts, value: str) -> list[Request]:
@@ -52,13 +58,17 @@ def _is_stored_as_sent(facts: Facts, record: Stored) -> bool:
     return record.producer >= 0 and record.number in sent
 
 
-def _was_made_to_bump(facts: Facts, anomaly: Anomaly) -> bool:
-    """Ringmain asks for a retry of a batch that has only overtaken another, because a sequence error makes the client bump its epoch."""
+def _has_cause_to_renumber(facts: Facts, anomaly: Anomaly) -> bool:
+    """A failed record or a sequence error makes a client bump its epoch. Ringmain therefore asks for a retry of a batch that has only
+    overtaken another, so its refusal of a gap is no excuse."""
     times = [batch.start for value in anomaly.values for batch in _writes(facts, value)]
-    refusals = (each for each in facts.traffic.between(anomaly.session, min(times), max(times)) if SEQUENCE_ERRORS.intersection(each.errors))
-    has_given_up = any(min(times) - NEAR_SECONDS < time <= max(times) for time in facts.failures[anomaly.session])
-    gaps = (each for each in refusals if responses.follows_gap(facts.traffic, each))
-    return not has_given_up and any(each.is_delivered and not facts.is_apache(each.node) for each in gaps)
+    if any(min(times) - NEAR_SECONDS < time <= max(times) for time in facts.failures[anomaly.session]):
+        return True
+    requests = facts.traffic.between(anomaly.session, min(times), max(times))
+    refusals = [each for each in requests if each.is_delivered and SEQUENCE_ERRORS.intersection(each.errors)]
+    if not refusals:
+        return not anomaly.session.startswith(REFERENCE_CLIENTS)
+    return facts.is_apache(refusals[0].node) or not responses.follows_gap(facts.traffic, refusals[0])
 
 
 def _renumbers(facts: Facts, anomaly: Anomaly) -> bool:
@@ -69,7 +79,7 @@ def _renumbers(facts: Facts, anomaly: Anomaly) -> bool:
     is_ordered = all(
         earlier.producer != later.producer or earlier.number < later.number for place, later in enumerate(records) for earlier in records[:place]
     )
-    return is_ordered and all(_is_stored_as_sent(facts, record) for record in records) and not _was_made_to_bump(facts, anomaly)
+    return is_ordered and all(_is_stored_as_sent(facts, record) for record in records) and _has_cause_to_renumber(facts, anomaly)
 
 
 def _misreports(facts: Facts, anomaly: Anomaly) -> bool:
@@ -109,6 +119,18 @@ def _could_not_be_recognized(facts: Facts, end: Request, start: float, stop: flo
     return any(decision.has_moved or facts.is_apache(end.node) for decision in decisions)
 
 
+def _fits_late_end(facts: Facts, anomaly: Anomaly, end: Request) -> bool:
+    """It decides only about the writes before it. The client's own EndTxn decides about the rest."""
+    if anomaly.kind == "not copied once":
+        return True
+    writes = (facts.traffic.by_value[anomaly.session, value] for value in anomaly.values)
+    # The markers follow the decision, so a write shortly after it is still part of that transaction.
+    are_earlier = all(any(write.sent <= end.last_effect + FAILOVER_SECONDS for write in attempts) for attempts in writes)
+    if anomaly.kind == "aborted transaction visible":
+        return end.commits and are_earlier
+    return facts.transactions[anomaly.session, anomaly.unit].outcome == "unknown" if end.commits else are_earlier
+
+
 def _late_end(facts: Facts, anomaly: Anomaly) -> bool:
     if anomaly.kind == "late EndTxn applied" and (late := anomaly.request):
         return _could_not_be_recognized(facts, late, late.start, late.end)
@@ -116,6 +138,7 @@ def _late_end(facts: Facts, anomaly: Anomaly) -> bool:
         _could_not_be_recognized(facts, request, transaction.start, transaction.end)
         for transaction in _transactions_of(facts, anomaly)
         for request in facts.traffic.between(transaction.session, transaction.start, transaction.start)
+        if _fits_late_end(facts, anomaly, request)
     )
 
 
@@ -127,11 +150,11 @@ def _joins_next_transaction(facts: Facts, transaction: Transaction, value: str) 
         # A batch is stored at most once in an epoch. An offset is stored again by each request.
         stored_by = min(each.last_effect for each in writes if each is write or (is_batch and each.has_succeeded and each.epoch == write.epoch))
         adds = (add for add in facts.traffic.in_epoch(write, ADDS[not is_batch]) if set(write.partitions) <= set(add.partitions))
-        ends = [end for end in facts.traffic.in_epoch(write, "EndTxn") if end.start >= transaction.start]
-        if not any(end.commits for end in ends):
+        ends = [end for end in facts.traffic.by_epoch[write.producer, write.epoch] if end.api == "EndTxn" and end.start >= transaction.start]
+        if not any(end.commits and end.may_have_effect for end in ends):
             continue
         first = min(ends, key=lambda end: end.start)
-        if first.commits or any(add.last_effect >= first.sent and add.sent <= stored_by for add in adds):
+        if first.commits or any(max(add.sent, first.sent) <= min(add.last_effect, stored_by) for add in adds):
             return True
     return False
 
@@ -176,10 +199,18 @@ def _was_served(facts: Facts, requests: list[Request]) -> bool:
         down = {node for fault in facts.faults_between(request.end, request.end) if fault["name"] in RESTARTS for node in fault["targets"]}
         if request.is_cut_off or request.end - request.sent > limit or responses.UNAVAILABLE.intersection(request.errors):
             return False
-        if not {-1, *down}.isdisjoint(request.referred):
+        if not set(request.referred) <= facts.nodes() - down:
             return False
-    latest = {request.api: request for request in requests if request.has_response}
-    return not any(responses.ROUTINE.intersection(request.errors) for request in latest.values())
+    latest = {request.api: request for request in requests if request.has_response and request.api != "ApiVersions"}
+    return not any(responses.RETRIABLE.get(api, set()).intersection(request.errors) for api, request in latest.items())
+
+
+def _was_disturbed(facts: Facts, session: str, time: float) -> bool:
+    """Since its last commit, a request has failed or was delayed, a node was unreachable, or the client was paused."""
+    start = max(facts.working_since.get(session, time), time - SETTLE_SECONDS)
+    faults = facts.faults_between(start - FAILOVER_SECONDS, time)
+    has_trouble = any(each.start <= time and start <= each.end and each.errors != ["UNSUPPORTED_VERSION"] for each in facts.traffic.troubles[session])
+    return has_trouble or any(_affects_nodes(fault) or fault["name"] == "pause_client" for fault in faults)
 
 
 def _gives_up(facts: Facts, anomaly: Anomaly) -> bool:
@@ -189,28 +220,32 @@ def _gives_up(facts: Facts, anomaly: Anomaly) -> bool:
     requests = facts.traffic.between(anomaly.session, time - NEAR_SECONDS, time)
     is_starting = any(time <= recovery["time"] for recovery in facts.events["recovery"][:1])  # The coordinators are unavailable then.
     has_fault = is_starting or bool(facts.faults_between(time - settle, time))
+    if anomaly.session.startswith(REFERENCE_CLIENTS) and not _was_disturbed(facts, anomaly.session, time):
+        return False
     return not _has_wrong_error(facts, requests) and (has_fault or (bool(requests) and _was_served(facts, requests)))
 
 
 def _should_have_been_woken(facts: Facts, anomaly: Anomaly) -> bool:
     """Ringmain ends librdkafka's wait for a stopped group coordinator once (net/conn/wakeup.h), which is enough without a further fault."""
     call = anomaly.event
-    faults = {fault["name"] for fault in facts.faults_between(call["start"] - FAILOVER_SECONDS, call["time"])} - {"stop"}
-    has_further_fault = any(not fault.startswith("elect") and "client" not in fault for fault in faults)
+    faults = facts.faults_between(call["start"] - FAILOVER_SECONDS, call["time"])
+    has_further_fault = any(_affects_nodes(fault) and fault["name"] != "stop" for fault in faults)
     return anomaly.session.startswith("librdkafka.") and call["command"] == "offsets" and not (facts.has_apache_nodes() or has_further_fault)
 
 
 def _waits_for_nothing(facts: Facts, anomaly: Anomaly) -> bool:
-    if anomaly.kind != "client hung" or _should_have_been_woken(facts, anomaly):
+    if anomaly.kind != "client hung" or anomaly.session.startswith(REFERENCE_CLIENTS) or _should_have_been_woken(facts, anomaly):
         return False
     start, end = anomaly.event["start"], anomaly.event["time"]
     requests = facts.traffic.between(anomaly.session, start - SETTLE_SECONDS, end)
-    recent = [request for request in requests if request.end >= end - NEAR_SECONDS]
+    # Earlier requests count too if they got no response, and no fault explains that.
+    recent = [each for each in requests
+              if each.end >= end - NEAR_SECONDS or not (each.has_response or facts.faults_between(each.start - NEAR_SECONDS, each.end))]
     return bool(requests) and not _has_wrong_error(facts, requests) and _was_served(facts, recent)
 
 
 def _crashes(facts: Facts, anomaly: Anomaly) -> bool:
-    if anomaly.kind != "process failed":
+    if anomaly.kind != "process failed" or anomaly.event["process"] in REFERENCE_CLIENTS:
         return False
     time, sessions = anomaly.event["time"], (name for name in facts.traffic.by_session if name.partition(".")[0] == anomaly.event["process"])
     requests = [request for session in sessions for request in facts.traffic.between(session, time - SETTLE_SECONDS, time)]

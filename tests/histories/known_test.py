@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import random
 from typing import Any
 
 from tests.histories.example import KNOWN, NO_RESPONSE, PRODUCER, Cases, Example
 from tests.histories.responses_test import OUT_OF_ORDER, REFUSED, UNKNOWN_PRODUCER, WRONG
 
 
-def late_abort(nodes: str, has_moved: bool, decided: float = 11.5) -> Example:
-    """The first attempt of an abort arrives between the two records of the next transaction."""
-    history = Example("librdkafka", nodes).begin().request("EndTxn", sent=11.5, is_delivered=False).end("abort")
+def late_end(nodes: str, has_moved: bool, decided: float = 11.5, commits: bool = False) -> Example:
+    """The first attempt of an EndTxn arrives between the two records of the next transaction."""
+    history = Example("librdkafka", nodes).begin().request("EndTxn", sent=11.5, is_delivered=False, commits=commits)
+    history.end("commit" if commits else "abort")
     history.begin().produce(1, 0, 9).request("AddPartitionsToTxn", partitions=[0]).produce(2, 1, 0).end("commit").log(2)
-    return history.add("decisions", decisions=[(PRODUCER, 0, False, decided - 2, decided, has_moved)])
+    return history.add("decisions", decisions=[(PRODUCER, 0, commits, decided - 2, decided, has_moved)])
 
 
 def hang(history: Example, command: str = "commit-offsets") -> Example:
@@ -35,7 +37,7 @@ def faults_that_resemble_bugs_of_clients() -> Cases:
         torn.begin().produce(1, sequence, 50).produce(2, sequence + 1, 0).end("commit").log(2)
         yield f"a commit on {nodes} lacks the record with sequence {sequence} after a failed send", torn, verdict
 
-    cut = late_abort("Rbc", has_moved=False).fault(name="cut_link", start=0)
+    cut = late_end("Rbc", has_moved=False).fault(name="cut_link", start=0)
     yield "a late EndTxn takes effect while a link is cut, and the coordinator has not moved", cut, "late EndTxn applied, torn transaction"
 
     paused = Example("librdkafka").fault(name="pause", start=1, time=2).request("OffsetCommit", start=100, end=220, **NO_RESPONSE)
@@ -51,13 +53,14 @@ def records() -> Cases:
     yield "the record was also acknowledged under its own sequence number", again, "lost record"
 
     for sent, stored, verdict in ((1, 1, KNOWN), (0, 0, "duplicate"), (0, 1, "duplicate")):
-        twice = Example().batch(0, 0, **NO_RESPONSE).produce(0, 0, 1, epoch=sent).log(0, 0, epochs=(0, stored))
+        twice = Example("sarama").batch(0, 0, **NO_RESPONSE).produce(0, 0, 1, epoch=sent).log(0, 0, epochs=(0, stored))
         yield f"a retry has epoch {sent}, and is stored with {stored}", twice, verdict
+    yield "Java raises its epoch without a cause", Example().batch(0, 0).produce(0, 0, 1, epoch=1).log(0, 0, epochs=(0, 1)), "duplicate"
     for outcome, verdict in (("error", KNOWN), ("ok", "duplicate")):
         bumped = Example().send(9, outcome=outcome).batch(0, 0, **NO_RESPONSE).batch(5, 5, OUT_OF_ORDER, partitions=[1]).produce(0, 0, 1, epoch=1)
         yield f"a gap raises the epoch after a record that is {outcome}", bumped.log(0, 0, 9, epochs=(0, 1, 1)), verdict
     for first, second, verdict in ((1, 0, KNOWN), (0, 1, "reordered record")):
-        swapped = Example().produce(1, first, 1).produce(2, second, 0).log(2, 1, sequences=(second, first))
+        swapped = Example("sarama").produce(1, first, 1).produce(2, second, 0).log(2, 1, sequences=(second, first))
         yield f"records with the sequences {first} and {second} are swapped", swapped, verdict
 
     for offset, verdict in ((0, KNOWN), (4, "moved record")):
@@ -74,9 +77,10 @@ def records() -> Cases:
 
 
 def transactions() -> Cases:
-    yield "a late EndTxn reaches a coordinator that has moved", late_abort("Rbc", has_moved=True), KNOWN
-    yield "a late EndTxn reaches Apache Kafka", late_abort("Abc", has_moved=False), KNOWN
-    yield "the coordinator has moved during the earlier transaction", late_abort("Rbc", has_moved=True, decided=6), "torn transaction"
+    yield "a late EndTxn reaches a coordinator that has moved", late_end("Rbc", has_moved=True), KNOWN
+    yield "a late EndTxn reaches Apache Kafka", late_end("Abc", has_moved=False), KNOWN
+    yield "the coordinator has moved during the earlier transaction", late_end("Rbc", has_moved=True, decided=6), "torn transaction"
+    yield "a late commit cannot lose a record", late_end("Rbc", has_moved=True, commits=True), f"{KNOWN}, torn transaction"
     for sent, epoch, is_known in ((10.5, 0, True), (5, 0, False), (8, 0, False), (10.5, 1, False)):
         late = Example().begin().batch(1, 0, sent=sent).send(1, outcome="unknown").end("abort").begin(epoch=epoch).end("commit").log(1)
         yield f"an aborted batch arrives at {sent}, and epoch {epoch} continues at 10", late, KNOWN if is_known else "aborted transaction visible"
@@ -85,9 +89,26 @@ def transactions() -> Cases:
     yield "the client has sent no abort", Example().begin().produce(1, 0, 0).call("abort").begin().end("commit").log(1), KNOWN
 
 
+def aborts_after_retries() -> Cases:
+    """No mixture of retried requests, at any speed, excuses a write that was acknowledged before its abort."""
+    for seed in range(200):
+        chance, history = random.Random(seed), Example("aiokafka").call("begin").call("offsets", "g", "plain,0,5")
+        fields: dict[str, dict[str, Any]] = {"AddOffsetsToTxn": {}, "TxnOffsetCommit": {"values": ["plain,0,5"]}, "EndTxn": {}}
+        for api in fields:
+            for error in chance.sample(("NOT_COORDINATOR", "CONCURRENT_TRANSACTIONS", "COORDINATOR_LOAD_IN_PROGRESS"), chance.randrange(3)):
+                history.request(api, error, **fields[api])
+            history.request(api, **fields[api])
+        history.call("abort").call("begin").request("AddOffsetsToTxn").end("commit").commits(5)
+        scale = 10 ** chance.uniform(-3, 0)
+        for event in history.events:
+            event.update({name: event[name] * scale for name in ("time", "start", "sent", "end") if name in event})
+        yield f"an aborted offset is visible, seed {seed}", history, "aborted transaction visible"
+
+
 def stopped_clients() -> Cases:
     yield "a client stops with an unknown text after a fault", Example().fault().batch(0, 0, "NOT_ENOUGH_REPLICAS").stop("new text"), KNOWN
-    yield "a client stops after successful responses", Example().batch(0, 0).stop("out of order sequence number"), KNOWN
+    for library, verdict in (("sarama", KNOWN), ("java", "client stopped")):
+        yield f"{library} stops after successful responses", Example(library).fault(name="elect").batch(0, 0).stop("out of order"), verdict
     yield "a client stops after its own gap", Example().batch(0, 0).batch(2, 2, OUT_OF_ORDER).stop("new text"), KNOWN
     yield "a client runs out of retries without a fault", Example().batch(0, 0, "NOT_ENOUGH_REPLICAS").stop("timeout"), "client stopped"
     yield "a client reaches no broker without a fault", Example().stop("timeout"), "client stopped"
@@ -95,7 +116,8 @@ def stopped_clients() -> Cases:
     yield "a coordinator is unavailable long after a fault", late, "client stopped"
     hidden = Example().fault().request("Fetch", "UNKNOWN_SERVER_ERROR").stop("timeout")
     yield "the client's text hides a wrong code", hidden, f"client stopped, {WRONG}"
-    yield "a client's process crashes", Example().batch(0, 0).add("exit", process="java", text=""), KNOWN
+    for library, verdict in (("sarama", KNOWN), ("java", "process failed")):
+        yield f"the process of {library} crashes", Example(library).batch(0, 0).add("exit", process=library, text=""), verdict
     yield "the proxy fails", Example().batch(0, 0).add("exit", process="proxy", text=""), "process failed"
     for nodes, name, verdict in (("Abc", "kill", KNOWN), ("Abc", "pause", REFUSED), ("Rbc", "kill", REFUSED)):
         restarted = Example(nodes=nodes).batch(0, 0, is_delivered=False).batch(1, 1, is_delivered=False).fault(name=name)
@@ -104,16 +126,17 @@ def stopped_clients() -> Cases:
 
 def hung_clients() -> Cases:
     responses: list[dict[str, Any]] = [
-        {"referred": [1]}, {"referred": [-1]}, {"errors": ["NOT_COORDINATOR"]}, {"errors": ["REBALANCE_IN_PROGRESS"]}, {"end": 215},
-        {"is_cut_off": True},
+        {"referred": [1]}, {"referred": [-1]}, {"referred": [99]}, {"errors": ["COORDINATOR_NOT_AVAILABLE"]}, {"end": 215}, {"is_cut_off": True},
     ]
     for fields, verdict in (({"referred": [2]}, KNOWN), *((each, "client hung") for each in responses)):
-        outage = Example().fault(time=300).request("FindCoordinator", start=210, **fields)
+        outage = Example("sarama").fault(time=300).request("FindCoordinator", start=210, **fields)
         yield f"a client hangs while node 1 is down, and a response has {fields}", hang(outage), verdict
+    yield "a rebalance does not end", hang(Example("sarama").request("JoinGroup", "REBALANCE_IN_PROGRESS", start=210)), "client hung"
+    yield "a client is silent after a time-out", hang(Example("sarama").request("OffsetCommit", start=100, end=104, **NO_RESPONSE)), "client hung"
     yield "no request shows why a client hangs", hang(Example("librdkafka").fault()), "client hung"
     for nodes, fault, end, is_known in (("Abc", "stop", 90, True), ("Rbc", "kill", 110, True), ("Rbc", "kill", 90, False), ("Rbc", "stop", 110, False)):
         waiting = Example("librdkafka", nodes).fault(name=fault, time=end).call("begin").request("AddOffsetsToTxn", start=100)
         yield f"librdkafka sends no offsets on {nodes}, {fault} until {end}", hang(waiting, "offsets"), KNOWN if is_known else "client hung"
 
 
-CASES = (faults_that_resemble_bugs_of_clients, records, transactions, stopped_clients, hung_clients)
+CASES = (faults_that_resemble_bugs_of_clients, records, transactions, aborts_after_retries, stopped_clients, hung_clients)

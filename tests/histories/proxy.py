@@ -57,6 +57,7 @@ class Connection:
         self.proxy, self.node, self.client, self.broker = proxy, node, client, broker
         self.number = next(proxy.numbers)
         self.pending: deque[tuple[bytes, list[Request]]] = deque()  # with their correlation ids
+        self.received: asyncio.Queue[tuple[bytes, float] | None] = asyncio.Queue()
 
     async def _survives(self, request: Request) -> bool:
         """Delays a request or its response, and decides whether it is lost with the client's connection."""
@@ -93,14 +94,21 @@ class Connection:
                 part.sent = now()
             write_frame(self.broker, frame)
 
-    async def carry_responses(self, broker: asyncio.StreamReader) -> None:
+    async def receive_responses(self, broker: asyncio.StreamReader) -> None:
+        """In a task of its own, so that the delay of one response does not change the recorded time of the next."""
         while frame := await read_frame(broker):
+            self.received.put_nowait((frame, now()))
+        self.received.put_nowait(None)
+
+    async def carry_responses(self) -> None:
+        while received := await self.received.get():
+            frame, time = received
             if not self.pending or self.pending[0][0] != frame[:4]:
                 raise RuntimeError(f"node {self.node} has sent a response twice or out of order")
             parts = self.pending[0][1]
             read_response(parts, frame)
             for part in parts:
-                part.end, part.has_response = now(), True
+                part.end, part.has_response = time, True
                 self.proxy.acknowledged[part.session] += part.api == "Produce" and part.has_succeeded
             if not self.client.is_closing() and (any(map(self._loses_response, parts)) or not await self._survives(parts[0])):
                 self.client.close()
@@ -143,14 +151,15 @@ class Proxy:
         from_broker, to_broker = await asyncio.wait_for(asyncio.open_connection(node.host, BROKER_PORT), REQUEST_SECONDS)
         connection = Connection(self, node.id, to_client, to_broker)
         requests = asyncio.create_task(connection.carry_requests(from_client))
-        responses = asyncio.create_task(connection.carry_responses(from_broker))
+        receiver = asyncio.create_task(connection.receive_responses(from_broker))
+        responses = asyncio.create_task(connection.carry_responses())
         await asyncio.wait((requests, responses), return_when=asyncio.FIRST_COMPLETED)
         to_client.close()
         deadline = now() + DRAIN_SECONDS
         while connection.awaits_write() and not responses.done() and now() < deadline:  # The responses tell when they took effect.
             await asyncio.wait([responses], timeout=0.1)
         connection.finish(responses.done())
-        for task in (requests, responses):
+        for task in (requests, receiver, responses):
             if not task.cancel() and (error := task.exception()):
                 self.history.add("exit", process="proxy", text=repr(error))
         to_broker.close()

@@ -6,17 +6,29 @@ from tests.histories.history import CLOCK_SECONDS, TRANSACTION_SECONDS, worker_o
 from tests.histories.traffic import ADDS, FENCING_ERRORS, SEQUENCE_ERRORS, STATE_ERRORS, Request, Traffic
 
 REMEMBERED_BATCHES = 5  # by a partition, for each producer
-# A leader or coordinator is absent or has moved. That is correct during a fault and shortly after it.
-UNAVAILABLE = frozenset((
-    "LEADER_NOT_AVAILABLE", "NOT_LEADER_OR_FOLLOWER", "REPLICA_NOT_AVAILABLE", "FENCED_LEADER_EPOCH", "UNKNOWN_LEADER_EPOCH",
-    "OFFSET_NOT_AVAILABLE", "NOT_ENOUGH_REPLICAS", "NOT_ENOUGH_REPLICAS_AFTER_APPEND", "REQUEST_TIMED_OUT", "NETWORK_EXCEPTION",
-    "COORDINATOR_LOAD_IN_PROGRESS", "COORDINATOR_NOT_AVAILABLE", "NOT_COORDINATOR",
-))
-# Steps of the protocols for groups, transactions and fetch sessions, which occur without a fault too.
-ROUTINE = frozenset((
-    "MEMBER_ID_REQUIRED", "REBALANCE_IN_PROGRESS", "ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH", "STALE_MEMBER_EPOCH",
-    "CONCURRENT_TRANSACTIONS", "UNSTABLE_OFFSET_COMMIT", "FETCH_SESSION_ID_NOT_FOUND", "INVALID_FETCH_SESSION_EPOCH",
-))
+NO_LEADER = {"NOT_LEADER_OR_FOLLOWER", "LEADER_NOT_AVAILABLE", "KAFKA_STORAGE_ERROR"}  # The last one follows a stall of the disk.
+NO_REPLICAS = {"NOT_ENOUGH_REPLICAS", "NOT_ENOUGH_REPLICAS_AFTER_APPEND", "REQUEST_TIMED_OUT"}
+NOT_READABLE = NO_LEADER | {"FENCED_LEADER_EPOCH", "UNKNOWN_LEADER_EPOCH", "OFFSET_NOT_AVAILABLE", "REPLICA_NOT_AVAILABLE"}
+NO_COORDINATOR = {"COORDINATOR_LOAD_IN_PROGRESS", "COORDINATOR_NOT_AVAILABLE", "NOT_COORDINATOR"}
+UNAVAILABLE = NO_REPLICAS | NOT_READABLE | NO_COORDINATOR
+REBALANCE = {"REBALANCE_IN_PROGRESS", "ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID"}
+# The codes that need no cause in the client's requests, by API: a leader or coordinator is unavailable, or the protocol takes a step.
+RETRIABLE = {
+    "ApiVersions": {"UNSUPPORTED_VERSION"},
+    "Metadata": {"LEADER_NOT_AVAILABLE", "REPLICA_NOT_AVAILABLE"},
+    "Produce": NO_LEADER | NO_REPLICAS | {"CONCURRENT_TRANSACTIONS"},
+    "Fetch": NOT_READABLE | {"FETCH_SESSION_ID_NOT_FOUND", "INVALID_FETCH_SESSION_EPOCH", "FETCH_SESSION_TOPIC_ID_ERROR"},
+    "ListOffsets": NOT_READABLE | {"REQUEST_TIMED_OUT"},
+    "OffsetForLeaderEpoch": NOT_READABLE,
+    "FindCoordinator": {"COORDINATOR_NOT_AVAILABLE"},
+    **dict.fromkeys(("InitProducerId", *ADDS, "EndTxn"), NO_COORDINATOR | {"CONCURRENT_TRANSACTIONS"}),
+    **dict.fromkeys(("SyncGroup", "Heartbeat", "LeaveGroup"), NO_COORDINATOR | REBALANCE),
+    "JoinGroup": NO_COORDINATOR | REBALANCE | {"MEMBER_ID_REQUIRED"},
+    "ConsumerGroupHeartbeat": NO_COORDINATOR | {"UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"},
+    "OffsetCommit": NO_COORDINATOR | REBALANCE | {"STALE_MEMBER_EPOCH"},
+    "TxnOffsetCommit": NO_COORDINATOR | REBALANCE | {"CONCURRENT_TRANSACTIONS"},
+    "OffsetFetch": NO_COORDINATOR | {"UNKNOWN_MEMBER_ID", "STALE_MEMBER_EPOCH", "UNSTABLE_OFFSET_COMMIT"},
+}
 
 
 def follows_gap(traffic: Traffic, batch: Request) -> bool:
@@ -32,7 +44,8 @@ def _is_outdated(traffic: Traffic, batch: Request) -> bool:
     later = [other for other in others if other.sequence >= batch.next_sequence]
     if len({other.sequence for other in later}) >= REMEMBERED_BATCHES:
         return True
-    earlier = [batch, *(other for other in others if other.sequence <= batch.sequence)]
+    attempts = (other for other in traffic.by_epoch[batch.producer, batch.epoch] if other.api == "Produce" and other.sent <= batch.end)
+    earlier = [other for other in attempts if other.partitions == batch.partitions and other.sequence <= batch.sequence]
     return not any(other.has_succeeded for other in earlier) and any(
         all(first.connection != other.connection or other.sent < first.sent for first in earlier) for other in later
     )
@@ -57,8 +70,9 @@ def _has_newer_epoch(traffic: Traffic, request: Request) -> bool:
     # An InitProducerId before the last proof that the epoch was current cannot have fenced it.
     proofs = (other for other in own if other.granted == pair or (other.api in ADDS and [other.producer, other.epoch] == pair))
     valid = max((other.sent for other in proofs if other.has_succeeded), default=request.sent)
-    inits = (init for init in traffic.inits[worker_of(request.session)] if init is not request and init.granted != pair and init.may_have_effect)
-    if any(init.sent <= request.end and init.last_effect >= valid for init in inits):
+    inits = (init for init in traffic.inits[worker_of(request.session)] if init is not request and init.granted != pair)
+    # One that gets CONCURRENT_TRANSACTIONS has aborted the open transaction, and raised the epoch too.
+    if any(init.sent <= request.end and init.last_effect >= valid and FENCING_ERRORS.isdisjoint(init.errors) for init in inits):
         return True
     # The retry of an EndTxn must succeed, although its first attempt has raised the epoch.
     return any(end.has_kip_890 and (request.api, request.commits) != (end.api, end.commits) for end in traffic.before(request, "EndTxn"))
@@ -66,8 +80,9 @@ def _has_newer_epoch(traffic: Traffic, request: Request) -> bool:
 
 def _has_timed_out(traffic: Traffic, request: Request) -> bool:
     ended = max((end.sent for end in traffic.before(request, "EndTxn") if end.has_succeeded and not end.has_kip_890), default=0)
-    writes = (request, *traffic.before(request, *ADDS, "Produce", "TxnOffsetCommit"))
-    openings = (other for other in writes if other.api in ADDS or (other.has_kip_890 and other.is_transactional))
+    # With KIP-890, even a write that is refused may have begun the transaction.
+    writes = (other for other in traffic.by_epoch[request.producer, request.epoch] if other.has_kip_890 and other.is_transactional)
+    openings = (*traffic.before(request, *ADDS), *writes)
     return any(other.last_effect >= ended and request.end - other.sent >= TRANSACTION_SECONDS - CLOCK_SECONDS for other in openings)
 
 
@@ -93,7 +108,9 @@ def _is_justified(traffic: Traffic, request: Request, error: str) -> bool:
         return _may_be_fenced(traffic, request)
     if error in STATE_ERRORS:
         return _is_outside_transaction(traffic, request) or _may_be_fenced(traffic, request)
-    return error in UNAVAILABLE or error in ROUTINE or (request.api, error) == ("ApiVersions", "UNSUPPORTED_VERSION")
+    if (request.api, error) == ("ConsumerGroupHeartbeat", "GROUP_ID_NOT_FOUND"):  # It leaves before any member has joined.
+        return not any(other.api == request.api and other.has_succeeded and other.end <= request.sent for other in traffic.requests)
+    return error in RETRIABLE.get(request.api, ())
 
 
 def wrong_errors(traffic: Traffic, request: Request) -> list[str]:

@@ -51,6 +51,7 @@ def fencing() -> Cases:
 
 def states() -> Cases:
     yield "an open transaction refuses a batch", Example().begin().batch(0, 0, INVALID_STATE), WRONG
+    yield "its EndTxn was refused", Example().begin().request("EndTxn", "CONCURRENT_TRANSACTIONS").batch(0, 0, INVALID_STATE), WRONG
     yield "an aborted transaction refuses a batch", Example().begin().end("abort").batch(0, 0, INVALID_STATE), ""
     yield "a batch goes to a partition that was not added", Example().begin().batch(0, 0, INVALID_STATE, partitions=[1]), ""
     yield "a batch of KIP-890 is refused", Example().call("begin").batch(0, 0, INVALID_STATE, version=12), WRONG
@@ -62,6 +63,11 @@ def states() -> Cases:
 def other_codes() -> Cases:
     for error in ("UNKNOWN_SERVER_ERROR", "OFFSET_OUT_OF_RANGE", "CORRUPT_MESSAGE", "INVALID_PRODUCER_ID_MAPPING", "999"):
         yield f"a broker returns {error} during a fault", Example().fault().request("Fetch", error), WRONG
+    for api, error in (("EndTxn", "NOT_LEADER_OR_FOLLOWER"), ("EndTxn", "NOT_ENOUGH_REPLICAS"), ("Produce", "NOT_COORDINATOR")):
+        yield f"{api} gets {error}, which belongs to another API", Example().fault().request(api, error), WRONG
+    heartbeat = "ConsumerGroupHeartbeat"
+    yield "a group was never created", Example().request(heartbeat, "GROUP_ID_NOT_FOUND"), ""
+    yield "a group is forgotten", Example().request(heartbeat).request(heartbeat, "GROUP_ID_NOT_FOUND"), WRONG
     yield "a leader has moved", Example().request("Fetch", "NOT_LEADER_OR_FOLLOWER"), ""
 
 

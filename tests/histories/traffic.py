@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from tests.histories.history import Event, worker_of
+from tests.histories.history import REQUEST_SECONDS, Event, worker_of
 
 ADDS = ("AddPartitionsToTxn", "AddOffsetsToTxn")
 WRITES = ("Produce", "InitProducerId", *ADDS, "TxnOffsetCommit", "EndTxn")
@@ -16,8 +16,9 @@ FIRST_OF_KIP_890 = {"Produce": 12, "TxnOffsetCommit": 5, "EndTxn": 5}
 SEQUENCE_ERRORS = frozenset(("OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_PRODUCER_ID"))
 FENCING_ERRORS = frozenset(("INVALID_PRODUCER_EPOCH", "PRODUCER_FENCED"))
 STATE_ERRORS = frozenset(("INVALID_TXN_STATE", "TRANSACTION_ABORTABLE"))
-REFUSALS = SEQUENCE_ERRORS | FENCING_ERRORS | STATE_ERRORS  # After any other error, a request may still have taken effect.
-IN_PROGRESS_SECONDS = 1  # for which a broker may go on with a request after its connection has closed
+# After any other error, a request may still have taken effect.
+REFUSALS = SEQUENCE_ERRORS | FENCING_ERRORS | STATE_ERRORS | {"CONCURRENT_TRANSACTIONS", "COORDINATOR_LOAD_IN_PROGRESS", "NOT_ENOUGH_REPLICAS"}
+IN_PROGRESS_SECONDS = 1  # for which a broker may go on with a request after a time-out, or after its connection has closed
 
 
 @dataclass(slots=True, eq=False)
@@ -64,7 +65,8 @@ class Request:
     @property
     def last_effect(self) -> float:
         """It took effect between `sent` and this time, or never."""
-        return self.end if self.has_succeeded else self.end + IN_PROGRESS_SECONDS
+        is_over = self.has_response and {"REQUEST_TIMED_OUT", "COORDINATOR_NOT_AVAILABLE"}.isdisjoint(self.errors)
+        return self.end if is_over else self.end + IN_PROGRESS_SECONDS
 
     @property
     def next_sequence(self) -> int:
@@ -80,9 +82,10 @@ class Request:
 
 
 class Traffic:
-    """Only the requests that have reached a broker."""
+    """Except for `troubles`, only the requests that have reached a broker."""
 
     def __init__(self) -> None:
+        self.troubles: dict[str, list[Request]] = defaultdict(list)  # by session; lost, delayed or failed
         self.requests: list[Request] = []
         self.by_session: dict[str, list[Request]] = defaultdict(list)
         self.by_value: dict[tuple[str, str], list[Request]] = defaultdict(list)  # writes, by session and value
@@ -91,6 +94,8 @@ class Traffic:
 
     def add(self, event: Event) -> None:
         request = Request(**{name: value for name, value in event.items() if name not in ("type", "time")})
+        if request.errors or not request.is_delivered or event.get("time", request.end) - request.start > REQUEST_SECONDS - 1:
+            self.troubles[request.session].append(request)
         if not request.sent:
             return
         self.requests.append(request)
