@@ -238,7 +238,8 @@ check: $(if $(FULL_CHECK),lint-quick) all
 check-all: FULL_CHECK = 1
 check-all: export RINGMAIN_SIMULATIONS = sample
 check-all: $(if $(PARTS),tests,lint-quick check)
-	$(Q)python3 tests/ci/run.py --build $(BUILD) $(or $(PARTS),ci rotation rest)
+	$(Q)status=0; for names in $(if $(PARTS),"$(PARTS)","ci rotation" rest); do \
+	    python3 tests/ci/run.py --build $(BUILD) $$names || status=1; done; exit $$status
 
 sim: $(SIM_BIN) $(BUILD)/tests/raft/raft
 	$(Q)tests/support/run_sim.sh $(BUILD) $(if $(FULL_CHECK),all)

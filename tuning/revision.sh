@@ -8,7 +8,8 @@ case $archived in
 [0-9a-f]*) echo "$archived" ;;
 *)
     if [ -e .git ] && commit=$(git log -1 --no-show-signature --format='%h %ct' 2>/dev/null); then
-        git --no-optional-locks diff --quiet HEAD -- || commit="${commit% *}-dirty ${commit#* }"
+        git --no-optional-locks diff --quiet HEAD -- . ':!tests/ci/rotation.txt' ':!tests/harness/costs.txt' || # Test runs write these.
+            commit="${commit% *}-dirty ${commit#* }"
         echo "$commit"
     else
         echo "unknown 0"

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests.harness.network import enter_private_loopback
-from tests.harness.nodes import TOP
+from tests.harness.nodes import TOP, end_with_parent
 from tests.harness.requirements import Need, is_met
 from tests.harness.results import Totals
 from tests.harness.runner import CORES, Case, Tier
@@ -27,7 +27,8 @@ THREADED = ("unit/io/", "journal/threads_test", "partition/watch_test")
 def run_command(function: str, name: str, seconds: int, command: str) -> Totals:
     """`function` is `run` or `step` of totals.sh, which decides what counts as passed."""
     script = f'. tests/support/totals.sh; {function} "$@"; finish'
-    done = subprocess.run(["bash", "-c", script, "bash", name, str(seconds), "bash", "-c", command], cwd=TOP, stdout=subprocess.PIPE)
+    words = ["bash", "-c", script, "bash", name, str(seconds), "bash", "-c", command]
+    done = subprocess.run(words, cwd=TOP, stdout=subprocess.PIPE, preexec_fn=end_with_parent)
     output, _, totals = done.stdout.decode(errors="replace").rstrip().rpartition("\n")
     print(output)
     counts = re.fullmatch(r"(\d+) passed, (\d+) failed, (\d+) skipped", totals)
@@ -102,7 +103,7 @@ def every_run(build: str) -> Iterator[Case]:
     yield from _sanitizers()
     yield Part("simulations", Tier.CI).background("simulations", f"tests/support/run_sim.sh {build}")
     yield Part("tidy", Tier.CI).background("clang-tidy", "tests/lint/tidy.sh", function="step")
-    yield Part("benchmark", Tier.CI).suite("benchmark smoke", 600, "make -s bench PEER=none BENCH=--smoke", after=HELPERS)
+    yield Part("benchmark", Tier.CI).suite("benchmark smoke", 600, "python3 bench/run/main.py --peer none --smoke", after=HELPERS)
 
     part = Part("conformance", Tier.CI)
     yield part.suite("gaps to Apache Kafka", 200, "python3 tests/conformance/gaps.py")

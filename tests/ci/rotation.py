@@ -5,7 +5,6 @@ escape one that fails."""
 
 from __future__ import annotations
 
-import math
 import subprocess
 import zlib
 from collections.abc import Iterable
@@ -14,7 +13,7 @@ from pathlib import Path
 from tests.harness.runner import Case
 
 RECORD = "tests/ci/rotation.txt"
-HEADER = "# The last commit on which each share has passed. tests/ci/run.py writes this file; see docs/HACKING.md.\n"
+HEADER = "# The last commit on which each share has passed, oldest first. tests/ci/run.py writes this file; see docs/HACKING.md.\n"
 FAILED = "failed"
 COMMITS_PER_EXTRA_SHARE = 100
 # A part is one share, unless it is divided here. A test's name decides its share, so that new tests move no other.
@@ -45,29 +44,31 @@ class Rotation:
         changes = self._git("status", "--porcelain", "--", ".", f":!{RECORD}", ":!tests/harness/costs.txt")
         return self.resolve("HEAD") if changes == "" else None
 
-    def age(self, commit: str, head: str = "HEAD") -> float:
-        """In commits. It is infinite if `commit` is not in the history, as after a rebase."""
+    def age(self, commit: str, head: str = "HEAD") -> int | None:
+        """In commits. It is None if `commit` is not in the history, as after a rebase."""
         if self._git("merge-base", "--is-ancestor", commit, head) is None:
-            return math.inf
+            return None
         return int(self._git("rev-list", "--count", f"{commit}..{head}") or 0)
 
     def entries(self, commit: str = "") -> dict[str, str]:
-        """Of the working tree, or as they were in a commit."""
+        """Of the working tree, or as they were in a commit. The order does not depend on git's history, so a rebase keeps it."""
         text = (self._git("show", f"{commit}:{RECORD}") or "") if commit else (self.top / RECORD).read_text()
         recorded = dict(line.split() for line in text.splitlines() if line.strip() and not line.startswith("#"))
-        return {share: recorded.get(share, "never") for share in self.shares}
+        new = {share: "never" for share in self.shares if share not in recorded}
+        return new | {share: entry for share, entry in recorded.items() if share in self.shares}
 
     def due(self, commit: str = "") -> list[str]:
-        """The oldest share, or all that have failed. If no pass is recorded for many commits, the next ones become due as well."""
-        entries = self.entries(commit)
-        ages = {share: self.age(entry, commit or "HEAD") for share, entry in entries.items()}
-        neglected = min((age for age in ages.values() if age < math.inf), default=0)
-        count = max(1 + int(neglected) // COMMITS_PER_EXTRA_SHARE, list(entries.values()).count(FAILED))
-        return sorted(self.shares, key=lambda share: (entries[share] != FAILED, -ages[share]))[:count]
+        """The oldest share, or all that have failed. If nothing is recorded for many commits, the next ones become due as well."""
+        entries, head = self.entries(commit), commit or "HEAD"
+        neglected = self.age(self._git("rev-list", "-1", head, "--", RECORD) or head, head) or 0
+        count = max(1 + neglected // COMMITS_PER_EXTRA_SHARE, list(entries.values()).count(FAILED))
+        return sorted(entries, key=lambda share: entries[share] != FAILED)[:count]
 
     def record(self, share: str, entry: str) -> None:
-        entries = self.entries() | {share: entry}
-        (self.top / RECORD).write_text(HEADER + "".join(f"{name} {value}\n" for name, value in entries.items()))
+        entries = self.entries()
+        if entry != FAILED:
+            del entries[share]
+        (self.top / RECORD).write_text(HEADER + "".join(f"{name} {value}\n" for name, value in (entries | {share: entry}).items()))
 
     def record_run_of_ci(self, commit: str) -> list[str]:
         """CI cannot commit its result, but the commit determines which shares it took. Later results of those shares are kept."""

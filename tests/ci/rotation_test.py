@@ -61,16 +61,19 @@ def only_a_pass_moves_on(rotation: Rotation) -> None:
     rotation.record("b", FAILED)
     results.check("a failed share comes first", commit(rotation) and rotation.due() == ["b"])
     rotation.record("c", FAILED)
-    results.check("an earlier pass hides no failure", not rotation.record_run_of_ci(before) and rotation.due() == ["b", "c"])
+    results.check("an earlier pass hides no failure", not rotation.record_run_of_ci(before) and rotation.due() == ["c", "b"])
 
 
 def unknown_and_neglected_shares_are_due(rotation: Rotation) -> None:
     results.check("a new share comes first", Rotation(rotation.top, "abcd").due() == ["d"])
-    rotation.record("b", "0123456789ab")
-    results.check("a commit outside the history does not count", rotation.due() == ["b"])
+    rotation.record("a", commit(rotation))
+    git(rotation, "commit", "--all", "--amend", "-m", "rewritten")
+    results.check("rewriting a recorded commit keeps the order", rotation.due() == ["b"])
+    git(rotation, "clone", "--depth=1", f"file://{rotation.top}", "shallow")
+    results.check("so does a shallow clone", Rotation(rotation.top / "shallow", "abc").due() == ["b"])
     for _ in range(COMMITS_PER_EXTRA_SHARE):
         commit(rotation)
-    results.check("more shares are due if no pass is recorded", rotation.due() == ["b", "a"])
+    results.check("more shares are due if no pass is recorded", rotation.due() == ["b", "c"])
 
 
 def only_complete_passes_are_recorded(catalog: Catalog, folder: str) -> None:
@@ -79,10 +82,9 @@ def only_complete_passes_are_recorded(catalog: Catalog, folder: str) -> None:
 
     def entry_after(totals: list[Totals], resumes: bool = False) -> str:
         progress = Progress(Path(folder, "passed.json"), catalog, rotation, resumes)
-        for case, each in zip(cases, totals, strict=False):
-            progress.add(case, Outcome(each))
         with contextlib.redirect_stdout(io.StringIO()):
-            progress.record_passes(cases)
+            for case, each in zip([case for case in cases if not progress.has_passed(case)], totals, strict=False):
+                progress.add(case, Outcome(each))
         return rotation.entries()["balancer"]
 
     old, new = rotation.entries()["balancer"], commit(rotation)
@@ -94,7 +96,10 @@ def only_complete_passes_are_recorded(catalog: Catalog, folder: str) -> None:
     (rotation.top / "uncommitted").touch()
     results.check("a pass with uncommitted changes is not recorded", entry_after(good) == new)
     (rotation.top / "uncommitted").unlink()
+    results.check("nor is it resumed", entry_after(good[:1], resumes=True) == new)
     results.check("a pass is recorded", entry_after(good) == newest)
+    rotation.record("balancer", FAILED)
+    results.check("after a failure elsewhere, earlier passes do not count", entry_after(good[1:], resumes=True) == FAILED)
 
 
 def main() -> int:

@@ -59,34 +59,41 @@ class Catalog:
 
 
 class Progress:
-    """The commit on which each test has passed, kept in the build folder so that a long run can be resumed."""
+    """The commit on which each test has passed, or FAILED. It is kept in the build folder, so that a long run can be resumed."""
 
     def __init__(self, path: Path, catalog: Catalog, rotation: Rotation, resumes: bool) -> None:
         self.path, self.catalog, self.rotation = path, catalog, rotation
         self.commit = rotation.tested_commit()
-        self.passed: dict[str, str] = json.loads(path.read_text()) if resumes and path.exists() else {}
+        self.results: dict[str, str] = json.loads(path.read_text()) if resumes and path.exists() else {}
+        valid = {FAILED, *(commit for commit in set(self.results.values()) if rotation.age(commit) is not None)}
+        for share, entry in rotation.entries().items():
+            names = [case.name for case in catalog.shares[share]]
+            if entry == FAILED and FAILED not in map(self.results.get, names):  # It has failed elsewhere, so any test may be the cause.
+                self.results.update(dict.fromkeys(names, FAILED))
+        self.results = {name: result for name, result in self.results.items() if result in valid}
+
+    def has_passed(self, case: Case) -> bool:
+        return self.results.get(case.name, FAILED) != FAILED
 
     def add(self, case: Case, outcome: Outcome) -> None:
-        if self.commit is None:
+        self.results[case.name] = (outcome.totals.is_complete_pass and self.commit) or FAILED
+        self.path.write_text(json.dumps(self.results))
+        if self.commit is None or case not in self.catalog.in_rotation:
             return
-        self.passed.pop(case.name, None)
-        if outcome.totals.is_complete_pass:
-            self.passed[case.name] = self.commit
-        self.path.write_text(json.dumps(self.passed))
-        if outcome.totals.failed and case in self.catalog.in_rotation:
-            self.rotation.record(share_of(case), FAILED)
+        share = share_of(case)
+        if outcome.totals.failed:
+            self.rotation.record(share, FAILED)
+        elif all(map(self.has_passed, self.catalog.shares[share])):
+            self._record_pass(share)
 
-    def record_passes(self, selected: list[Case]) -> None:
+    def _record_pass(self, share: str) -> None:
         """A resumed share counts as passed on the oldest commit that any of its tests had."""
-        for share, cases in sorted(self.catalog.shares.items()):
-            if not all(case in selected for case in cases):
-                continue
-            if self.commit is None or self.commit != self.rotation.tested_commit():
-                print(f"The share {share} is not recorded, because the files differ from a commit or have changed meanwhile.")
-            elif all(case.name in self.passed for case in cases):
-                commit = max({self.passed[case.name] for case in cases}, key=self.rotation.age)
-                self.rotation.record(share, commit)
-                print(f"The share {share} has passed on {commit}. Commit {RECORD}.")
+        if self.commit != self.rotation.tested_commit():
+            print(f"The share {share} is not recorded, because files have changed during the run.")
+            return
+        commit = max({self.results[case.name] for case in self.catalog.shares[share]}, key=lambda each: self.rotation.age(each) or 0)
+        self.rotation.record(share, commit)
+        print(f"The share {share} has passed on {commit}. Commit {RECORD}.")
 
 
 def print_times(catalog: Catalog, outcomes: dict[str, Outcome]) -> None:
@@ -105,9 +112,13 @@ def save_cost(catalog: Catalog, case: Case, outcome: Outcome) -> None:
 
 def run(catalog: Catalog, rotation: Rotation, selected: list[Case], arguments: argparse.Namespace) -> int:
     progress = Progress(Path(arguments.build, "passed.json"), catalog, rotation, arguments.resume)
-    left = [case for case in selected if case.name not in progress.passed]
+    left = [case for case in selected if not progress.has_passed(case)]
+    if progress.commit is None:
+        print("No share will be recorded, because `git status` fails or shows uncommitted changes.")
     if arguments.resume:
         print(f"{len(selected) - len(left)} tests have passed before, and do not run again.")
+        if not left:
+            sys.exit("Nothing is left to resume.")
     results, outcomes = Results("queue"), {}
     for case, outcome in run_queue(catalog.with_builds(left), arguments.jobs):
         outcomes[case.name] = outcome
@@ -116,7 +127,6 @@ def run(catalog: Catalog, rotation: Rotation, selected: list[Case], arguments: a
         if arguments.save_costs:
             save_cost(catalog, case, outcome)
     print_times(catalog, outcomes)
-    progress.record_passes(selected)
     for name in (name for name, outcome in outcomes.items() if outcome.totals.failed):
         print(f"FAILED in {catalog.groups[name]}. To run it again: python3 tests/ci/run.py '{name}'")
     return results.finish()
@@ -152,6 +162,8 @@ def main(folder: str) -> int:
     if arguments.list:
         print(*sorted({f"{catalog.groups[case.name]:22}{case.mode.name.lower():11}{case.name}" for case in selected}), sep="\n")
         return 0
+    if not Path(arguments.build).is_dir():
+        parser.error(f"{arguments.build} does not exist; run `make tests` first")
     print(f"Due in the rotation: {', '.join(due)}", flush=True)
     return run(catalog, rotation, selected, arguments)
 

@@ -44,7 +44,7 @@ def main() -> int:
         results.skip("all", reason)
         return results.finish()
     PROGRAM.parent.mkdir(parents=True, exist_ok=True)
-    subprocess.run(["go", "build", "-o", str(PROGRAM), "."], cwd=TOP / "tests/conformance", check=True)
+    subprocess.run(["flock", ".", "go", "build", "-buildvcs=false", "-o", str(PROGRAM), "."], cwd=TOP / "tests/conformance", check=True)
     with (
         Cluster(sys.argv[1], Plan.read("Abc,Abc,Abc"), SETTINGS) as kafka,
         Cluster(sys.argv[1], Plan.read("Rbc,Rbc,Rbc"), SETTINGS | STABLE_LEADERS) as ringmain,

@@ -110,7 +110,7 @@ def main() -> int:
     if reason := missing([Need.KAFKA, Need.GO]):
         results.skip("all", reason)
         return results.finish()
-    subprocess.run(["go", "build", "-o", str(PROGRAM), "."], cwd=TOP / "tests/conformance", check=True)
+    subprocess.run(["flock", ".", "go", "build", "-buildvcs=false", "-o", str(PROGRAM), "."], cwd=TOP / "tests/conformance", check=True)
     lines, theirs = decide(binary, "A", seed)
     ours = decide(binary, "R", seed)[1]
     if not len(lines) == len(theirs) == len(ours):

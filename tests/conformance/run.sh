@@ -9,7 +9,7 @@ require conformance java mvn go
 . tests/support/kafka_node.sh
 tests/support/kafka_jars.sh || exit 1
 mkdir -p build/conformance
-(cd tests/conformance && go build -o ../../build/conformance/conformance .) || exit 1
+(cd tests/conformance && flock . go build -buildvcs=false -o ../../build/conformance/conformance .) || exit 1
 work=$(mktemp -d)
 trap 'broker_stop; kafka_stop; rm -rf "$work" "$logs"' EXIT
 broker_pid= kafka_pid=

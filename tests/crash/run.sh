@@ -8,14 +8,13 @@ binary=$(realpath "$1") kills=${2:-20} partitions=4
 . tests/support/broker.sh
 . tests/support/totals.sh
 require crash kcat librdkafka
-mkdir -p build/crash
-gcc -O2 -o build/crash/producer tests/crash/producer.c -lrdkafka || exit 1
 work=$(mktemp -d)
+gcc -O2 -o "$work/producer" tests/crash/producer.c -lrdkafka || { rm -rf "$work"; exit 1; }
 trap 'kill -9 "$broker_pid" "${producer:-}" 2>/dev/null; rm -rf "$work" "$logs"' EXIT
 broker_start "$binary" "$work/node" "num.partitions=$partitions" || exit 1
 port=$broker_port
 kcat -q -b "$broker_address" -L >/dev/null 2>&1
-build/crash/producer "$broker_address" crash $partitions "$work/acked" >"$work/producer.log" 2>&1 &
+"$work/producer" "$broker_address" crash $partitions "$work/acked" >"$work/producer.log" 2>&1 &
 producer=$!
 for _ in $(seq 1200); do
     [ -s "$work/acked" ] && break

@@ -9,13 +9,15 @@
 # a skip is counted as a failure. RINGMAIN_SUITE_SECONDS replaces the time limits, for suites that run at a low priority.
 passed=0 failed=0 skipped=0
 logs=$(mktemp -d)
+# timeout has a process group of its own, which would outlive an interrupted script.
+command -v setpriv >/dev/null && with_parent="setpriv --pdeathsig TERM" || with_parent=
 
 run() { # NAME SECONDS COMMAND...
     local name=$1 seconds=${RINGMAIN_SUITE_SECONDS:-$2} begin=$SECONDS log rc
     shift 2
     log=$(mktemp "$logs/${name//\//_}.XXXXXX") # two suites may have the same name
     echo 1 >"$log.rc"
-    timeout "$seconds" "$@" >"$log" 2>&1 </dev/null
+    $with_parent timeout "$seconds" "$@" >"$log" 2>&1 </dev/null
     rc=$?
     echo $rc >"$log.rc"
     { flock 8; cat "$log"; echo "== $name: exit $rc after $((SECONDS - begin)) s"; } 8>"$logs/.lock"
