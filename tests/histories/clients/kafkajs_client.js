@@ -8,8 +8,12 @@ const retry = { retries: 5, initialRetryTime: 100, maxRetryTime: 1000 }
 const describe = error =>
   `${error.type || error.name}: ${error.message}`.replace(/\n/g, ' ') + (error.cause ? ` <- ${describe(error.cause)}` : '')
 const fields = words => words.map(word => word.split(',')).map(([topic, partition, last]) => [topic, Number(partition), last])
+// KafkaJS stays with a bootstrap address that accepts connections and then closes them, as the proxy of a dead broker does.
+// So each client begins with a random one, and a consumer is replaced after so many restarts in a row.
+const MAX_RESTARTS = 20
+const bootstrap = () => process.argv[2].split(',').sort(() => Math.random() - 0.5)
 const connect = clientId =>
-  new Kafka({ clientId, brokers: process.argv[2].split(','), requestTimeout: 4000, connectionTimeout: 4000, retry, logLevel: logLevel.ERROR })
+  new Kafka({ clientId, brokers: bootstrap(), requestTimeout: 4000, connectionTimeout: 4000, retry, logLevel: logLevel.ERROR })
 
 // The other members of the group know this assignor under Kafka's name.
 const roundRobin = context => ({ ...PartitionAssigners.roundRobin(context), name: 'roundrobin' })
@@ -37,7 +41,10 @@ class Session {
 
   async consumer(name, groupId, ...topics) {
     const timeouts = { sessionTimeout: 6000, rebalanceTimeout: 8000, heartbeatInterval: 1000, maxWaitTimeInMs: 500 }
-    this.client = connect(name).consumer({ groupId, partitionAssigners: [roundRobin], minBytes: 10000, retry, ...timeouts })
+    let restarts = 0
+    const restarting = { ...retry, restartOnFailure: async () => ++restarts <= MAX_RESTARTS }
+    this.client = connect(name).consumer({ groupId, partitionAssigners: [roundRobin], minBytes: 10000, retry: restarting, ...timeouts })
+    this.client.on(this.client.events.GROUP_JOIN, () => (restarts = 0))
     this.client.on(this.client.events.CRASH, ({ payload }) => {
       if (!payload.restart) this.fatal = payload.error
     })
