@@ -68,7 +68,7 @@ def read_response(parts: list[Request], frame: bytes) -> None:
     request.errors = sorted(set(_errors(body)))
     if request.api == "Produce":
         results = {result["Index"]: result for topic in body["Responses"] for result in topic["PartitionResponses"]}
-        for batch, result in ((batch, results[index]) for batch in parts for index in batch.partitions):
+        for batch, result in ((part, results[index]) for part in parts for index in part.partitions):
             batch.errors, batch.offset = list(_errors(result)), result["BaseOffset"]
     elif request.api == "Fetch":
         _read_fetch(request, body)
