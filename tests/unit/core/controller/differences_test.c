@@ -65,9 +65,11 @@ static const char *found(void)
 {
     struct differences differences = differences_find(&comparison, &arena);
     struct names all = {0};
-    for (const struct difference *it = differences.items; it < differences.items + differences.count; it++)
+    for (int i = 0; i < differences.count; i++) {
+        const struct difference *it = &differences.items[i];
         names_add(&all, &arena,
                   arena_printf(&arena, "%d %s%s", it->broker_id, it->key->config->name, it->excludes ? "!" : ""));
+    }
     return names_join(&all, &arena, ", ");
 }
 
