@@ -61,6 +61,8 @@ def main() -> int:
     starts = simulate([Job(str(seconds), Mode.SHARED, seconds, 0.1) for seconds in range(1, 10)])
     results.check("the longest start first", [job.seconds for job, _ in starts] == list(range(9, 0, -1)))
     results.check("light jobs use all slots", max(len(running) for _, running in starts) == MAX_JOBS - 1)
+    starts = simulate([Job("long", Mode.SHARED, 99, 0.5), Job("heavy", Mode.SHARED, 9, 2), Job("light", Mode.SHARED, 1, 0.1)])
+    results.check("a heavy job that does not fit holds back no other", starts[1][0].name == "light")
     starts = simulate([Job("apart", Mode.APART, 9, 0.1), Job("build", Mode.BACKGROUND, 9, 2)])
     results.check("background work runs beside a job that runs apart", starts[1][1])
     return results.finish()

@@ -155,7 +155,7 @@ def run_queue(cases: Sequence[Case], max_jobs: int) -> Iterator[tuple[Case, Outc
     running: dict[int, tuple[Job, mmap.mmap]] = {}
     totals: dict[str, Totals] = {}
     while scheduler.waiting or running:
-        if job := scheduler.take(CORES * (1 - steal.recent_share())):
+        if job := scheduler.take(CORES * max(1 - steal.recent_share(), 0.5)):
             case = by_name[job.name]
             if reason := missing(case.needs):
                 outcome = _skipped(case, reason)

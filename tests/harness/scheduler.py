@@ -55,13 +55,11 @@ class Scheduler:
     def take(self, cores: float) -> Job | None:
         """The job to start now, or None if a running one must end first."""
         unfinished = {job.name for job in (*self.waiting, *self.running)}
-        blocked: set[Mode] = set()  # Light jobs do not overtake a heavy one, which would otherwise run last.
-        for job in (job for job in self.waiting if job.after not in unfinished and job.mode not in blocked):
-            if self._fits(job, cores):
+        for job in self.waiting:
+            if job.after not in unfinished and self._fits(job, cores):
                 self.waiting.remove(job)
                 self.running.append(job)
                 return job
-            blocked.add(job.mode)
         return None
 
     def finish(self, job: Job) -> None:
