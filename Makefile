@@ -33,7 +33,7 @@ CPPFLAGS += -I. -D_GNU_SOURCE -DRINGMAIN_VERSION='"$(VERSION)"'
 WARN     := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith -Wwrite-strings -Wvla -Wno-unused-parameter
 CFLAGS   += -std=gnu11 -pipe -O2 $(SYMBOLS) -fno-strict-aliasing -fno-omit-frame-pointer -pthread $(WARN) $(if $(CI),-Werror)
 # The same objects make the program and the tests' shared library. With the last two options, calls and thread-local variables stay direct.
-CFLAGS   += -fPIC -fno-semantic-interposition -ftls-model=initial-exec
+CFLAGS   += -fPIC $(if $(filter-out fuzzer,$(SAN))$(DEBUG),,-fno-semantic-interposition -ftls-model=initial-exec)
 LDFLAGS  += -pthread -Wl,--build-id
 LIBS     := -luring -ljemalloc -llz4 -lzstd -lsnappy -lz -lssl -lcrypto -lexpat -lpcre2-8 -lm
 
@@ -61,15 +61,12 @@ endif
 
 ifneq ($(SAN),)
 CPPFLAGS += -DRINGMAIN_SANITIZER -DRINGMAIN_SLOW_CHECKS
-SANITIZE := -fsanitize=$(SAN)
-ifeq ($(SAN),address)
-# One build serves ASan, UBSan and libFuzzer, which needs clang.
+# SAN=address includes UBSan. SAN=fuzzer adds libFuzzer's coverage to both, which needs clang and would slow the other tests.
+SANITIZE := $(if $(filter address fuzzer,$(SAN)),-fsanitize=address -fsanitize=undefined,-fsanitize=$(SAN))
+ifeq ($(SAN),fuzzer)
 CC       := $(or $(shell command -v clang-14),clang)
-SANITIZE += -fsanitize=undefined
 COVERAGE := -fsanitize=fuzzer-no-link
 CFLAGS   += $(COVERAGE)
-# gcc checks the tests' code, and accepts these idioms.
-$(BUILD)/tests/%.o: WARN += -Wno-missing-field-initializers -Wno-string-concatenation -Wno-gnu
 else
 # gcc's flow analysis gives false warnings in instrumented code.
 CFLAGS   += -Wno-format-truncation -Wno-maybe-uninitialized -Wno-stringop-overflow
@@ -140,12 +137,12 @@ $(BUILD)/core/wire/crc32c.o: CFLAGS += $(if $(CROSS),-O2)
 # The unit tests' own code takes longer to optimize than to run.
 $(BUILD)/tests/unit/%.o: CFLAGS += -O0 $(if $(NEEDS),,-g0)
 
-# The fuzzers are guided by the broker's code, and not by that of the tests or the command line.
-$(BUILD)/tests/unit/%.o $(BUILD)/tests/support/%.o $(BUILD)/tests/sim/%.o $(BUILD)/tests/raft/% $(BUILD)/net/tools/cli/%.o: COVERAGE :=
+# The fuzzers are guided by the broker's code, and not by that of the simulation or the command line.
+$(BUILD)/tests/sim/%.o $(BUILD)/net/tools/cli/%.o: COVERAGE :=
 
-# These link them in less than half the time. gold prints hundreds of warnings about clang's ASan.
-FAST_LD := $(if $(COVERAGE),$(if $(shell command -v ld.lld-14),-fuse-ld=lld),$(if $(shell command -v ld.gold),-fuse-ld=gold))
-$(BUILD)/tests/unit/%_test $(BUILD)/tests/fuzz/%: private LDFLAGS += $(FAST_LD)
+# gold links the unit tests in less than half the time.
+GOLD := $(if $(shell command -v ld.gold),-fuse-ld=gold)
+$(BUILD)/tests/unit/%_test: private LDFLAGS += $(GOLD)
 
 # The administrative commands wait for the network, so -O2 would only lengthen the build.
 ADMIN := $(filter-out $(patsubst %,$(BUILD)/net/tools/cli/%/%,bench dump records),$(filter $(BUILD)/net/tools/cli/% $(BUILD)/net/tune/%,$(OBJECTS)))
@@ -154,6 +151,7 @@ $(ADMIN): CFLAGS += $(if $(NEEDS),,-O1)
 # With a sanitizer, optimizing these takes longer than all their tests run.
 ifneq ($(SAN),)
 $(BUILD)/net/tools/cli/%.o $(BUILD)/net/tune/%.o: CFLAGS += -O0
+$(BUILD)/net/tools/sql/%.o $(BUILD)/net/tools/rest/%.o $(BUILD)/net/client/%.o: CFLAGS += $(if $(COVERAGE),,-O0)
 endif
 
 $(BUILD)/libringmain.a: $(OBJECTS)
@@ -164,7 +162,7 @@ $(BUILD)/libringmain.a $(BUILD)/tests/libsupport.a:
 
 $(SHARED): $(OBJECTS)
 	@echo "  LD   $@"
-	$(Q)$(CC) $(LDFLAGS) -shared -Wl,-Bsymbolic-functions -Wl,-soname,$(@F) -o $@ $^ $(LIBS)
+	$(Q)$(CC) $(LDFLAGS) -shared -Wl,-soname,$(@F) -o $@ $^ $(LIBS)
 
 $(BUILD)/ringmain: $(BUILD)/net/main.o $(NEEDS) $(LIBRARY)
 	@echo "  LD   $@"
@@ -179,7 +177,7 @@ $(BUILD)/tests/unit/%_test: $(BUILD)/tests/unit/%_test.o $(BUILD)/tests/support/
 $(BUILD)/controls/%: $(BUILD)/controls/%.c
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) $(LDFLAGS) -o $@ $< $(BUILD)/net/main.o $(BUILD)/libringmain.a $(LIBS)
 
-# With SAN=address. jansson is the oracle of fuzz_json.
+# With SAN=fuzzer. jansson is the oracle of fuzz_json.
 $(FUZZERS): %: %.o $(BUILD)/tests/sim/host.o | $(SHARED)
 	@echo "  LD   $@"
 	$(Q)$(CC) $(LDFLAGS) -fsanitize=fuzzer -o $@ $^ $(SHARED) $(LIBS) $(if $(filter fuzz_json,$(@F)),-ljansson)
@@ -309,7 +307,7 @@ bench-micro: $(BUILD)/bench/micro/micro
 include tuning/install.mk
 
 clean:
-	rm -rf build build-nometrics build-noclients build-address build-thread build-undefined build-debug build-fuzz build-arm64* build-amd64*
+	rm -rf build build-nometrics build-noclients build-address build-thread build-undefined build-debug build-fuzz build-fuzzer build-arm64* build-amd64*
 
 # Other folders of build/ hold unpacked packages, with names such as ld.so.conf.d.
 -include $(shell find $(addprefix $(BUILD)/,io core replication net tests bench) -name '*.d' 2>/dev/null)

@@ -20,7 +20,7 @@ from tests.harness.scheduler import Mode
 BACKGROUND_SECONDS = 7200  # At a low priority, a command's time depends on the rest of the queue.
 PATIENT = f"RINGMAIN_SUITE_SECONDS={BACKGROUND_SECONDS} RINGMAIN_TEST_PATIENCE=8"
 MAKE = f"make -s -j{CORES}"
-HELPERS, ASAN, TSAN = "build of the helper programs", "build with ASan", "build with TSan"
+HELPERS, ASAN, TSAN, FUZZERS = "build of the helper programs", "build with ASan", "build with TSan", "build of the fuzzers"
 THREADED = ("unit/io/", "journal/threads_test", "partition/watch_test")
 
 
@@ -74,7 +74,7 @@ def _faults(build: str, binary: str) -> Iterator[Case]:
     refused = f"{build}/tests/support/without_io_uring"
     programs = f"{refused} {build}/bench/limits/limit {build}/bench/limits/http"
     yield part.background(HELPERS, f"{MAKE} BUILD={build} {programs}", nice=0, function="step")
-    yield part.suite("interop on epoll", 900, f"{refused} EPERM tests/interop/run.sh {binary}", after=HELPERS)
+    yield part.suite("interop on epoll", 900, f"{refused} EPERM tests/interop/run.sh {binary}", Mode.APART, HELPERS)
     yield part.suite("crash on epoll", 300, f"{refused} ENOSYS tests/crash/run.sh {binary} ${{CRASH_KILLS:-10}}", after=HELPERS)
     yield part.suite("journal on epoll", 100, f"{refused} ENOSYS tests/crash/journal.sh {binary}", after=HELPERS)
     yield part.suite("fallback", 200, f"tests/limits/fallback.sh {build}", after=HELPERS)
@@ -84,7 +84,7 @@ def _faults(build: str, binary: str) -> Iterator[Case]:
 
 def _sanitizers() -> Iterator[Case]:
     part = Part("sanitizers", Tier.CI)
-    yield part.background(ASAN, f"{MAKE} SAN=address tests fuzzers", function="step")
+    yield part.background(ASAN, f"{MAKE} SAN=address tests", function="step")
     for folder in sorted(path.relative_to(TOP) for path in TOP.glob("tests/unit/*") if path.is_dir()):
         name, command = f"{folder} with ASan", f"tests/support/run_unit.sh build-address {folder}/"
         if folder == Path("tests/unit/io"):  # These use the real clock, and the locked memory that brokers use.
@@ -94,7 +94,6 @@ def _sanitizers() -> Iterator[Case]:
     yield part.background("simulation with ASan", "build-address/tests/sim/sim --seeds 60", ASAN)
     for walk in ("cuts", "io", "allocations"):
         yield part.background(f"walk over {walk} with ASan", f"build-address/tests/sim/sim --walk {walk} --workers 2 --every 100", ASAN)
-    yield part.background("corpora of the fuzzers", "tests/fuzz/run.sh 0", ASAN, nice=10)
 
 
 def every_run(build: str) -> Iterator[Case]:
@@ -103,14 +102,14 @@ def every_run(build: str) -> Iterator[Case]:
     yield from _sanitizers()
     yield Part("simulations", Tier.CI).background("simulations", f"tests/support/run_sim.sh {build}")
     yield Part("tidy", Tier.CI).background("clang-tidy", "tests/lint/tidy.sh", function="step")
-    yield Part("benchmark", Tier.CI).suite("benchmark smoke", 600, "python3 bench/run/main.py --peer none --smoke", after=HELPERS)
+    yield Part("benchmark", Tier.CI).suite("benchmark smoke", 600, "python3 bench/run/main.py --peer none --smoke", Mode.APART, HELPERS)
 
     part = Part("conformance", Tier.CI)
     yield part.suite("gaps to Apache Kafka", 200, "python3 tests/conformance/gaps.py")
     yield part.suite("differential test", 600, f"tests/conformance/run.sh {binary}")
-    yield part.suite("differential test of clusters", 300, f"python3 tests/conformance/cluster.py {binary}")
-    yield part.suite("differential test of controllers", 300, f"python3 tests/conformance/decisions.py {binary}")
-    yield part.suite("differential test of ACLs", 600, f"python3 tests/conformance/acls.py {binary}")
+    yield part.suite("differential test of clusters", 300, f"python3 tests/conformance/cluster.py {binary}", Mode.APART)
+    yield part.suite("differential test of controllers", 300, f"python3 tests/conformance/decisions.py {binary}", Mode.APART)
+    yield part.suite("differential test of ACLs", 600, f"python3 tests/conformance/acls.py {binary}", Mode.APART)
 
     part = Part("tuning", Tier.CI)
     yield part.suite("tuning", 300, f"tests/tuning/run.sh {binary}")
@@ -133,8 +132,11 @@ def in_rotation(build: str) -> Iterator[Case]:
     for quarter in (2, 3, 4):
         yield Part(f"seeds-{quarter}", Tier.ALL).background(f"quarter {quarter} of the seeds", f"tests/support/run_sim.sh {build} {quarter}")
     yield Part("walks", Tier.ALL).background("all steps of the walks", f"tests/support/run_sim.sh {build} walks")
-    yield Part("fuzzers", Tier.ALL).suite("fuzzers", 900, "tests/fuzz/run.sh 5", after=ASAN)
     yield Part("cross", Tier.ALL).background("the other architecture", f"tests/cross/run.sh {binary}", nice=10)
+
+    part = Part("fuzzers", Tier.ALL)
+    yield part.background(FUZZERS, f"{MAKE} SAN=fuzzer fuzzers", function="step")
+    yield part.suite("fuzzers", 900, "tests/fuzz/run.sh 5", after=FUZZERS)
 
     part = Part("threads", Tier.ALL)
     yield part.background(TSAN, " && ".join(f"{MAKE} SAN=thread T={tests} all unit-programs" for tests in THREADED), nice=10, function="step")

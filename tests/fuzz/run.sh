@@ -8,9 +8,9 @@ seconds=${1:-60} build=build-fuzz
 . tests/support/totals.sh
 require fuzz "$(command -v clang-14 || echo clang)"
 limit=-max_total_time=$seconds
-[ "$seconds" -ne 0 ] || limit=-runs=0 build=build-fuzz/replay # It may run beside the fuzzers.
+[ "$seconds" -ne 0 ] || limit=-runs=0
 mkdir -p "$build"
-make -s -j"$(nproc)" SAN=address fuzzers || exit 1
+make -s -j"$(nproc)" SAN=fuzzer fuzzers || exit 1
 rm -rf "$build/seeds"
 python3 tests/fuzz/seeds.py "$build/seeds" || exit 1
 fuzz() { # TARGET
@@ -19,7 +19,7 @@ fuzz() { # TARGET
     mkdir -p "$build/corpus/$name"
     kept=tests/fuzz/corpus/${name#fuzz_}
     # shellcheck disable=SC2046,SC2086
-    if "build-address/tests/fuzz/$name" "$limit" -rss_limit_mb=2048 -timeout=10 -verbosity=0 -print_final_stats=1 \
+    if "build-fuzzer/tests/fuzz/$name" "$limit" -rss_limit_mb=2048 -timeout=10 -verbosity=0 -print_final_stats=1 \
             -artifact_prefix="$build/$name-" "$build/corpus/$name" $(ls -d "$kept" "$build/seeds/${name#fuzz_}" 2>/dev/null) \
             >"$build/$name.log" 2>&1; then
         echo "ok   $name: $(sed -n 's/stat::number_of_executed_units: *//p' "$build/$name.log") inputs"

@@ -140,7 +140,7 @@ def _fork(case: Case, outcome: mmap.mmap) -> int:
 
 def _job_of(case: Case, measured: dict[str, Cost]) -> Job:
     """A test without a measurement is taken to last a twentieth of its limit."""
-    load = 0.55 if {Need.KAFKA, Need.CHROMIUM} & set(case.needs) else 0.3
+    load = 0.7 if {Need.KAFKA, Need.CHROMIUM} & set(case.needs) else 0.35
     cost = measured.get(case.name, Cost(case.seconds / 20, load * case.seconds / 20))
     return Job(case.name, case.mode, cost.seconds, cost.load, case.after)
 

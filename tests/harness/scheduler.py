@@ -14,7 +14,7 @@ class Mode(enum.IntEnum):
     """What may run beside a test. The strictest run first, while there is still background work for the idle cores."""
 
     ALONE = 0  # nothing, because it measures the speed of the program or of the disk
-    APART = 1  # only background work, because it has a time limit of about a second
+    APART = 1  # only background work, because it has a time limit of about a second, or needs most of the cores itself
     TIMED = 2  # background work and other timed tests, on half of the cores
     SHARED = 3  # background work and other shared tests
     BACKGROUND = 4  # anything, because it only computes
