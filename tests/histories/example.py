@@ -43,6 +43,11 @@ class Example:
         records = [(offset, self.values[number], PRODUCER, epochs[offset], (sequences or numbers)[offset]) for offset, number in enumerate(numbers)]
         return self.add("log", topic=self.topic, partition=0, records=records)
 
+    def aborted(self, *numbers: int) -> Example:
+        """The log has these records of aborted transactions, with their numbers as sequences."""
+        records = [(number, self.values[number], PRODUCER, 0, number) for number in numbers]
+        return self.add("log", topic=self.topic, partition=0, records=[], aborted=records)
+
     def commits(self, *offsets: int, group: str = "g") -> Example:
         return self.add("commits", commits=[(group, f"{PLAIN},0,{offset}") for offset in offsets])
 

@@ -90,6 +90,8 @@ class Facts:
                 self.logs[event["topic"], event["partition"]] = log
                 for record in log:
                     self.stored.setdefault(record.value, []).append(record)
+                records = (*log, *map(Stored._make, event.get("aborted", ())))
+                self.traffic.stored.update((record.value, record.epoch, record.sequence) for record in records)
             case "commits":
                 self.commits += map(tuple, event["commits"])
             case "decisions":

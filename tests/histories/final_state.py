@@ -12,7 +12,7 @@ from typing import TypeVar
 
 from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.wire import Fields, flat, one
-from tests.histories.facts import Decision
+from tests.histories.facts import Decision, Stored
 from tests.histories.faults import ALL_TOPICS
 from tests.histories.history import PARTITIONS, TOPICS, History, now
 from tests.histories.messages import CONTROL, Batch, batches, call, fetched_batches
@@ -49,15 +49,31 @@ def _fetch(topic: str, partition: int, offset: int, node: Node) -> Fields:
     return response
 
 
-def _committed_batches(cluster: Cluster, topic: str, partition: int) -> Iterator[Batch]:
+def _data_batches(cluster: Cluster, topic: str, partition: int) -> Iterator[tuple[Batch, bool]]:
+    """Each with whether it is aborted."""
     offset = 0
     while (response := _from_any_broker(cluster, partial(_fetch, topic, partition, offset)))["HighWatermark"] > offset:
         if not response["Records"]:
             raise Unavailable(f"{topic}-{partition} returns nothing at offset {offset}")
         for batch, is_aborted in fetched_batches(response):
             offset = batch.offset + batch.last_delta + 1
-            if not (is_aborted or batch.attributes & CONTROL):
-                yield batch
+            if not batch.attributes & CONTROL:
+                yield batch, is_aborted
+
+
+def _committed_batches(cluster: Cluster, topic: str, partition: int) -> Iterator[Batch]:
+    return (batch for batch, is_aborted in _data_batches(cluster, topic, partition) if not is_aborted)
+
+
+def _record_log(cluster: Cluster, history: History, topic: str, partition: int) -> None:
+    committed: list[Stored] = []
+    aborted: list[Stored] = []
+    for batch, is_aborted in _data_batches(cluster, topic, partition):
+        (aborted if is_aborted else committed).extend(
+            Stored(batch.offset + delta, value.decode(errors="replace"), batch.producer, batch.epoch, batch.sequence + delta)
+            for delta, _, value in batch.records()
+        )
+    history.add("log", topic=topic, partition=partition, records=committed, aborted=aborted)
 
 
 def _decisions(cluster: Cluster, partition: int) -> Iterator[Decision]:
@@ -112,12 +128,7 @@ def _digests(nodes: list[Node], name: str) -> list[str]:
 def record(cluster: Cluster, history: History, groups: set[str]) -> None:
     for partition in range(PARTITIONS):
         for topic in TOPICS:
-            records = [
-                (batch.offset + delta, value.decode(errors="replace"), batch.producer, batch.epoch, batch.sequence + delta)
-                for batch in _committed_batches(cluster, topic, partition)
-                for delta, _, value in batch.records()
-            ]
-            history.add("log", topic=topic, partition=partition, records=records)
+            _record_log(cluster, history, topic, partition)
         history.add("commits", commits=list(_commits(cluster, partition)))
         history.add("decisions", decisions=list(_decisions(cluster, partition)))
     for group in sorted(groups):

@@ -13,6 +13,7 @@
 These describe the cluster at the end:
 
   log        topic, partition, records     what read_committed returns, as [offset, value, producer id, epoch, sequence]
+             aborted                       the other records, in the same form
   commits    commits                       the same for __consumer_offsets, as [group, "TOPIC,PARTITION,OFFSET"]
   decisions  decisions                     the commits and aborts in __transaction_state, as facts.Decision
   offsets    group, offsets                what OffsetFetch returns, as "TOPIC,PARTITION,OFFSET"

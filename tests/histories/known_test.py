@@ -84,6 +84,9 @@ def transactions() -> Cases:
     for sent, epoch, is_known in ((10.5, 0, True), (5, 0, False), (8, 0, False), (10.5, 1, False)):
         late = Example().begin().batch(1, 0, sent=sent).send(1, outcome="unknown").end("abort").begin(epoch=epoch).end("commit").log(1)
         yield f"an aborted batch arrives at {sent}, and epoch {epoch} continues at 10", late, KNOWN if is_known else "aborted transaction visible"
+    cut_off = Example().begin().batch(1, 0, end=9.5, is_cut_off=True, **NO_RESPONSE).send(1, outcome="unknown")
+    cut_off.request("EndTxn", start=9.6).call("abort").begin(start=9.9).end("commit").log(1)
+    yield "the broker of an aborted batch stops just before the next transaction", cut_off, "aborted transaction visible"
     retried = Example().begin().batch(1, 0).batch(1, 0, sent=11.5).send(1).end("abort").begin().end("commit").log(1)
     yield "only a retry of an aborted batch is late", retried, "aborted transaction visible"
     yield "the client has sent no abort", Example().begin().produce(1, 0, 0).call("abort").begin().end("commit").log(1), KNOWN

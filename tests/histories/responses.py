@@ -32,9 +32,9 @@ RETRIABLE = {
 
 
 def follows_gap(traffic: Traffic, batch: Request) -> bool:
-    """The broker had not acknowledged the sequence number before it."""
+    """The log may have lacked the sequence number before it."""
     return batch.sequence > 0 and not any(
-        other.has_succeeded and other.next_sequence == batch.sequence and other.precedes(batch) for other in traffic.batches_before(batch)
+        other.next_sequence == batch.sequence and traffic.was_stored_before(other, batch) for other in traffic.batches_before(batch)
     )
 
 

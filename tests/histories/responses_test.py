@@ -16,7 +16,16 @@ def sequences() -> Cases:
     yield "the next batch on the same connection is refused", pipelined, REFUSED
     yield "a batch behind a gap is refused", Example().batch(0, 0).batch(2, 2, OUT_OF_ORDER), ""
     yield "a gap makes the producer unknown", Example().batch(0, 0).batch(2, 2, UNKNOWN_PRODUCER), REFUSED
-    yield "a batch behind an unacknowledged one is refused", Example().batch(0, 0).batch(1, 1, **NO_RESPONSE).batch(2, 2, OUT_OF_ORDER), ""
+    for is_stored, is_retried, verdict in ((False, False, ""), (True, False, REFUSED), (True, True, "")):
+        history = Example().produce(0, 0, 0).batch(1, 1, **NO_RESPONSE).send(1, outcome="unknown").batch(2, 2, OUT_OF_ORDER)
+        history = (history.batch(1, 1, offset=1) if is_retried else history).log(*range(1 + is_stored))
+        yield f"a batch is refused behind one without a response, with {is_stored=} and {is_retried=}", history, verdict
+    for is_stored, verdict in ((False, REFUSED), (True, "")):
+        history = Example().begin().batch(0, 0).send(0, outcome="unknown")
+        for number in range(1, 6):
+            history.batch(number, number, "NOT_LEADER_OR_FOLLOWER").send(number, outcome="unknown")
+        history.batch(0, 0, OUT_OF_ORDER).aborted(*range(6 if is_stored else 1))
+        yield f"a retry is refused after five batches for a former leader, with {is_stored=}", history, verdict
     for later, verdict in ((4, REFUSED), (5, "")):
         history = Example()
         for number in range(later + 1):

@@ -65,7 +65,8 @@ class Request:
     @property
     def last_effect(self) -> float:
         """It took effect between `sent` and this time, or never."""
-        is_over = self.has_response and {"REQUEST_TIMED_OUT", "COORDINATOR_NOT_AVAILABLE"}.isdisjoint(self.errors)
+        # The proxy waits a minute for the response to a write, so a batch has none only if its broker has stopped or hangs.
+        is_over = {"REQUEST_TIMED_OUT", "COORDINATOR_NOT_AVAILABLE"}.isdisjoint(self.errors) if self.has_response else self.api == "Produce"
         return self.end if is_over else self.end + IN_PROGRESS_SECONDS
 
     @property
@@ -91,6 +92,7 @@ class Traffic:
         self.by_value: dict[tuple[str, str], list[Request]] = defaultdict(list)  # writes, by session and value
         self.by_epoch: dict[tuple[int, int], list[Request]] = defaultdict(list)  # by producer id and epoch
         self.inits: dict[str, list[Request]] = defaultdict(list)  # by worker, which has one transactional id
+        self.stored: set[tuple[str, int, int]] = set()  # the value, epoch and sequence of each record in the final logs, even if aborted
 
     def add(self, event: Event) -> None:
         request = Request(**{name: value for name, value in event.items() if name not in ("type", "time")})
@@ -119,8 +121,20 @@ class Traffic:
         """Those of them that may have done so before it."""
         return [other for other in self.in_epoch(request, *apis) if other.sent <= request.end]
 
+    def is_stored(self, batch: Request) -> bool:
+        return any((value, batch.epoch, batch.sequence) in self.stored for value in batch.values[:1])
+
     def batches_before(self, batch: Request) -> list[Request]:
-        return [other for other in self.before(batch, "Produce") if other.partitions == batch.partitions]
+        """Those that the log may have had. After NOT_LEADER_OR_FOLLOWER that depends on the next leader, so the final log tells."""
+        others = (other for other in self.before(batch, "Produce") if other.partitions == batch.partitions)
+        return [other for other in others if "NOT_LEADER_OR_FOLLOWER" not in other.errors or other.end > batch.sent or self.is_stored(other)]
+
+    def was_stored_before(self, earlier: Request, batch: Request) -> bool:
+        """It was acknowledged, or the final log has it and no later attempt can have put it there."""
+        if earlier.has_succeeded:
+            return earlier.precedes(batch)
+        attempts = (other for other in self.in_epoch(earlier, "Produce") if other.values == earlier.values)
+        return self.is_stored(earlier) and all(attempt.precedes(batch) for attempt in (earlier, *attempts))
 
     def rivals(self, batch: Request) -> list[Request]:
         """The batches with other records under one of its sequence numbers, which the broker may have stored first."""
