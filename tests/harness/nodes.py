@@ -31,7 +31,8 @@ TOP = Path(__file__).resolve().parents[2]
 KAFKA_VERSION: str = re.findall("<kafka>(.*)</kafka>", (TOP / "tests/support/kafka-pom.xml").read_text())[0]
 PREVIOUS_KAFKA, OLDEST_KAFKA = "4.3.1", "3.9.2"  # mixed clusters and the migration are also tested with these
 KAFKA = TOP / "build/kafka/libs"
-JAVA = ["java", "-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{KAFKA}/*"]
+KAFKA_CLASSES = f"-XX:SharedArchiveFile={TOP}/build/kafka/classes.jsa"  # tests/support/kafka_classes.sh
+JAVA = ["java", "-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", KAFKA_CLASSES, "-cp", f"{KAFKA}/*"]
 START_SECONDS = 180
 QUERY_SECONDS = 3
 # A broker that stalls for half a second is fenced and loses its leaderships. These settings allow it about three seconds.
@@ -55,7 +56,7 @@ def kafka_libs(version: str) -> Path:
 
 
 def java_with(version: str) -> list[str]:
-    return [*JAVA[:-1], f"{kafka_libs(version)}/*"]
+    return [*(word for word in JAVA[:-1] if word != KAFKA_CLASSES or version == KAFKA_VERSION), f"{kafka_libs(version)}/*"]
 
 
 def end_with_parent() -> None:

@@ -15,6 +15,7 @@ kafka_start() {
         for setting in "$@"; do echo "$setting"; done
     } >"$dir/server.properties"
     local java="java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC" formatted=build/kafka/formatted # the same for every node: kept
+    [ ! -f build/kafka/classes.jsa ] || java+=" -XX:SharedArchiveFile=build/kafka/classes.jsa" # kafka_classes.sh
     if [ ! "$formatted/meta.properties" -nt build/kafka/libs/.complete ]; then
         $java -cp "build/kafka/libs/*" kafka.tools.StorageTool format -t "AAAAAAAAAAAAAAAAAAAAAg" \
             -c "$dir/server.properties" >"$dir/format.log" 2>&1 || { tail -5 "$dir/format.log" >&2; return 1; }
