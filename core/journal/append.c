@@ -7,8 +7,6 @@
 #include "core/journal/internal.h"
 #include "core/wire/crc32c.h"
 
-enum { OVERFLOW_NS = 1000000000 };
-
 /* Whether the current block has space for `size` more bytes. If it has not, it is sealed. */
 static bool ring_keep_block(struct journal *journal, size_t size)
 {
@@ -122,7 +120,6 @@ bool journal_add(struct journal *journal, struct journal_source *source, const s
     if (journal_add_entry(journal, source, entry, pieces, count, length))
         return true;
     journal->stats.bypassed++;
-    atomic_store_explicit(&ring->overflow_until_ns, io_recent_ns(journal->io) + OVERFLOW_NS, memory_order_relaxed);
     return false;
 }
 
@@ -133,14 +130,4 @@ void journal_mark(struct journal *journal, struct journal_source *source, int64_
     const struct journal_entry entry = {.flushed_offset = flushed_offset};
     bool is_added = journal_add_entry(journal, source, &entry, NULL, 0, 0);
     MAYBE(!is_added); /* a caller that needs the mark repeats it */
-}
-
-/* Less than 128 KiB, because a producer's batches never quite fill batch.size. It is lower for a second after an
- * overflow, which shows that the drive's bandwidth is the limit, but stays above the Java producer's 16 KiB. */
-int64_t journal_bypass_bytes(const struct journal *journal)
-{
-    enum { BYPASS_BYTES = 96 << 10 };
-    int64_t bytes = (int64_t)MIN(BYPASS_BYTES, journal->ring->block_bytes / 4);
-    int64_t until_ns = atomic_load_explicit(&journal->ring->overflow_until_ns, memory_order_relaxed);
-    return io_recent_ns(journal->io) < until_ns ? bytes / 5 * 2 : bytes;
 }

@@ -1,7 +1,7 @@
 /* core/journal/internal.h -- inside of core/journal: the ring that the shards share, and each shard's view of it.
  * journal.c opens and closes the file, pool.c has the memory of the blocks, append.c fills them, write.c submits them,
- * notify.c tells the logs what is durable, space.c frees space in the file by having logs flushed, format.c encodes
- * blocks, and replay.c reads them after a crash.
+ * notify.c tells the logs what is durable, space.c frees space in the file by having logs flushed, bypass.c adapts to a
+ * drive that is the limit, format.c encodes blocks, and replay.c reads them after a crash.
  *
  * A struct journal_ring is read and written only under its lock, unless a member says otherwise. A struct journal and
  * its sources belong to one shard. Functions named ring_* are called with the lock held, and all others without.
@@ -11,6 +11,7 @@
 
 #include "core/journal/format.h"
 #include "core/journal/linger.h"
+#include "core/journal/saturation.h"
 #include "io/reactor/lock.h"
 
 #include <stdatomic.h>
@@ -92,9 +93,10 @@ struct journal_ring {
     struct journal_incarnation incarnation;
     size_t block_bytes;
     int member_capacity, member_count;
+    int flush_slots; /* of each shard while the drive is the limit */
 
-    /* A second after an entry was last refused. It is a hint that needs no lock, and that rarely changes. */
-    _Atomic(int64_t) overflow_until_ns;
+    /* The state of `saturation` is not SATURATION_NONE. It is a hint that needs no lock, and that rarely changes. */
+    _Atomic(bool) is_drive_bound;
 
     /* The progress. It changes under the lock, a few times for each block, and is also read without the lock. */
     _Alignas(JOURNAL_CACHE_LINE) _Atomic(uint64_t) first_pending; /* all blocks below this number are durable */
@@ -127,6 +129,8 @@ struct journal_ring {
     uint64_t written_bytes;
     struct journal_place tail;                    /* the oldest needed block, as recorded on disk */
     struct journal_write *writes[JOURNAL_WRITES]; /* by block number % JOURNAL_WRITES; NULL once it is WRITE_FREE */
+
+    struct journal_saturation saturation;
 
     struct list unused;              /* free blocks without a submitter; the most recently used one is the first */
     int write_count;                 /* all blocks in memory */
@@ -173,6 +177,10 @@ struct journal {
     int flush_requests;   /* sources that are flushing at the journal's request */
     uint64_t paced_bytes; /* written_bytes when the last paced flush was due */
     struct journal_stats stats;
+
+    struct list flush_queue; /* sources that wait to begin a flush */
+    int flushing_count;      /* sources that have begun one */
+    struct io_hook flush_hook;
 
     struct io_job job; /* opening, growing, clearing */
     bool has_job;
@@ -261,6 +269,12 @@ void journal_catch_up(struct journal *journal); /* takes over the ring's state, 
 bool journal_reserve_mark(struct journal *journal) MUST_CHECK;
 void journal_note_entry(struct journal *journal, struct journal_source *source, uint64_t number,
                         const struct journal_item *item);
+
+/* bypass.c */
+void ring_update_saturation(struct journal_ring *ring, int64_t now_ns);
+int journal_flush_slots(int shard_count);
+void journal_set_flushing(struct journal *journal, struct journal_source *source, bool is_flushing);
+void journal_run_flush_queue(struct io_hook *hook);
 
 /* space.c */
 void journal_reclaim(struct io_timer *timer);

@@ -262,6 +262,7 @@ static void journal_check(const struct io_check *check)
         ring_check_marks(journal);
     lock_release(&journal->ring->lock);
     ASSERT(source_count == journal->source_count && journal->flush_requests >= 0 && list_empty(&journal->submitting));
+    ASSERT(list_empty(&journal->flush_queue) || journal->flushing_count > 0 || io_hook_armed(&journal->flush_hook));
 }
 
 /* ---- open and close ---------------------------------------------------------------------------------------------- */
@@ -391,6 +392,7 @@ static enum err journal_add_member(struct io *io, struct journal_ring *ring, str
                                 .begin_hook.run = open_after_delay,
                                 .send_hook.run = journal_send_due,
                                 .report_hook.run = journal_report_deferred,
+                                .flush_hook.run = journal_run_flush_queue,
                                 .begin.fire = open_begin,
                                 .lazy.fire = journal_send_lazy,
                                 .pause.fire = journal_send_after_pause,
@@ -398,10 +400,12 @@ static enum err journal_add_member(struct io *io, struct journal_ring *ring, str
                                 .trim.fire = journal_trim_pool};
     *journal->member = (struct journal_member){
         .journal = journal, .needed = JOURNAL_NO_PLACE, .shard = io_shard(io), .is_review_due = true};
+    ring->flush_slots = journal_flush_slots(ring->member_count);
     ring->open_count++;
     ring->unfinished_count++;
     list_init(&journal->sources);
     list_init(&journal->submitting);
+    list_init(&journal->flush_queue);
     io_check_start(io, &journal->check);
     *joined = journal;
     return ERR_OK;
@@ -431,10 +435,11 @@ void journal_close(struct journal *journal)
 {
     struct journal_ring *ring = journal->ring;
     struct io *io = journal->io;
-    ASSERT(!journal_is_busy(journal) && list_empty(&journal->sources));
+    ASSERT(!journal_is_busy(journal) && list_empty(&journal->sources) && list_empty(&journal->flush_queue));
     io_check_stop(&journal->check);
     io_hook_stop(&journal->begin_hook);
     io_hook_stop(&journal->report_hook);
+    io_hook_stop(&journal->flush_hook);
     io_timer_stop(io, &journal->begin);
     io_timer_stop(io, &journal->lazy);
     io_timer_stop(io, &journal->reclaim);

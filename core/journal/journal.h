@@ -59,6 +59,7 @@ bool journal_is_cleared(const struct journal *journal);
 bool journal_is_saturated(const struct journal *journal);
 /* From this size on, an fsync of the log costs less than writing the bytes to the journal as well. */
 int64_t journal_bypass_bytes(const struct journal *journal);
+void journal_note_bypassed(struct journal *journal, int64_t bytes); /* an fsync begins that covers so many of those */
 bool journal_is_busy(const struct journal *journal); /* this shard has a job, an entry or a write pending */
 
 /* ---- logs -------------------------------------------------------------------------------------------------------- */
@@ -70,11 +71,13 @@ struct journal_source {
     void (*written)(struct journal_source *source, int64_t end_offset, int64_t flushed_offset, enum err err);
     /* Begins a flush that ends with journal_flush_ended. False: not now. */
     bool (*request_flush)(struct journal_source *source);
+    void (*resume_flush)(struct journal_source *source); /* after journal_queue_flush */
     struct uuid topic_id;
     int32_t partition;
     int64_t pending_bytes; /* added, but not yet reported by written() */
     /* Private: */
     struct list _link;            /* sorted by _since */
+    struct list _flush_link;      /* in the queue of flushes */
     uint64_t _since, _flushed_to; /* its oldest needed block; its first one since its flush began */
     int64_t _since_pos, _flushed_to_pos, _since_ns, _flushed_to_ns;
     uint32_t _adds, _flushed_adds;
@@ -108,6 +111,12 @@ void journal_defer_reports(struct journal_source *source);
 void journal_resume_reports(struct journal *journal, struct journal_source *source);
 /* Inside written(): for how long, at least, the report was deferred after the write had completed. Otherwise 0. */
 int64_t journal_report_delay_ns(const struct journal *journal);
+/* Called before a flush. True: the drive is the limit and has enough of them, so it waits for resume_flush(). */
+bool journal_queue_flush(struct journal *journal, struct journal_source *source) MUST_CHECK;
+static inline bool journal_has_queued_flush(const struct journal_source *source)
+{
+    return !list_empty(&source->_flush_link);
+}
 /* Called before and after an fsync of the log. whole: it succeeded and covered all segments. */
 void journal_flush_begins(struct journal *journal, struct journal_source *source);
 void journal_flush_ended(struct journal *journal, struct journal_source *source, bool whole);
@@ -115,7 +124,7 @@ void journal_flush_ended(struct journal *journal, struct journal_source *source,
  * all earlier entries of the log, as before a truncation, and leaves its flushed offset unknown. */
 #define JOURNAL_INVALIDATE INT64_MAX
 void journal_mark(struct journal *journal, struct journal_source *source, int64_t flushed_offset);
-/* The log is fsynced or deleted, so its entries are obsolete. It need not have any. */
+/* The log is fsynced or deleted, so its entries are obsolete. It need not have any. A queued flush is dropped. */
 void journal_leave(struct journal *journal, struct journal_source *source);
 
 /* Invalidates all entries of a log that is about to be removed. The mark is repeated while the ring is full. */

@@ -16,6 +16,7 @@ void journal_source_init(struct journal_source *source, struct uuid topic_id, in
 {
     *source = (struct journal_source){.topic_id = topic_id, .partition = partition};
     list_init(&source->_link);
+    list_init(&source->_flush_link);
 }
 
 static struct journal_source *oldest(const struct journal *journal)
@@ -187,7 +188,7 @@ static void journal_end_flush_request(struct journal *journal, struct journal_so
 
 void journal_flush_begins(struct journal *journal, struct journal_source *source)
 {
-    source->_is_flushing = true;
+    journal_set_flushing(journal, source, true);
     source->_flushed_adds = source->_adds;
     source->_flushed_to_ns = io_now_ns(journal->io);
 }
@@ -196,7 +197,7 @@ void journal_flush_ended(struct journal *journal, struct journal_source *source,
 {
     bool was_flushing = source->_is_flushing;
     journal_end_flush_request(journal, source);
-    source->_is_flushing = false;
+    journal_set_flushing(journal, source, false);
     if (!whole || !was_flushing || list_empty(&source->_link))
         return;
     source_out(journal, source);
@@ -220,7 +221,8 @@ void journal_flush_ended(struct journal *journal, struct journal_source *source,
 void journal_leave(struct journal *journal, struct journal_source *source)
 {
     journal_end_flush_request(journal, source);
-    source->_is_flushing = false;
+    list_remove(&source->_flush_link);
+    journal_set_flushing(journal, source, false);
     if (!list_empty(&source->_link)) {
         source_out(journal, source);
         journal_lock(journal);

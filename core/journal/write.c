@@ -283,6 +283,8 @@ static void ring_complete(struct journal *journal, struct journal_write *write)
         return;
     }
     ring_note_commit(journal);
+    journal_saturation_add_block(&ring->saturation, (int64_t)write->length, write->op.write_ns);
+    ring_update_saturation(ring, io_now_ns(journal->io));
     journal_linger_note_write(&ring->linger, write->sent_ns, io_now_ns(journal->io),
                               ring->is_commit_due || ring->unwritten_count > 0);
     ring_acknowledge(journal);

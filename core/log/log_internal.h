@@ -94,6 +94,7 @@ struct log {
     int64_t start_offset, local_start_offset, end_offset, durable_offset, flushed_offset;
     int64_t completed_offset; /* below it are segments that are whole and flushed */
     int64_t size_bytes, grown_bytes;
+    int64_t *appended_bytes; /* log_options */
     int64_t roll_jitter_ms; /* of the growing segment */
     uint16_t phase;         /* log_phase.h */
     bool sealed, directory_dirty;
@@ -236,6 +237,7 @@ void log_journal_forget(struct log *log);
 void log_journal_add(struct log *log, const struct log_piece *pieces, int count, int64_t from, int64_t pos);
 int64_t log_bytes_per_second(const struct log *log); /* a lower bound, as of the last append */
 void log_journal_join(struct log *log); /* durable_offset has moved */
+void log_resume_flush(struct log *log); /* begins the flush that is wanted, without waiting in the journal's queue */
 void log_journal_flush_begins(struct log *log);
 void log_journal_flush_ended(struct log *log, bool whole);
 void log_journal_mark(struct log *log); /* what was flushed, so that a replay leaves it alone */

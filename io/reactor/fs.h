@@ -22,10 +22,16 @@ enum {
     FS_DIRECT = 32, /* O_DIRECT; ERR_UNSUPPORTED where the file system has none */
 };
 
+/* That holds a file. The major number is 0 if its file system has no block device of its own. */
+struct fs_device {
+    uint32_t major, minor;
+};
+
 struct fs_info {
     int64_t size;
     int64_t modified_ms;
     int64_t allocated_bytes;
+    struct fs_device device;
     bool is_directory;
 };
 

@@ -38,6 +38,7 @@ struct io_op {
      * the user clears it. */
     _Atomic(bool) is_durable;
     uint8_t _kind;
+    int64_t write_ns;     /* set before is_durable: the time of the system call alone, without any wait for a thread */
     uint64_t _private[6]; /* the backend's */
 };
 

@@ -9,6 +9,7 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 enum err err_from_errno(int error)
@@ -212,6 +213,7 @@ static void fill_info(const struct stat *from, struct fs_info *info)
     info->size = from->st_size;
     info->modified_ms = (int64_t)from->st_mtim.tv_sec * 1000 + from->st_mtim.tv_nsec / 1000000;
     info->allocated_bytes = (int64_t)from->st_blocks * 512;
+    info->device = (struct fs_device){major(from->st_dev), minor(from->st_dev)};
     info->is_directory = S_ISDIR(from->st_mode);
 }
 

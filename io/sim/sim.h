@@ -28,7 +28,7 @@
 #include "io/base/prng.h"
 #include "io/reactor/fs.h"
 
-enum { SIM_SHARDS_MAX = 129 };
+enum { SIM_SHARDS_MAX = 129, SIM_DEVICE_MAJOR = 259 /* of every file */ };
 
 struct sim;
 struct sim_node;
@@ -136,6 +136,7 @@ struct sim_disk_faults {                              /* chances per million cal
     int64_t slow_ns;
     int64_t hangs_until_ns; /* none of them that begins before this time ends before it */
     bool spares_buffered_writes; /* from both: the page cache takes them, as it does those of an event loop */
+    int64_t bytes_per_second, operations_per_second; /* of the device (sim_limit.h); the first is 0 without limits */
     uint32_t writeback_ppm; /* a write sends some unsynced sectors of its file to the device */
     const char *denied_path; /* this file, or any in this directory, is not opened or created: ERR_ACCESS; NULL: none */
     /* Shortages: nothing has failed, and all goes on when they are over. */
@@ -152,6 +153,7 @@ void sim_disk_set_free(struct sim_disk *disk, int64_t bytes);
 /* Every call that may change the disk or fail counts as one operation, in the order in which they take effect. */
 uint64_t sim_disk_operations(const struct sim_disk *disk);
 int64_t sim_disk_written_bytes(const struct sim_disk *disk); /* since it was made */
+int64_t sim_disk_device_bytes(const struct sim_disk *disk);  /* likewise what the device has written under a limit */
 /* The n-th operation from now, counted from 1, fails with err (a write after some of its bytes); 0: none. */
 void sim_disk_fail(struct sim_disk *disk, uint64_t n, enum err err, bool again);
 

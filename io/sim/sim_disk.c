@@ -429,6 +429,8 @@ size_t sim_disk_put(struct sim_disk *disk, struct sim_inode *inode, const void *
     make_room(inode, end);
     sim_disk_set_data(inode, data, pos, end);
     disk->written_bytes += (int64_t)length;
+    if (disk->faults.bytes_per_second > 0)
+        inode->unsent_bytes += (int64_t)length;
     if (pos > inode->size) /* a hole */
         set_dirty(inode, inode->size, pos);
     set_dirty(inode, pos, end);

@@ -41,6 +41,7 @@ struct sim_inode {
     /* file: its pages cover `capacity` bytes; beyond the size they are zero */
     int64_t size, stored_size, capacity;
     int64_t reserved; /* space behind the size that is allocated */
+    int64_t unsent_bytes; /* sim_limit.h */
     int64_t least_size; /* that it has had since the last sync */
     struct sim_file_page *pages;
     uint8_t *dirty; /* a byte for each page, with a bit for each sector */
@@ -67,6 +68,7 @@ struct sim_disk {
     bool needs_sweep;   /* an inode may have become unreachable since the last sweep */
     int64_t capacity, used, written_bytes;
     struct sim_disk_faults faults;
+    int64_t busy_until_ns, device_bytes; /* sim_limit.h */
     struct sim_disk_watch *watch;
     struct sim_hang *hang;     /* NULL: every drive responds */
     uint64_t slow_drive;       /* sim_drive_slow_down */

@@ -3,6 +3,7 @@
 #include "io/sim/sim_disk.h"
 
 #include "io/base/prefix.h"
+#include "io/sim/sim_limit.h"
 
 #include <stdlib.h>
 
@@ -208,8 +209,10 @@ static enum err file_write(struct fs *fs, io_file file, const void *buffer, size
 static enum err file_sync(struct fs *fs, io_file file)
 {
     enter_file(fs, "fsync", file);
-    if (fs_of(fs)->counted)
+    if (fs_of(fs)->counted) {
+        sim_limit_sync(disk_of(fs), file); /* a job ends when the device has served it */
         return sim_disk_sync(disk_of(fs), file);
+    }
     sim_disk_keep(sim_disk_handle(disk_of(fs), file));
     return ERR_OK;
 }
@@ -250,6 +253,7 @@ static void fill_info(const struct sim_inode *inode, struct fs_info *info)
     *info = (struct fs_info){.size = inode->size,
                              .modified_ms = inode->modified_ms,
                              .allocated_bytes = inode->size + inode->reserved,
+                             .device = {SIM_DEVICE_MAJOR, 0},
                              .is_directory = inode->is_directory};
 }
 

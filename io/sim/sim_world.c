@@ -1,6 +1,6 @@
 /* The simulated room: nodes, turns of their shards, messages, jobs, clocks. */
-#include "io/sim/sim_drive.h"
-#include "io/sim/sim_inner.h"
+#include "io/sim/sim_disk.h"
+#include "io/sim/sim_limit.h"
 #include "io/sim/sim_store.h"
 
 #include "io/base/hash.h"
@@ -226,14 +226,16 @@ static void run_job(struct sim_event *event)
     struct sim *sim = node->sim;
     sim_note(sim, 'j', (uint64_t)node->index, (uint64_t)job->_io->shard);
     node->busy_workers -= work->thread == NULL;
+    int64_t device_bytes = node->disk->device_bytes;
     bool is_done = sim_drive_run_job(node->disk, job, &work->thread);
     start_jobs(node);
     if (!is_done) {
         sim_event_at(sim, event, sim_delay(sim, 0, HUNG_AGAIN_NS));
         return;
     }
+    int64_t served_ns = node->disk->device_bytes > device_bytes ? node->disk->busy_until_ns : 0;
     event->run = finish_job;
-    sim_event_at(sim, event, sim_delay(sim, 0, MESSAGE_MAX_NS));
+    sim_event_at(sim, event, MAX(sim_delay(sim, 0, MESSAGE_MAX_NS), served_ns));
 }
 
 static void start_jobs(struct sim_node *node)
@@ -386,6 +388,14 @@ static void start_file(struct io *io, struct io_op *op, enum file_call call, io_
     int64_t time_ns = sim_disk_delay(shard->node->disk, shard->node->sim, call == FILE_WRITE);
     if (call == FILE_KEEP || call == FILE_SYNC)
         time_ns += sim_drive_sync_delay_ns(shard->node->disk, file);
+    if (call == FILE_KEEP || call == FILE_WRITEBACK || call == FILE_SYNC) {
+        struct sim_disk *disk = shard->node->disk;
+        int64_t served_ns =
+            call == FILE_SYNC ? sim_limit_sync(disk, file) : sim_limit_write(disk, file, (int64_t)length);
+        if (call != FILE_WRITEBACK) /* it only submits the pages */
+            time_ns = MAX(time_ns, served_ns);
+    }
+    op->write_ns = time_ns - shard->node->sim->now_ns;
     sim_event_at(shard->node->sim, &event->event, time_ns);
 }
 

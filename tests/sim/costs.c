@@ -283,6 +283,7 @@ int costs_run(void)
     costs.shards = 1;
     costs_open(&costs);
     device_writes_count(&costs);
+    device_writes_count_limited(&costs);
     costs_close(&costs);
     printf("costs: %d passed, %d failed\n", costs.passed, costs.failed);
     return costs.failed > 0;

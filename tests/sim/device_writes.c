@@ -109,3 +109,33 @@ void device_writes_count(struct costs *costs)
     costs_report(costs, "writes to the devices for each batch of a Java producer",
                  (double)write_count / (ROUNDS * COSTS_PARTITIONS), 1);
 }
+
+static int64_t device_writes_sum_bytes(const struct costs *costs)
+{
+    int64_t bytes = 0;
+    for (int i = 0; i < COSTS_NODES; i++)
+        bytes += sim_disk_device_bytes(sim_node_disk(costs->hosts[i].node));
+    return bytes;
+}
+
+/* Leaders and followers together. The drives are those of bench/run/drive_model.py. */
+void device_writes_count_limited(struct costs *costs)
+{
+    enum { BYTES_PER_SECOND = 30000000, OPERATIONS_PER_SECOND = 3200, WARMING_LOADS = 5 };
+    for (int i = 0; i < COSTS_NODES; i++) {
+        struct sim_disk *disk = sim_node_disk(costs->hosts[i].node);
+        sim_drive_slow_down(disk, "/data0", 0);
+        sim_disk_faults(disk)->bytes_per_second = BYTES_PER_SECOND;
+        sim_disk_faults(disk)->operations_per_second = OPERATIONS_PER_SECOND;
+    }
+    for (int i = 0; i < WARMING_LOADS; i++)
+        device_writes_load(costs);
+    int64_t before_bytes = device_writes_sum_bytes(costs), before_ns = sim_now_ns(costs->sim);
+    device_writes_load(costs);
+    double log_bytes = (double)ROUNDS * COSTS_PARTITIONS * COSTS_BATCH_BYTES;
+    double seconds = (double)(sim_now_ns(costs->sim) - before_ns) / NS_PER_SECOND;
+    costs_report(costs, "bytes written for each byte of log on saturated drives",
+                 (double)(device_writes_sum_bytes(costs) - before_bytes) / COSTS_NODES / log_bytes, 1.3);
+    costs_report(costs, "times the time of a sequential write on those drives", seconds * BYTES_PER_SECOND / log_bytes,
+                 1.6);
+}

@@ -5,6 +5,7 @@
 
 #include "tests/sim/costs.h"
 
-void device_writes_count(struct costs *costs); /* on a cluster that is open */
+void device_writes_count(struct costs *costs);         /* on a cluster that is open */
+void device_writes_count_limited(struct costs *costs); /* after that, on drives that are the limit */
 
 #endif

@@ -6,6 +6,7 @@
  * --scrub with --cluster: the brokers scrub, and bits flip in all replicas of a partition.
  * --operator: one broker or a cluster, whose files are moved, lost, damaged or restored from a copy before a start.
  * --large with any of these: every seed has a large machine, shape.h.
+ * --limited with any of these: every seed has drives with limits of bandwidth and IOPS, limited_drive.h.
  * sim --shapes, sim --walk shapes: interrupted administrative operations on every shape of cluster, shapes/shapes.h.
  * sim --replication: its throughput and latency, replication_speed.h.
  * sim --scenario all|NAME [--hours N]: scripted cases of the balancer, with --seeds N for each or with --seed SEED.
@@ -16,6 +17,7 @@
 #include "tests/sim/balancer/scenarios.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/costs.h"
+#include "tests/sim/limited_drive.h"
 #include "tests/sim/replication_speed.h"
 #include "tests/sim/shapes/shapes.h"
 #include "tests/sim/shard_groups.h"
@@ -88,10 +90,11 @@ static void print_failure(uint64_t seed, const char *program)
         printf("FAIL scenario; again: %s --scenario %s --hours %d --seed %" PRIu64 "\n", program, failed.scenario,
                failed.hours, failed.seed);
     else
-        printf("FAIL seed %" PRIu64 "; again: %s%s%s%s%s%s%s%s --seed %" PRIu64 "\n", seed, program,
+        printf("FAIL seed %" PRIu64 "; again: %s%s%s%s%s%s%s%s%s --seed %" PRIu64 "\n", seed, program,
                is_cluster ? " --cluster" : "", plan.is_tiered ? " --tiered" : "", plan.is_large ? " --large" : "",
                plan.has_registry ? " --registry" : "", plan.has_balancer ? " --balancer" : "",
-               plan.has_operator ? " --operator" : "", plan.scrubs ? " --scrub" : "", seed);
+               plan.has_operator ? " --operator" : "", plan.scrubs ? " --scrub" : "",
+               limited_drive_is_in_all_seeds() ? " --limited" : "", seed);
 }
 
 static void run_one(uint64_t seed)
@@ -200,6 +203,8 @@ int main(int argc, char **argv)
         return shard_groups_run();
     if (is_given(argc, argv, "--replication"))
         return replication_speed_run();
+    if (is_given(argc, argv, "--limited"))
+        limited_drive_use_in_all_seeds();
     uint64_t seed = number_of(argc, argv, "--seed", 0), first = number_of(argc, argv, "--first", 1);
     struct walk_options walk = {.seed = first,
                                 .workers = (int)number_of(argc, argv, "--workers", 0),

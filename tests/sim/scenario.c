@@ -1,5 +1,6 @@
 /* One seed: its draws, its faults, and the end of it, when everything must come right. */
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/limited_drive.h"
 #include "tests/sim/world.h"
 
 #include "core/wire/compress.h"
@@ -117,6 +118,7 @@ static void draw_disk(struct world *world)
         .slow_ns = world_between(world, 1, 500) * MS,
         .writeback_ppm = world_half(world) ? (uint32_t)world_between(world, 0, 300000) : 0,
     };
+    limited_drive_draw(&world->host, world->seed);
     if (!world->limits.disk_faults)
         return;
     faults->write_ppm = (uint32_t)world_between(world, 0, 2000);
@@ -172,6 +174,7 @@ static void open_host(struct world *world)
     if (prng_chance(world->prng, 300000))
         snprintf(drawn[count++], 80, "log.cleaner.io.max.bytes.per.second=%d", world_between(world, 20000, 2000000));
     bool journal = prng_chance(world->prng, 700000); /* with room for hardly anything, or for all */
+    journal |= limited_drive_is_used(world->seed);
     int journal_bytes = SHAPE_JOURNAL_BYTES;
     if (journal && !world->shape.is_large)
         journal_bytes = 32768 << world_between(world, 1, 7);
@@ -287,8 +290,10 @@ uint64_t scenario_run(uint64_t seed, bool is_large, bool verbose, char *report, 
     world_open_clients(world);
     draw_network(world);
     draw_disk(world);
+    int bypassing_ms = 0;
     for (int ms = 0; ms < world->limits.duration_ms; ms += TICK_MS) {
         make_trouble(world);
+        bypassing_ms += limited_drive_tick(&world->host, seed, TICK_MS) ? TICK_MS : 0;
         world_run_ms(world, TICK_MS);
     }
     world_heal(world);
@@ -301,10 +306,10 @@ uint64_t scenario_run(uint64_t seed, bool is_large, bool verbose, char *report, 
     snprintf(report, report_size,
              "trace %016" PRIx64 " events %" PRIu64 " virtual %" PRId64 " ms acked %" PRIu64 " read %" PRIu64
              " cleaned %" PRIu64 " commits %" PRIu64 " aborts %" PRIu64 " resent %" PRIu64 " kills %" PRIu64
-             " cuts %" PRIu64 " stops %" PRIu64 " moved %" PRIu64,
+             " cuts %" PRIu64 " stops %" PRIu64 " moved %" PRIu64 " bypassing %d ms",
              trace, sim_event_count(world->sim), sim_now_ns(world->sim) / MS, world->acked, world->read, world->cleaned,
              world->commits, world->aborts, world->resent, world->kills, world->power_cuts, world->clean_stops,
-             world->moved);
+             world->moved, bypassing_ms);
     world_close(world);
     free(world);
     return trace;

@@ -4,8 +4,6 @@
 
 #include <stdio.h>
 
-static void flush_start(struct io_hook *hook);
-
 static void names_are_durable(struct log *log, int64_t to)
 {
     LIST_EACH (link, &log->segments)
@@ -141,11 +139,11 @@ static enum err flush_collect(struct log *log)
     return ERR_OK;
 }
 
-static void flush_start(struct io_hook *hook)
+void log_resume_flush(struct log *log)
 {
-    struct log *log = CONTAINER_OF(hook, struct log, flush.hook);
     struct log_flush_job *flush = &log->flush;
     ASSERT(!flush->running);
+    io_hook_stop(&flush->hook);
     if (log_is_held(log) || log->is_renamed) /* the end of the truncation or rename restarts the flush */
         return;
     flush->wanted = false;
@@ -174,6 +172,13 @@ static void flush_start(struct io_hook *hook)
     }
     flush->job = (struct io_job){.kind = IO_JOB_FSYNC, .work = flush_work, .done = flush_work_done};
     io_job_start(log->io, &flush->job);
+}
+
+static void flush_start(struct io_hook *hook)
+{
+    struct log *log = CONTAINER_OF(hook, struct log, flush.hook);
+    if (log->journal == NULL || !journal_queue_flush(log->journal, &log->journaled.source))
+        log_resume_flush(log);
 }
 
 void log_flush(struct log *log)

@@ -47,6 +47,11 @@ static bool log_journal_request_flush(struct journal_source *source)
     return true;
 }
 
+static void log_journal_resume_flush(struct journal_source *source)
+{
+    log_resume_flush(CONTAINER_OF(source, struct log, journaled.source));
+}
+
 void log_journal_open(struct log *log, const struct log_options *options)
 {
     log->journal = options->journal;
@@ -57,6 +62,7 @@ void log_journal_open(struct log *log, const struct log_options *options)
     journal_source_init(&log->journaled.source, options->topic_id, options->partition);
     log->journaled.source.written = log_journal_written;
     log->journaled.source.request_flush = log_journal_request_flush;
+    log->journaled.source.resume_flush = log_journal_resume_flush;
 }
 
 static void log_journal_forget_done(struct journal_invalidation *invalidation)
@@ -77,8 +83,11 @@ void log_journal_forget(struct log *log)
 
 void log_journal_leave(struct log *log)
 {
-    if (log->journal != NULL)
-        journal_leave(log->journal, &log->journaled.source);
+    if (log->journal == NULL)
+        return;
+    if (journal_has_queued_flush(&log->journaled.source))
+        io_at_turn_end(log->io, &log->flush.hook);
+    journal_leave(log->journal, &log->journaled.source);
     log->journal = NULL;
 }
 
@@ -200,8 +209,10 @@ void log_journal_flush_begins(struct log *log)
     if (log->journal == NULL)
         return;
     journal_flush_begins(log->journal, &log->journaled.source);
-    if (log->load.bypassed_bytes > 0)
-        log->load.has_large_fsyncs = log->load.bypassed_bytes >= journal_bypass_bytes(log->journal) / 2;
+    if (log->load.bypassed_bytes == 0)
+        return;
+    log->load.has_large_fsyncs = log->load.bypassed_bytes >= journal_bypass_bytes(log->journal) / 2;
+    journal_note_bypassed(log->journal, log->load.bypassed_bytes);
     log->load.bypassed_bytes = 0;
 }
 

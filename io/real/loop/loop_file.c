@@ -141,6 +141,7 @@ static void start_write(struct io *io, struct io_op *op, enum loop_kind kind, io
 {
     describe(op, file, bytes.data, (int64_t)bytes.length, pos);
     op->_private[5] = kind == LOOP_WRITE_DURABLE ? RWF_DSYNC : 0;
+    op->write_ns = 0; /* only a thread measures it */
     if (write_lane_submit(&loop_of(io)->write_lane, op))
         return;
     if (loop_of(io)->epoll == NULL) {

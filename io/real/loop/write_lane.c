@@ -2,6 +2,7 @@
 
 #include "io/real/host/affinity.h"
 #include "io/real/fs_posix.h"
+#include "io/real/loop/loop.h"
 
 #include <errno.h>
 #include <sys/uio.h>
@@ -51,7 +52,9 @@ static enum err write_whole(struct io_op *op)
 
 void write_lane_write(struct io_op *op)
 {
+    int64_t began_ns = loop_clock_ns(CLOCK_MONOTONIC);
     op->err = write_whole(op);
+    op->write_ns = loop_clock_ns(CLOCK_MONOTONIC) - began_ns;
     op->result = (int64_t)op->_private[4];
     if (op->err == ERR_OK && op->_private[5] == RWF_DSYNC)
         op->is_durable = true;

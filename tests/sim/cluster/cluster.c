@@ -18,6 +18,7 @@
 #include "tests/sim/cluster/cluster_undelete.h"
 #include "tests/sim/cluster/cluster_walk.h"
 #include "tests/sim/cluster/cluster_world.h"
+#include "tests/sim/limited_drive.h"
 #include "tests/sim/operator/operator.h"
 #include "tests/sim/shapes/shapes.h"
 
@@ -94,6 +95,8 @@ void cluster_pass(struct cluster *cluster)
     shapes_pass(cluster); /* a start and an exit have steps too */
     if (cluster->is_stormy && now_ns >= cluster->next_trouble_ns)
         cluster_make_trouble(cluster);
+    for (int i = 0; cluster->is_stormy && i < cluster->count; i++)
+        cluster->bypassing_ms += limited_drive_tick(&cluster->hosts[i], cluster->seed, TICK_MS) ? TICK_MS : 0;
     cluster_turn_clients(cluster);
     clients_turn(cluster);
     cluster_turn_members(cluster);
@@ -567,11 +570,11 @@ void cluster_run(const struct cluster_plan *plan, struct cluster_result *result)
         result->report, sizeof result->report,
         "trace %016" PRIx64 " events %" PRIu64 " virtual %" PRId64
         " ms acked %d read %d unknown %d kills %d cuts %d stops %d moved %d deleted %d nodes %d transactions %d of %d"
-        " accepted %d handovers %d commits %d undeleted %d",
+        " accepted %d handovers %d commits %d undeleted %d bypassing %d ms",
         result->trace, sim_event_count(cluster->sim), sim_now_ns(cluster->sim) / MS, cluster->acked, cluster->read,
         cluster->unknown, cluster->kills, cluster->power_cuts, cluster->clean_stops, cluster->moved, cluster->deleted,
         cluster->count, cluster->txns.committed, cluster->txns.count, cluster->share.accepted_count,
-        cluster_members_handover_count(cluster), cluster->group.commits, cluster->undeleted);
+        cluster_members_handover_count(cluster), cluster->group.commits, cluster->undeleted, cluster->bypassing_ms);
     clients_report(cluster, result->report, sizeof result->report);
     cluster_registry_report(cluster, result->report, sizeof result->report);
     operator_report(cluster, result->report, sizeof result->report);

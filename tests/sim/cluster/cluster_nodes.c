@@ -2,6 +2,7 @@
 #include "io/sim/sim_store.h"
 #include "tests/sim/balancer/balancing.h"
 #include "tests/sim/cluster/cluster_world.h"
+#include "tests/sim/limited_drive.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -153,7 +154,8 @@ void cluster_open_node(struct cluster *cluster, int i)
         set(&settings, "share.coordinator.cold.partition.snapshot.interval.ms=4000");
     }
     set(&settings, "ringmain.journal.bytes=%d",
-        cluster_between(cluster, 0, 1) * (shape->is_large ? SHAPE_JOURNAL_BYTES : 1 << 20));
+        (cluster_between(cluster, 0, 1) | limited_drive_is_used(cluster->seed)) *
+            (shape->is_large ? SHAPE_JOURNAL_BYTES : 1 << 20));
     set(&settings, "ringmain.write.buffer.bytes=%d", 256 << cluster_between(cluster, 0, 4));
     set(&settings, "replica.lag.time.max.ms=%d",
         cluster_one_in(cluster, 2) ? 30000 : cluster_between(cluster, 600, 5000));

@@ -194,7 +194,8 @@ struct foreign_change {
 struct cluster {
     uint64_t seed;
     bool verbose, is_stormy, is_quiet, is_closing;
-    bool may_lose; /* unclean elections are allowed */
+    int bypassing_ms; /* of all nodes, limited_drive.h */
+    bool may_lose;    /* unclean elections are allowed */
     struct sim *sim;
     struct sim_network calm_network;
     struct prng prng;
