@@ -271,7 +271,7 @@ $(BUILD)/bench/limits/limit: $(LIMIT) $(LIBRARY)
 
 # Limits of the machine, Ringmain and a peer in the same rounds. PEER=kafka (default, needs java and mvn), none, or
 # HOST:PORT:PID of a broker that runs here already. BENCH: options of bench/run/main.py, such as --smoke.
-bench: all $(BUILD)/bench/limits/limit $(BUILD)/bench/limits/http
+bench: all $(addprefix $(BUILD)/bench/limits/,limit http drive)
 	python3 bench/run/main.py $(if $(PEER),--peer $(PEER)) $(BENCH)
 
 # A cluster on other machines: make bench-cluster BOOTSTRAP=kafka1:9092. BENCH: options of bench/run/remote.py.

@@ -8,6 +8,7 @@
 //
 //   topic=NAME    an existing topic
 //   seconds=S     how long the producers send
+//   warm=S        the first seconds of these, which count neither for the latencies nor for the rate "sustained" (default: a tenth)
 //   rate=N        records per second of all producers together (default: as many as possible)
 //   producers=N   default 1
 //   groups=N      consumer groups of one consumer each (default 0)
@@ -67,7 +68,7 @@ public final class JavaLoad {
 
     private final Properties settings = new Properties();
     private final String topic;
-    private final double seconds, rate;
+    private final double seconds, warmSeconds, rate;
     private final int producerCount, backlog, recordBytes;
     private final boolean isKeyed;
     private final List<KafkaProducer<byte[], byte[]>> producers = new ArrayList<>();
@@ -89,6 +90,7 @@ public final class JavaLoad {
         }
         topic = take("topic", null);
         seconds = Double.parseDouble(take("seconds", null));
+        warmSeconds = Double.parseDouble(take("warm", String.valueOf(UNTIMED_SHARE * seconds)));
         rate = Double.parseDouble(take("rate", "0"));
         producerCount = Integer.parseInt(take("producers", "1"));
         backlog = Integer.parseInt(take("backlog", "0"));
@@ -146,7 +148,7 @@ public final class JavaLoad {
         long startNs = System.nanoTime();
         endNs = startNs + (long) (seconds * 1e9);
         if (rate > 0)
-            timedFromNs = startNs + (backlog > 0 ? 0 : (long) (UNTIMED_SHARE * seconds * 1e9));
+            timedFromNs = startNs + (backlog > 0 ? 0 : (long) (warmSeconds * 1e9));
         isStarted = true;
         Map<String, Number> result = new HashMap<>();
         List<Thread> senders = start(producerCount, index -> produce(index, startNs));
@@ -154,6 +156,11 @@ public final class JavaLoad {
             await(() -> lag() <= CAUGHT_UP_SECONDS * rate, seconds, "The consumers did not catch up with the producers.");
             endNs = System.nanoTime();
             result.put("drain", 1e3 * backlog * recordBytes / (endNs - startNs));
+        } else {
+            sleepUntil(startNs + (long) (warmSeconds * 1e9));
+            long warmRecords = acknowledged.count.sum(), warmNs = System.nanoTime();
+            sleepUntil(endNs);
+            result.put("sustained", 1e9 * (acknowledged.count.sum() - warmRecords) / Math.max(1, System.nanoTime() - warmNs));
         }
         join(senders);
         await(() -> lag() <= 0, WAIT_SECONDS, "The consumers did not read every acknowledged record.");

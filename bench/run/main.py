@@ -19,6 +19,7 @@ import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import chart
+import drive_bound
 import html_report
 import java_clients
 import lines as lines_of
@@ -29,10 +30,11 @@ import table
 import warm
 from servers import RINGMAIN, ROOT, Cores, Kafka, Limit, Ringmain, Stranger, load, remove, rss_bytes
 
-SETS = replicated.SETS | java_clients.SETS
+SETS = replicated.SETS | java_clients.SETS | drive_bound.SETS
+JAVA_LOADS = {*java_clients.LOADS, *drive_bound.WORKLOADS}  # these start their own clusters
 SETS["single"] = [*chart.SINGLE, "idle"]
 SETS["published"] = SETS["single"] + SETS["kafka"]  # the figures of docs/performance.md
-LINE_OF = {key: line for line in ("replicated", *java_clients.SETS) for key in SETS[line]}  # workloads that share clusters
+LINE_OF = {key: line for line in ("replicated", "drive", *java_clients.SETS) for key in SETS[line]}  # workloads that share clusters
 
 
 class Bench:
@@ -68,7 +70,7 @@ class Bench:
         self.ringmain = Ringmain(self.cores, f"{self.directory}/ringmain", cache=self.caches.of("ringmain"))
         self.peer = None
         self.ringmain.start()
-        if self.options.only and set(self.options.only) <= set(java_clients.LOADS):  # these need no single peer
+        if self.options.only and set(self.options.only) <= JAVA_LOADS:
             self.peer_name = "kafka"
             return
         if self.options.peer == "kafka":
@@ -261,6 +263,7 @@ def complete_shared_options(parser, options, rounds, more_keys):
     if options.smoke:
         options.rounds, options.seconds, options.fill, options.pause = 1, 0.4, 32e6, 0
     options.java_rounds, options.java_seconds = options.rounds or 5, options.seconds or 2.5
+    options.drive_rounds, options.drive_seconds = options.rounds or 1, 4 if options.smoke else options.seconds or 60
     options.cluster_rounds, options.cluster_seconds = options.rounds or 3, options.seconds or 4.0
     options.rounds, options.seconds = options.rounds or rounds, options.seconds or 1.0
     if options.cache_mib is None:
@@ -279,7 +282,7 @@ def parse():
     options = parser.parse_args()
     options.fill, options.pause = 256e6, 0.3
     options.restart_bytes = options.restart_gib * 2**30
-    complete_shared_options(parser, options, 5, [*special.LINES, *java_clients.LOADS])
+    complete_shared_options(parser, options, 5, [*special.LINES, *sorted(JAVA_LOADS)])
     if options.baseline and not os.access(options.baseline, os.X_OK):
         parser.error(f"{options.baseline} is not an executable")
     if options.peer == "kafka" and not shutil.which("java"):
@@ -303,7 +306,7 @@ def own_share():
 
 def download(options):
     """Fetches what the workloads need, because the network namespace has no route."""
-    has_java_clients = {"replicated-tools", *java_clients.LOADS} & set(options.only) if options.only else not options.smoke
+    has_java_clients = {"replicated-tools", *JAVA_LOADS} & set(options.only) if options.only else not options.smoke
     if options.peer == "kafka" or (has_java_clients and shutil.which("java")):
         subprocess.run([f"{ROOT}/tests/support/kafka_jars.sh"], check=options.peer == "kafka")
     for key, module in (("share", "share"), ("consumer-groups", "groups")):
@@ -363,7 +366,7 @@ def main():
             bench.say("io_uring is not available: Ringmain is measured on epoll, and the backends are not compared")
             chosen = [line for line in chosen if line.limit != "io_uring"]
         with_peer = [line for line in chosen if not line.config]
-        warming_their_own = {"replicated", "on-disk", "tls", "consumer-groups", "share", *java_clients.SETS, *replicated.SETS["standard"]}
+        warming_their_own = {"replicated", "on-disk", "tls", "consumer-groups", "share", "drive", *java_clients.SETS, *replicated.SETS["standard"]}
         if bench.peer and not (wanted and set(wanted) <= warming_their_own) and not options.smoke:
             bench.warm(with_peer)
         number = 0

@@ -69,11 +69,12 @@ def remove_node(node: nodes.Node) -> None:
 
 
 def start_cluster(bench: Any, stack: contextlib.ExitStack, name: str, binary: str | None,
-                  own_settings: dict[str, str] | None = None, configure: Callable[[nodes.Cluster], None] | None = None) -> LocalTarget:
+                  own_settings: dict[str, str] | None = None, configure: Callable[[nodes.Cluster], None] | None = None,
+                  node_count: int = 3) -> LocalTarget:
     """Without a binary it is Apache Kafka's, which does not get `own_settings`."""
     cache = bench.caches.of(f"{name}-cluster") if binary else bench.caches.of_java(f"{name}-cluster")
     settings = SETTINGS | (cache.settings() | nodes.STABLE_LEADERS | NO_DELAY | (own_settings or {}) if binary else {})
-    cluster = nodes.Cluster(binary or RINGMAIN, nodes.Plan.read("R,R,R" if binary else "A,A,A"), settings)
+    cluster = nodes.Cluster(binary or RINGMAIN, nodes.Plan.read(("R," if binary else "A,") * node_count), settings)
     if binary:
         monitoring.open_metrics_ports(cluster)
     if configure:
