@@ -176,6 +176,9 @@ static enum err lock(struct log_dirs *dirs, struct fs *fs, struct log_dir *dir, 
         dir->lock = IO_NONE;
         return denied_report(dirs->io, path, err);
     }
+    struct fs_info info;
+    if (fs_file_info(fs, dir->lock, &info) == ERR_OK)
+        dir->device = info.device;
     err = fs_lock(fs, dir->lock);
     if (err == ERR_BUSY)
         why_set(why,

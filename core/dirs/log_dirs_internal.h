@@ -64,6 +64,7 @@ struct log_dir {
     struct uuid id;
     io_file lock;   /* IO_NONE: offline since the start */
     enum err start_err; /* why */
+    struct fs_device device;
     bool is_blank;  /* no meta.properties: new, or a drive is missing */
     bool was_added; /* new at this start, in a node that was there before */
     bool clean, flushed;

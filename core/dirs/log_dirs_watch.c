@@ -280,6 +280,11 @@ static void measure(struct log_dirs *dirs, struct fs *fs, struct log_dir *dir)
                           memory_order_relaxed);
 }
 
+struct fs_device log_dirs_device(const struct log_dirs *dirs, int dir)
+{
+    return dirs->dirs[dir].device;
+}
+
 void log_dirs_note_missing_file(struct log_dirs *dirs, int dir)
 {
     atomic_store_explicit(&dirs->dirs[dir].misses_file, true, memory_order_relaxed);

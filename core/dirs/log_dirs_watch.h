@@ -16,6 +16,8 @@ int64_t log_dirs_reserve_bytes(const struct log_dirs *dirs, int dir);
 void log_dirs_count_copied(struct log_dirs *dirs, int dir, int64_t bytes);
 int64_t log_dirs_copied_bytes(const struct log_dirs *dirs, int dir); /* since the start */
 
+struct fs_device log_dirs_device(const struct log_dirs *dirs, int dir); /* zero if it is not known */
+
 /* A replica in it is offline until a restart, because its active segment was deleted. */
 void log_dirs_note_missing_file(struct log_dirs *dirs, int dir);
 bool log_dirs_has_missing_file(const struct log_dirs *dirs, int dir);

@@ -75,6 +75,7 @@ struct log_options {
     int64_t replay_from;    /* the observer wants batches from here on, also where recovery need not look */
     const struct topic_config *config;
     struct log_budget *budget; /* shared by a shard's logs; NULL: none */
+    int64_t *appended_bytes;   /* counts the appends of the shard's logs in its log directory; NULL: nothing does */
     /* Of log_describe() at the stop before; ERR_CORRUPT: it is not true any more. Empty: none. */
     struct slice description;
     struct slice former_description; /* the same, if the directory has changed since: it shows what was removed */

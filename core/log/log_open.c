@@ -357,6 +357,7 @@ enum err log_open_listed(struct io *io, struct listing *listing, const struct lo
     log->mem = mem;
     log->config = options->config;
     log->budget = options->budget;
+    log->appended_bytes = options->appended_bytes;
     log->phase = log_phase_of(options->topic_id, options->partition);
     list_init(&log->segments);
     list_init(&log->deletion.segments);

@@ -197,24 +197,34 @@ static void own_directories(struct out *out, const struct metrics_view *view)
     static const struct {
         const char *name, *help;
         size_t offset;
+        enum metric_type type;
+        enum metric_unit unit;
     } rows[] = {
-        {"ringmain_directory_total_bytes", "Size of the file system.", offsetof(struct metrics_directory, total_bytes)},
-        {"ringmain_directory_free_bytes", "Free space.", offsetof(struct metrics_directory, free_bytes)},
-        {"ringmain_directory_reserve_bytes", "Free space below which producers are refused.",
-         offsetof(struct metrics_directory, reserve_bytes)},
-        {"ringmain_directory_full_seconds", "Time until only the reserve is left, at the rate of the last hour.",
-         offsetof(struct metrics_directory, full_seconds)},
-        {"ringmain_directory_stalled", "1 while the drive hangs.", offsetof(struct metrics_directory, is_stalled)},
+#define ROW(type, unit, field, name, help)                                                                             \
+    {"ringmain_directory_" name, help, offsetof(struct metrics_directory, field), METRIC_##type, METRIC_UNIT_##unit}
+        ROW(GAUGE, BYTES, total_bytes, "total_bytes", "Size of the file system."),
+        ROW(GAUGE, BYTES, free_bytes, "free_bytes", "Free space."),
+        ROW(GAUGE, BYTES, reserve_bytes, "reserve_bytes", "Free space below which producers are refused."),
+        ROW(GAUGE, COUNT, full_seconds, "full_seconds",
+            "Time until only the reserve is left, at the rate of the last hour."),
+        ROW(GAUGE, COUNT, is_stalled, "stalled", "1 while the drive hangs."),
+        ROW(COUNTER, BYTES, drive.written_bytes, "written_bytes_total", "Bytes that the block device has written."),
+        ROW(GAUGE, PPM, drive.amplification_ppm, "write_amplification",
+            "Bytes that the block device has written for each byte of log."),
+        ROW(GAUGE, PPM, drive.busy_ppm, "busy_fraction", "Share of the time in which the block device had a request."),
+        ROW(GAUGE, COUNT, drive.is_saturated, "saturated", "1 while requests queue in the block device."),
+#undef ROW
     };
     for (size_t row = 0; row < COUNT_OF(rows); row++)
         for (int i = 0; i < view->directory_count; i++) {
             int64_t number = *(const int64_t *)((const uint8_t *)&view->directories[i] + rows[row].offset);
             if (number < 0)
                 continue;
-            family(out, name_of(rows[row].name), "gauge", rows[row].help);
+            family(out, name_of(rows[row].name), type_name(rows[row].type), rows[row].help);
             say(out, "%s{directory=\"", rows[row].name);
             say_label(out, slice_from_string(view->directories[i].path));
-            say(out, "\"} %" PRId64 "\n", number);
+            say(out, "\"}");
+            value(out, rows[row].unit, (uint64_t)number);
         }
 }
 

@@ -10,6 +10,7 @@
 #ifndef RINGMAIN_CORE_METRICS_TEXT_H
 #define RINGMAIN_CORE_METRICS_TEXT_H
 
+#include "core/metrics/drive_load.h"
 #include "core/metrics/metrics.h"
 
 /* What a group has committed in a partition; of a share group, its start offset. */
@@ -54,6 +55,7 @@ struct metrics_directory {
     int64_t total_bytes, free_bytes, reserve_bytes;
     int64_t full_seconds; /* -1: it is not filling up */
     int64_t is_stalled;
+    struct drive_figures drive;
 };
 
 /* Histograms of an earlier moment. */

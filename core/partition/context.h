@@ -68,6 +68,7 @@ struct partition_context {
     struct log_dirs *dirs;
     struct node_limits *limits;
     struct journal *journals[LOG_DIRS_MAX]; /* by log directory; NULL: none */
+    int64_t appended_bytes[LOG_DIRS_MAX];   /* by log directory, since the start */
     int32_t broker_id, data_shards;
     const struct shard_map *shard_map;      /* NULL: there is only one shard */
     struct remote_shard *remote;            /* NULL: the broker does not use tiered storage */

@@ -188,7 +188,8 @@ static enum err open_log(struct shard_data *data, struct partition *partition, c
                                   .clean = place->clean,
                                   .flushed = place->flushed,
                                   .config = partition->config,
-                                  .budget = &data->budget};
+                                  .budget = &data->budget,
+                                  .appended_bytes = &data->context.appended_bytes[partition->_dir]};
     enum err err = place->exists ? ERR_OK : log_open(data->io, io_fs(data->io), &options, &partition->log);
     partition->_snapshots.are_known = !place->exists && (err != ERR_OK || log_size_bytes(partition->log) == 0);
     if (partition->_snapshots.are_known)

@@ -200,7 +200,8 @@ static enum err open_copy(struct partition_move *move)
                                         .may_be_journaled = true,
                                         .clean = true,
                                         .config = copy->config,
-                                        .budget = &data->budget};
+                                        .budget = &data->budget,
+                                        .appended_bytes = &data->context.appended_bytes[copy->_dir]};
     enum err err = log_open(data->io, io_fs(data->io), &options, &copy->log);
     if (err != ERR_OK)
         return err;

@@ -164,6 +164,8 @@ segment_index_interval(segment, log->config->index_interval_bytes));
         log->end_offset = pieces[i].base_offset + header->last_offset_delta + 1;
     }
     segment->dirty = true;
+    if (log->appended_bytes != NULL)
+        *log->appended_bytes += segment->size - pos;
     log->load.is_follower = pieces[0].is_taken;
     log_journal_add(log, pieces, count, from, pos);
     log_write_behind(log, segment, false);

@@ -60,6 +60,9 @@ const directoryTable = () => new Table({heading: "Log directories", emptyText: R
   numberColumn("Size", "total_bytes", format.bytes, "optional"),
   numberColumn("Full in", "full_seconds", seconds =>
     (typeof seconds === "number" ? toned(format.duration(seconds * 1000), seconds < 86400 && "warn") : "–"), "optional"),
+  numberColumn("Written per byte", "write_amplification", ratio => ratio?.toFixed(2) ?? "–", "optional"),
+  {title: "Busy", value: row => row.busy ?? null, kind: "optional",
+    show: (busy, row) => (row.saturated ? badge("Saturated", "warn") : meterOrDash(busy))},
 ]});
 
 function charts(note) {

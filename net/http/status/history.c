@@ -2,11 +2,14 @@
 
 #include "core/dirs/log_dirs_watch.h"
 #include "core/metrics/space_trend.h"
+#include "core/partition/context.h"
 #include "io/base/duration.h"
+#include "net/http/status/drives.h"
 
 struct history_totals {
     uint64_t counts[HISTORY_RATES], refused_count;
     struct histogram latencies[HISTORY_LATENCIES];
+    int64_t appended_bytes[LOG_DIRS_MAX];
 };
 
 /* The message to one data shard. */
@@ -35,6 +38,7 @@ struct history {
     int64_t point_count; /* since the start */
     struct history_point points[HISTORY_POINTS];
     struct space_trend *trends; /* by log directory */
+    struct drive_load *loads;   /* likewise */
     struct history_visit *visits;
     int directory_count, shard_count;
 };
@@ -54,9 +58,10 @@ enum err history_open(struct control *control, struct history **opened)
     history->directory_count = log_dirs_count(broker->dirs);
     history->shard_count = broker->data_shards;
     history->trends = mem_alloc_zero(io_mem(io), (size_t)history->directory_count * sizeof *history->trends);
+    history->loads = mem_alloc_zero(io_mem(io), (size_t)history->directory_count * sizeof *history->loads);
     history->visits = mem_alloc_zero(io_mem(io), (size_t)history->shard_count * sizeof *history->visits);
     history->timer.fire = history_tick;
-    if (history->trends == NULL || history->visits == NULL ||
+    if (history->trends == NULL || history->loads == NULL || history->visits == NULL ||
         io_timer_start(io, &history->timer, io_now_ns(io)) != ERR_OK) {
         history_close(history);
         return ERR_NO_MEMORY;
@@ -74,6 +79,7 @@ void history_close(struct history *history)
     struct mem *mem = io_mem(history->io);
     io_timer_stop(history->io, &history->timer);
     mem_free(mem, history->trends, (size_t)history->directory_count * sizeof *history->trends);
+    mem_free(mem, history->loads, (size_t)history->directory_count * sizeof *history->loads);
     mem_free(mem, history->visits, (size_t)history->shard_count * sizeof *history->visits);
     MEM_DELETE(mem, history);
 }
@@ -106,6 +112,9 @@ static void history_visit_run(struct io_call *call)
     history_read_totals(&visit->shard->metrics, &visit->totals);
     visit->totals.counts[HISTORY_REQUESTS] = visit->shard->server.request_count;
     visit->totals.refused_count = visit->shard->server.refused_count;
+    if (visit->shard->data != NULL)
+        memcpy(visit->totals.appended_bytes, shard_data_context(visit->shard->data)->appended_bytes,
+               sizeof visit->totals.appended_bytes);
     if (visit->visited_ns != 0 && now_ns > visit->visited_ns) {
         histogram_between(&visit->turn_times, &stats->turn_times, &recent);
         visit->measured.turn_p99_ns = histogram_quantile_ns(&recent, 0.99);
@@ -165,7 +174,10 @@ static void history_sample_done(struct io_scatter *scatter)
             totals.counts[i] += history->visits[shard].totals.counts[i];
         for (int i = 0; i < HISTORY_LATENCIES; i++)
             histogram_merge(&totals.latencies[i], &history->visits[shard].totals.latencies[i]);
+        for (int i = 0; i < history->directory_count; i++)
+            totals.appended_bytes[i] += history->visits[shard].totals.appended_bytes[i];
     }
+    drives_sample(history->io, history->control->shard->broker->dirs, totals.appended_bytes, history->loads);
     if (history->totals_ns != 0 && now_ns > history->totals_ns)
         history_add_point(history, &totals, (double)(now_ns - history->totals_ns) / 1e9);
     if (totals.refused_count > history->totals.refused_count)
@@ -247,7 +259,8 @@ bool history_directory(const struct history *history, int dir, struct metrics_di
     const struct shard *shard = history->control->shard;
     const struct log_dirs *dirs = shard->broker->dirs;
     *directory = (struct metrics_directory){.path = log_dirs_path(dirs, dir),
-                                            .reserve_bytes = log_dirs_reserve_bytes(dirs, dir)};
+                                            .reserve_bytes = log_dirs_reserve_bytes(dirs, dir),
+                                            .drive = drive_load_figures(&history->loads[dir])};
     log_dirs_space(dirs, dir, &directory->total_bytes, &directory->free_bytes);
     if (directory->free_bytes < 0)
         directory->free_bytes = 0;

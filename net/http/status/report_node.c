@@ -70,6 +70,16 @@ static void report_shards(struct json_writer *json, const struct history *histor
     json_put_int(json, "metadata_offset", (int64_t)metrics_reading_sum(reading, METRIC_METADATA_OFFSET));
 }
 
+static void report_drive(struct json_writer *json, const struct drive_figures *drive)
+{
+    if (drive->amplification_ppm >= 0)
+        json_put_rounded(json, "write_amplification", (double)drive->amplification_ppm / 1e6);
+    if (drive->busy_ppm < 0)
+        return;
+    json_put_rounded(json, "busy", (double)drive->busy_ppm / 1e6);
+    json_put_bool(json, "saturated", drive->is_saturated > 0);
+}
+
 static void report_directories(struct json_writer *json, const struct monitor *monitor, uint64_t stalled_dirs)
 {
     const struct log_dirs *dirs = monitor->control->shard->broker->dirs;
@@ -87,6 +97,7 @@ static void report_directories(struct json_writer *json, const struct monitor *m
             json_put_int(json, "total_bytes", directory.total_bytes);
             json_put_int(json, "free_bytes", directory.free_bytes);
             json_put_optional(json, "full_seconds", directory.full_seconds);
+            report_drive(json, &directory.drive);
         }
         json_write_close(json, '}');
     }

@@ -179,6 +179,7 @@ def check_reassignment(cluster: Cluster) -> list[str]:
 def check_shipped_queries(cluster: Cluster) -> list[str]:
     exported = {name.split("{")[0] for node in cluster.nodes for name in metrics(node)}
     exported.add("ringmain_directory_full_seconds")  # needs five minutes of history
+    exported |= {f"ringmain_directory_{name}" for name in ("write_amplification", "busy_fraction", "saturated")}  # need a block device
     exported.add("ringmain_group_records_without_offset")  # needs a member that does not commit
     exported |= {"ringmain_partition_remote_copy_lag_bytes", "ringmain_partition_pending_upload_offset"}  # need a tiered topic
     used = {name for file in ("alerts.yml", "dashboard.json") for name in re.findall(r"ringmain_\w+", (TOP / "tuning/monitoring" / file).read_text())}

@@ -56,7 +56,7 @@ static void add_partitions(struct page *page)
 static void add_directories(struct page *page)
 {
     page_add(page,
-             "\n## Per log directory\n\nThese gauges have the label `directory`. A directory that is offline has "
+             "\n## Per log directory\n\nThese have the label `directory`. A directory that is offline has "
              "none.\n\n| name | meaning |\n|---|---|\n"
              "| `ringmain_directory_total_bytes` | Size of the file system. |\n"
              "| `ringmain_directory_free_bytes` | Free space. |\n"
@@ -65,6 +65,17 @@ static void add_directories(struct page *page)
              "| `ringmain_directory_full_seconds` | Time until only the reserve is left, at the rate of the last "
              "hour, with deletions and without what replicas copy to catch up. It is absent while the free space is "
              "not shrinking, and for five minutes after a start. |\n");
+    page_add(page,
+             "\nThe following come from the kernel's counters for the directory's block device, which are read every "
+             "five seconds.\nThey include other programs, and are absent on btrfs, ZFS and other file systems without "
+             "a block device of their own.\n\n| name | meaning |\n|---|---|\n"
+             "| `ringmain_directory_written_bytes_total` | Bytes that the device has written since the machine's "
+             "start. |\n"
+             "| `ringmain_directory_write_amplification` | Bytes that it has written for each byte that was appended "
+             "to its replicas in the last 30 seconds. It is absent below 1 MiB of appends. |\n"
+             "| `ringmain_directory_busy_fraction` | Share of the time in which it had a request. |\n"
+             "| `ringmain_directory_saturated` | 1 while it is at least 90 %% busy, with eight or more requests on "
+             "average. |\n");
 }
 
 static void add_aliases(struct page *page)

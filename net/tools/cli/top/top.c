@@ -4,6 +4,7 @@
 #include "net/tools/cli/cli.h"
 #include "net/tools/cli/table.h"
 #include "net/tools/cli/top/clients.h"
+#include "net/tools/cli/top/top_drives.h"
 #include "net/tools/cli/top/top_health.h"
 #include "net/tools/cli/top/top_node.h"
 
@@ -346,6 +347,7 @@ static bool show(struct top *top, bool live)
     show_head(&top->pair);
     show_replication(&top->pair);
     show_shards(&top->pair);
+    top_drives_print(top->pair.now);
     show_requests(&top->pair);
     if (has_clients)
         clients_print_narrow(&clients, (int)top->client_rows);
@@ -422,6 +424,8 @@ int top_command(int argc, char **argv)
                  "BUSY% CPU time, LOOP99 99th percentile of an event loop iteration, IN and OUT bytes produced\n"
                  "and fetched, CONN connections, SQE io_uring submissions, X-SHARD messages from other shards,\n"
                  "DIRTY bytes awaiting writeback, JOBS queued blocking I/O jobs, and MEMORY in use.\n"
+                 "For the drive of each log directory, WRITTEN/BYTE is the bytes that it has written for each byte\n"
+                 "of log, and SATURATED says whether it is the limit. Both change every five seconds.\n"
                  "The clients are those of the whole cluster.",
         .timeout_help = "Wait at most MS milliseconds for each response (default 2500).",
         .examples = "  ringmain top\n"

@@ -3,11 +3,14 @@
 
 #include "core/dirs/log_dirs_watch.h"
 #include "core/json/json_tree.h"
+#include "core/partition/context.h"
 #include "core/wire/batch.h"
 #include "core/wire/error.h"
 #include "net/client/client.h"
 #include "tests/support/sim_broker.h"
 #include "tests/support/test.h"
+
+#include <stdio.h>
 
 enum { TIMEOUT_MS = 60000, ARENA_BYTES = 64 << 20 };
 
@@ -335,6 +338,36 @@ static void replicas_that_are_being_copied_do_not_predict_a_full_directory(void 
     }
 }
 
+static void write_drive_counters(int64_t written_bytes, int64_t busy_ms, int64_t queue_ms)
+{
+    char path[64], text[128];
+    struct fs *fs = sim_disk_fs(sim_node_disk(host.node));
+    snprintf(path, sizeof path, "/sys/dev/block/%d:0", SIM_DEVICE_MAJOR);
+    assert_int_equal(fs_make_directories(fs, path), ERR_OK);
+    snprintf(path, sizeof path, "/sys/dev/block/%d:0/stat", SIM_DEVICE_MAJOR);
+    int length = snprintf(text, sizeof text, "1 2 3 4 5 6 %lld 8 9 %lld %lld\n", (long long)written_bytes / 512,
+                          (long long)busy_ms, (long long)queue_ms);
+    assert_int_equal(fs_write_file(fs, path, text, (size_t)length), ERR_OK);
+}
+
+static void the_report_has_the_load_of_a_drive_once_its_counters_can_be_read(void **state)
+{
+    const int64_t log_bytes = 8 << 20;
+    assert_null(first_directory("saturated"));
+    write_drive_counters(0, 0, 0);
+    assert_true(json_is(first_directory("saturated"), JSON_KIND_FALSE));
+    assert_null(first_directory("write_amplification"));
+    shard_data_context(host.broker->shards[0].data)->appended_bytes[0] += log_bytes;
+    for (int64_t ms = 0; ms < 3L * HISTORY_INTERVAL_MS; ms += 100) {
+        write_drive_counters(2 * log_bytes, ms, 20 * ms);
+        client_pause(&client, 100);
+    }
+    assert_int_equal(get("/api/node", ""), 200);
+    struct json *directory = json_at(json_get(document, "directories"), 0);
+    assert_true(json_is(json_get(directory, "saturated"), JSON_KIND_TRUE));
+    assert_true(json_as_double(json_get(directory, "write_amplification")) == 2);
+}
+
 int main(void)
 {
     static char connection_limit[] = "listener.name.plaintext.max.connections=4";
@@ -342,6 +375,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_viewer_sees_only_what_the_acls_allow, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_client_cannot_ask_for_a_report_as_somebody_else, set_up, tear_down),
         cmocka_unit_test_setup_teardown(records_need_loopback_or_a_login_and_long_ones_are_cut, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_report_has_the_load_of_a_drive_once_its_counters_can_be_read, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(any_bytes_make_a_valid_json_string, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_failed_allocation_fails_one_query_and_leaks_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_query_ends_when_the_node_stops, set_up, tear_down),
