@@ -72,9 +72,8 @@ def _faults(build: str, binary: str) -> Iterator[Case]:
 
     part = Part("epoll", Tier.CI)
     refused = f"{build}/tests/support/without_io_uring"
-    programs = f"{refused} {build}/bench/limits/limit {build}/bench/limits/http"
-    yield part.background(HELPERS, f"{MAKE} BUILD={build} {programs}", nice=0, function="step")
-    yield part.suite("interop on epoll", 900, f"{refused} EPERM tests/interop/run.sh {binary}", Mode.APART, HELPERS)
+    programs = [refused, *(f"{build}/bench/limits/{name}" for name in ("limit", "http", "drive"))]
+    yield part.background(HELPERS, f"{MAKE} BUILD={build} {' '.join(programs)}", nice=0, function="step")
     yield part.suite("crash on epoll", 300, f"{refused} ENOSYS tests/crash/run.sh {binary} ${{CRASH_KILLS:-10}}", after=HELPERS)
     yield part.suite("journal on epoll", 100, f"{refused} ENOSYS tests/crash/journal.sh {binary}", after=HELPERS)
     yield part.suite("fallback", 200, f"tests/limits/fallback.sh {build}", after=HELPERS)
@@ -102,7 +101,6 @@ def every_run(build: str) -> Iterator[Case]:
     yield from _sanitizers()
     yield Part("simulations", Tier.CI).background("simulations", f"tests/support/run_sim.sh {build}")
     yield Part("tidy", Tier.CI).background("clang-tidy", "tests/lint/tidy.sh", function="step")
-    yield Part("benchmark", Tier.CI).suite("benchmark smoke", 600, "python3 bench/run/main.py --peer none --smoke", Mode.APART, HELPERS)
 
     part = Part("conformance", Tier.CI)
     yield part.suite("gaps to Apache Kafka", 200, "python3 tests/conformance/gaps.py")
@@ -133,6 +131,13 @@ def in_rotation(build: str) -> Iterator[Case]:
         yield Part(f"seeds-{quarter}", Tier.ALL).background(f"quarter {quarter} of the seeds", f"tests/support/run_sim.sh {build} {quarter}")
     yield Part("walks", Tier.ALL).background("all steps of the walks", f"tests/support/run_sim.sh {build} walks")
     yield Part("cross", Tier.ALL).background("the other architecture", f"tests/cross/run.sh {binary}", nice=10)
+    interop = f"{build}/tests/support/without_io_uring EPERM tests/interop/run.sh {binary}"
+    yield Part("epoll", Tier.ALL).suite("interop on epoll", 900, interop, Mode.APART, HELPERS)
+
+    part = Part("benchmark", Tier.ALL)
+    smoke = "python3 bench/run/main.py --peer none --smoke"
+    yield part.suite("benchmark smoke", 600, smoke, Mode.APART, HELPERS)
+    yield part.suite("benchmark smoke on a model of a drive", 600, f"{smoke} --only drive-four", Mode.APART, HELPERS)
 
     part = Part("fuzzers", Tier.ALL)
     yield part.background(FUZZERS, f"{MAKE} SAN=fuzzer fuzzers", function="step")

@@ -397,7 +397,7 @@ def interrupted_drain_is_resumed(cluster: Cluster) -> list[str]:
 
 
 @scenario(Tier.ALL, needs=[Need.KAFKA, Need.LIBRDKAFKA], seconds=900)
-@scenario(Tier.CI, needs=[Need.KAFKA, Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", seconds=900)
+@scenario(Tier.ALL, needs=[Need.KAFKA, Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", seconds=900)
 @scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", seconds=900, kafka=PREVIOUS_KAFKA)
 @scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", seconds=900, kafka=OLDEST_KAFKA)
 def migration_to_the_other_implementation_and_back(cluster: Cluster) -> list[str]:
