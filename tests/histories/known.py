@@ -5,6 +5,7 @@ cause, so a history without them has no excuse. No rule reads a client's error t
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 
 from tests.harness.nodes import START_SECONDS
@@ -123,12 +124,17 @@ def _fits_late_end(facts: Facts, anomaly: Anomaly, end: Request) -> bool:
     """It decides only about the writes before it. The client's own EndTxn decides about the rest."""
     if anomaly.kind == "not copied once":
         return True
-    writes = (facts.traffic.by_value[anomaly.session, value] for value in anomaly.values)
-    # The markers follow the decision, so a write shortly after it is still part of that transaction.
-    are_earlier = all(any(write.sent <= end.last_effect + FAILOVER_SECONDS for write in attempts) for attempts in writes)
+    writes = [facts.traffic.by_value[anomaly.session, value] for value in anomaly.values]
+    # The markers follow the decision, so a write is still part of that transaction until the coordinator has begun the next.
+    adds = (add.end for add in facts.traffic.in_epoch(end, *ADDS) if add.has_succeeded and add.sent >= end.last_effect)
+    until = min(end.last_effect + FAILOVER_SECONDS, min(adds, default=math.inf))
+    are_earlier = all(any(write.sent <= until for write in attempts) for attempts in writes)
     if anomaly.kind == "aborted transaction visible":
         return end.commits and are_earlier
-    return facts.transactions[anomaly.session, anomaly.unit].outcome == "unknown" if end.commits else are_earlier
+    if not end.commits:
+        return are_earlier
+    was_committed = any(write.has_succeeded and write.end <= end.sent for attempts in writes for write in attempts)
+    return facts.transactions[anomaly.session, anomaly.unit].outcome == "unknown" and not was_committed
 
 
 def _late_end(facts: Facts, anomaly: Anomaly) -> bool:
@@ -153,8 +159,8 @@ def _joins_next_transaction(facts: Facts, transaction: Transaction, value: str) 
         ends = [end for end in facts.traffic.by_epoch[write.producer, write.epoch] if end.api == "EndTxn" and end.start >= transaction.start]
         if not any(end.commits and end.may_have_effect for end in ends):
             continue
-        first = min(ends, key=lambda end: end.start)
-        if first.commits or any(max(add.sent, first.sent) <= min(add.last_effect, stored_by) for add in adds):
+        first, ended = min(ends, key=lambda end: end.start), min(end.sent for end in ends)  # A retry can overtake the first attempt.
+        if first.commits or any(max(add.sent, ended) <= min(add.last_effect, stored_by) for add in adds):
             return True
     return False
 
@@ -239,8 +245,8 @@ def _waits_for_nothing(facts: Facts, anomaly: Anomaly) -> bool:
     start, end = anomaly.event["start"], anomaly.event["time"]
     requests = facts.traffic.between(anomaly.session, start - SETTLE_SECONDS, end)
     # Earlier requests count too if they got no response, and no fault explains that.
-    recent = [each for each in requests
-              if each.end >= end - NEAR_SECONDS or not (each.has_response or facts.faults_between(each.start - NEAR_SECONDS, each.end))]
+    recent = [each for each in requests if each.end >= end - NEAR_SECONDS
+              or not (each.has_response or any(map(_affects_nodes, facts.faults_between(each.start - NEAR_SECONDS, each.end))))]
     return bool(requests) and not _has_wrong_error(facts, requests) and _was_served(facts, recent)
 
 

@@ -81,6 +81,15 @@ def transactions() -> Cases:
     yield "a late EndTxn reaches Apache Kafka", late_end("Abc", has_moved=False), KNOWN
     yield "the coordinator has moved during the earlier transaction", late_end("Rbc", has_moved=True, decided=6), "torn transaction"
     yield "a late commit cannot lose a record", late_end("Rbc", has_moved=True, commits=True), f"{KNOWN}, torn transaction"
+    for commits, log, verdict in ((False, (), "committed transaction lost"), (True, (2,), "torn transaction")):
+        lost = Example("librdkafka").begin().request("EndTxn", sent=11.5, is_delivered=False, commits=commits).end("commit" if commits else "abort")
+        lost.begin().produce(1, 0, 0).request("AddPartitionsToTxn", partitions=[0]).produce(2, 1, 0)
+        lost.request("EndTxn", commits=True).call("commit", outcome="error" if commits else "ok").log(*log)
+        lost.add("decisions", decisions=[(PRODUCER, 0, commits, 9.5, 11.5, True)])
+        yield f"a record is lost on the wrong side of a late EndTxn, with {commits=}", lost, ", ".join(sorted((KNOWN, verdict)))
+    held = Example("sarama").begin().batch(1, 0, sent=10.5).send(1, outcome="unknown")
+    held.request("EndTxn", start=6, sent=10.7, **NO_RESPONSE).request("EndTxn", start=7).call("abort").begin(start=10).end("commit").log(1)
+    yield "an aborted batch is late, and so is the first attempt of its abort", held, KNOWN
     for sent, epoch, is_known in ((10.5, 0, True), (5, 0, False), (8, 0, False), (10.5, 1, False)):
         late = Example().begin().batch(1, 0, sent=sent).send(1, outcome="unknown").end("abort").begin(epoch=epoch).end("commit").log(1)
         yield f"an aborted batch arrives at {sent}, and epoch {epoch} continues at 10", late, KNOWN if is_known else "aborted transaction visible"
@@ -136,6 +145,8 @@ def hung_clients() -> Cases:
         yield f"a client hangs while node 1 is down, and a response has {fields}", hang(outage), verdict
     yield "a rebalance does not end", hang(Example("sarama").request("JoinGroup", "REBALANCE_IN_PROGRESS", start=210)), "client hung"
     yield "a client is silent after a time-out", hang(Example("sarama").request("OffsetCommit", start=100, end=104, **NO_RESPONSE)), "client hung"
+    elected = Example("sarama").fault(name="elect", start=90, time=90).request("OffsetCommit", start=100, end=104, **NO_RESPONSE)
+    yield "an election does not explain a missing response", hang(elected), "client hung"
     yield "no request shows why a client hangs", hang(Example("librdkafka").fault()), "client hung"
     for nodes, fault, end, is_known in (("Abc", "stop", 90, True), ("Rbc", "kill", 110, True), ("Rbc", "kill", 90, False), ("Rbc", "stop", 110, False)):
         waiting = Example("librdkafka", nodes).fault(name=fault, time=end).call("begin").request("AddOffsetsToTxn", start=100)
