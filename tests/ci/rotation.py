@@ -14,7 +14,7 @@ from tests.harness.runner import Case
 
 RECORD = "tests/ci/rotation.txt"
 HEADER = "# The last commit on which each share has passed, oldest first. tests/ci/run.py writes this file; see docs/HACKING.md.\n"
-FAILED = "failed"
+FAILED = "failed:"  # before the commit, so that two failures differ
 COMMITS_PER_EXTRA_SHARE = 100
 # A part is one share, unless it is divided here. A test's name decides its share, so that new tests move no other.
 DIVIDED = {"groups": 2, "operations": 3, "peers": 3, "replication": 2, "tier": 2, "tools": 2}
@@ -54,19 +54,19 @@ class Rotation:
         """Of the working tree, or as they were in a commit. The order does not depend on git's history, so a rebase keeps it."""
         text = (self._git("show", f"{commit}:{RECORD}") or "") if commit else (self.top / RECORD).read_text()
         recorded = dict(line.split() for line in text.splitlines() if line.strip() and not line.startswith("#"))
-        new = {share: "never" for share in self.shares if share not in recorded}
+        new = {share: "never" for share in self.shares if share not in recorded and not commit}  # That commit did not have them.
         return new | {share: entry for share, entry in recorded.items() if share in self.shares}
 
     def due(self, commit: str = "") -> list[str]:
         """The oldest share, or all that have failed. If nothing is recorded for many commits, the next ones become due as well."""
         entries, head = self.entries(commit), commit or "HEAD"
         neglected = self.age(self._git("rev-list", "-1", head, "--", RECORD) or head, head) or 0
-        count = max(1 + neglected // COMMITS_PER_EXTRA_SHARE, list(entries.values()).count(FAILED))
-        return sorted(entries, key=lambda share: entries[share] != FAILED)[:count]
+        count = max(1 + neglected // COMMITS_PER_EXTRA_SHARE, sum(entry.startswith(FAILED) for entry in entries.values()))
+        return sorted(entries, key=lambda share: not entries[share].startswith(FAILED))[:count]
 
     def record(self, share: str, entry: str) -> None:
         entries = self.entries()
-        if entry != FAILED:
+        if not entry.startswith(FAILED):
             del entries[share]
         (self.top / RECORD).write_text(HEADER + "".join(f"{name} {value}\n" for name, value in (entries | {share: entry}).items()))
 

@@ -62,10 +62,14 @@ def only_a_pass_moves_on(rotation: Rotation) -> None:
     results.check("a failed share comes first", commit(rotation) and rotation.due() == ["b"])
     rotation.record("c", FAILED)
     results.check("an earlier pass hides no failure", not rotation.record_run_of_ci(before) and rotation.due() == ["c", "b"])
+    before = commit(rotation)
+    rotation.record("b", FAILED + commit(rotation))
+    results.check("nor a second failure of the same share", rotation.record_run_of_ci(before) == ["c"] and rotation.due() == ["b"])
 
 
 def unknown_and_neglected_shares_are_due(rotation: Rotation) -> None:
     results.check("a new share comes first", Rotation(rotation.top, "abcd").due() == ["d"])
+    results.check("an earlier commit has not run it", Rotation(rotation.top, "abcd").due(commit(rotation)) == ["a"])
     rotation.record("a", commit(rotation))
     git(rotation, "commit", "--all", "--amend", "-m", "rewritten")
     results.check("rewriting a recorded commit keeps the order", rotation.due() == ["b"])
@@ -90,7 +94,7 @@ def only_complete_passes_are_recorded(catalog: Catalog, folder: str) -> None:
     old, new = rotation.entries()["balancer"], commit(rotation)
     results.check("an unfinished share is not recorded", entry_after(good[1:]) == old)
     results.check("nor is one with a skipped test", entry_after([Totals(passed=1, skipped=1), *good]) == old)
-    results.check("a failure is recorded", entry_after([Totals(failed=1), *good]) == FAILED)
+    results.check("a failure is recorded", entry_after([Totals(failed=1), *good]) == FAILED + new)
     newest = commit(rotation)
     results.check("a resumed share has its oldest commit", entry_after(good[:1], resumes=True) == new)
     (rotation.top / "uncommitted").touch()
@@ -98,14 +102,17 @@ def only_complete_passes_are_recorded(catalog: Catalog, folder: str) -> None:
     (rotation.top / "uncommitted").unlink()
     results.check("nor is it resumed", entry_after(good[:1], resumes=True) == new)
     results.check("a pass is recorded", entry_after(good) == newest)
-    rotation.record("balancer", FAILED)
-    results.check("after a failure elsewhere, earlier passes do not count", entry_after(good[1:], resumes=True) == FAILED)
+    entry_after([Totals(skipped=1), *good])
+    rotation.record("balancer", FAILED + newest)
+    results.check("after a failure elsewhere, earlier passes do not count", entry_after(good[1:], resumes=True) == FAILED + newest)
 
 
 def main() -> int:
     with tempfile.TemporaryDirectory() as folder:
         catalog = Catalog("build", folder)
         every_scenario_runs(catalog)
+        unlisted = set(catalog.shares) - set((TOP / RECORD).read_text().split())
+        results.check(f"{RECORD} lists every share, and a new one as `never`", not unlisted, unlisted)
         only_a_pass_moves_on(new_rotation(folder, *"cab"))
         unknown_and_neglected_shares_are_due(new_rotation(folder, *"abc"))
         only_complete_passes_are_recorded(catalog, folder)

@@ -59,30 +59,31 @@ class Catalog:
 
 
 class Progress:
-    """The commit on which each test has passed, or FAILED. It is kept in the build folder, so that a long run can be resumed."""
+    """The commit on which each test has passed or FAILED. It is kept in the build folder, so that a long run can be resumed."""
 
     def __init__(self, path: Path, catalog: Catalog, rotation: Rotation, resumes: bool) -> None:
         self.path, self.catalog, self.rotation = path, catalog, rotation
         self.commit = rotation.tested_commit()
         self.results: dict[str, str] = json.loads(path.read_text()) if resumes and path.exists() else {}
-        valid = {FAILED, *(commit for commit in set(self.results.values()) if rotation.age(commit) is not None)}
+        valid = {result for result in set(self.results.values()) if result.startswith(FAILED) or rotation.age(result) is not None}
+        self.results = {name: result for name, result in self.results.items() if result in valid}
         for share, entry in rotation.entries().items():
             names = [case.name for case in catalog.shares[share]]
-            if entry == FAILED and FAILED not in map(self.results.get, names):  # It has failed elsewhere, so any test may be the cause.
-                self.results.update(dict.fromkeys(names, FAILED))
-        self.results = {name: result for name, result in self.results.items() if result in valid}
+            if entry.startswith(FAILED) and entry not in map(self.results.get, names):  # It has failed elsewhere, in any of its tests.
+                self.results.update(dict.fromkeys(names, entry))
 
     def has_passed(self, case: Case) -> bool:
-        return self.results.get(case.name, FAILED) != FAILED
+        return not self.results.get(case.name, FAILED).startswith(FAILED)
 
     def add(self, case: Case, outcome: Outcome) -> None:
-        self.results[case.name] = (outcome.totals.is_complete_pass and self.commit) or FAILED
+        failure = FAILED + (self.commit or "") if outcome.totals.failed else FAILED  # A skip explains no failure of its share.
+        self.results[case.name] = (outcome.totals.is_complete_pass and self.commit) or failure
         self.path.write_text(json.dumps(self.results))
         if self.commit is None or case not in self.catalog.in_rotation:
             return
         share = share_of(case)
         if outcome.totals.failed:
-            self.rotation.record(share, FAILED)
+            self.rotation.record(share, failure)
         elif all(map(self.has_passed, self.catalog.shares[share])):
             self._record_pass(share)
 
