@@ -16,7 +16,7 @@ from tests.harness.programs import PREVIOUS_RELEASE
 
 
 class Need(enum.Enum):
-    KAFKA = "java and Apache Kafka's jars (tests/support/kafka_classes.sh)"
+    KAFKA = "java and Apache Kafka's jars (tests/support/kafka_jars.sh)"
     LIBRDKAFKA = "librdkafka-dev"
     KERBEROS = "krb5-kdc, krb5-admin-server, krb5-user and libsasl2-modules-gssapi-mit"
     MINIO = "MinIO (tests/support/minio.sh installs it with micromamba or Go)"
@@ -51,7 +51,10 @@ def postgresql_folder() -> Path:
 def is_met(need: Need) -> bool:
     match need:
         case Need.KAFKA:
-            return succeeds("java", "-version") and succeeds(str(TOP / "tests/support/kafka_classes.sh"))
+            has_jars = succeeds("java", "-version") and succeeds(str(TOP / "tests/support/kafka_jars.sh"))
+            if has_jars and not succeeds(str(TOP / "tests/support/kafka_classes.sh")):
+                print("tests/support/kafka_classes.sh has failed, so the JVMs start more slowly.", flush=True)
+            return has_jars
         case Need.MINIO:
             return succeeds(str(TOP / "tests/support/minio.sh"))
         case Need.KERBEROS:

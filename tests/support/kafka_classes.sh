@@ -6,9 +6,11 @@ set -eu
 cd "$(dirname "$0")/../.."
 tests/support/kafka_jars.sh
 archive=build/kafka/classes.jsa
+is_current() { [ $archive -nt build/kafka/libs/.complete ]; }
+is_current && exit 0
 exec 9>build/kafka/classes.lock
 flock 9
-[ ! $archive -nt build/kafka/libs/.complete ] || exit 0
+is_current && exit 0
 
 free_port() { python3 tests/harness/ports.py; }
 . tests/support/kafka_node.sh
