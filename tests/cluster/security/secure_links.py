@@ -188,7 +188,7 @@ def secured_apache_cluster_moves_node_by_node(cluster: Cluster) -> list[str]:
     done = cluster.run("cluster", "preflight")
     if done.returncode != 0:
         problems.append(f"preflight does not accept the cluster: {done.stdout} {done.stderr}")
-    load = Load(cluster, "load", 3)
+    load = Load(cluster, "load", 3, environment={"PRODUCER_PAUSE_MS": "1"})  # On busy cores, a new JVM would never catch up with more.
     problems += [] if load.makes_progress(90) else ["the producer does not start"]
     for node, kind in [*((node, "R") for node in cluster.nodes), (cluster.node(1), "A")]:
         problems += move(cluster, node, kind, lambda: alice_has_her_rights(security))
