@@ -20,6 +20,7 @@ import standard_cluster
 import warm
 from cluster_lines import BASELINE
 from java_load import Jvm, Load, Side
+from lines import floor_of
 from servers import RINGMAIN, ROOT, free_port, rss_bytes
 
 from tests.harness import nodes
@@ -73,7 +74,19 @@ GOALS = {
     "java-slow-1-cpu": (">=", 1), "java-slow-16-cpu": (">=", 1), "java-large-1-cpu": (">=", 1), "java-paced-1-p50": ("<=", 1),
     "java-idle-1-new": ("<=", 1), "java-idle-1-used": ("<=", 1),
 }
+# The multiples of Kafka's work per CPU-second in docs/performance.md, by shards. They set the goals.
+PUBLISHED = {
+    "kafka-plain": {1: 3.8, 16: 2.5}, "kafka-small": {1: 4.0, 16: 1.9}, "kafka-lz4": {1: 4.0, 16: 2.0}, "kafka-zstd": {1: 5.6, 16: 3.9},
+    "kafka-tls": {1: 2.4, 16: 1.7}, "kafka-keyed": {1: 2.6, 16: 1.6}, "kafka-backlog": {1: 3.1, 16: 2.1},
+    "kafka-retention": {1: 4.3, 16: 3.1}, "kafka-light": {1: 8.2, 16: 6.6},
+}
 ABSOLUTE = {"java-full-1-writes": 1, "java-full-16-fetches": 0.6, "java-full-16-messages": 1}
+
+
+def goal_beside_kafka(key: str, shards: int, measure: str) -> tuple[str, float] | None:
+    if measure == "cpu" and shards in PUBLISHED.get(key, {}):
+        return ">=", floor_of(PUBLISHED[key][shards])
+    return (">=", 1) if measure in ("cpu", "drain") else None
 
 
 def add_tls_listeners(cluster: nodes.Cluster, stores: list[str]) -> str:
@@ -122,7 +135,7 @@ class Comparison:
             for measure, unit in (UNITS if key in BESIDE_KAFKA else UNITS | DETAILS).items():
                 if measure in figures:
                     row = f"{key}-{shards}-{measure}"
-                    self.found.described[row] = (title, unit, GOALS.get(row), (">=", 1) if measure in ("cpu", "drain") else None)
+                    self.found.described[row] = (title, unit, GOALS.get(row), goal_beside_kafka(key, shards, measure))
                     self.found.add(number, row, side.target.name, figures[measure])
 
     def renew_topics(self, sides: list[Side], load: Load) -> bool:

@@ -26,6 +26,11 @@ class Line:
     config: list = field(default_factory=list)  # settings of a Ringmain of its own; no peer
 
 
+def floor_of(published: float) -> float:
+    """The goal for a ratio that docs/performance.md has."""
+    return round(0.9 * published, 2)
+
+
 def cpu_bytes(limit, peer):
     return Metric("MB per CPU-second", "bytes_per_cpu_s", 1e6, "MB", limit and (">=", limit), peer and (">=", peer))
 
@@ -38,7 +43,7 @@ def cpu_requests(limit, peer):
 LINES = [
     Line("produce-100b", "produce, 100 B records, 1,000 per batch, acks=1", "produce",
          ["--connections", 8, "--in-flight", 5, "--records", 1000, "--record-bytes", 100, "--partitions", 4],
-         [cpu_bytes(0.80, 1), Metric("M records per CPU-second", "records_per_cpu_s", 1e6, "M"),
+         [cpu_bytes(0.80, floor_of(3.8)), Metric("M records per CPU-second", "records_per_cpu_s", 1e6, "M"),
           Metric("M records per second", "records_per_s", 1e6, "M")], "append"),
     Line("produce-1k", "produce, 1 KiB records, 256 KiB batches", "produce",
          ["--connections", 8, "--in-flight", 5, "--batch-bytes", 262144, "--record-bytes", 1024, "--partitions", 4],
@@ -51,7 +56,7 @@ LINES = [
           "--rate", 3050], [cpu_bytes(0.75, None)], "append", config=["ringmain.durability=os"]),
     Line("produce-one", "produce of one 100 B record, 256 connections", "produce",
          ["--connections", 256, "--records", 1, "--record-bytes", 100, "--partitions", 4],
-         [cpu_requests(0.70, 2.7)], "echo"),
+         [cpu_requests(0.70, floor_of(3.8))], "echo"),
     Line("ping", "request road alone (ApiVersions), 256 connections", "ping", ["--connections", 256],
          [cpu_requests(0.90, 3)], "echo"),
     Line("fetch-1m", "fetch replay, hot, 1 MiB reads", "fetch", ["--connections", 4, "--read-bytes", 1 << 20],
