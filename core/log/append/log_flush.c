@@ -144,6 +144,7 @@ void log_resume_flush(struct log *log)
     struct log_flush_job *flush = &log->flush;
     ASSERT(!flush->running);
     io_hook_stop(&flush->hook);
+    io_timer_stop(log->io, &flush->again);
     if (log_is_held(log) || log->is_renamed) /* the end of the truncation or rename restarts the flush */
         return;
     flush->wanted = false;
