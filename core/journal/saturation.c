@@ -9,7 +9,7 @@ enum {
     WINDOW_MIN_MS = 250,
     WINDOW_MIN_BLOCKS = 32,
     LOGS_PER_BLOCK = 4,    /* their write buffers delay about one block of the second copy */
-    SATURATED_DEPTH = 2,   /* the mean number of the journal's writes in the drive */
+    SATURATED_DEPTH = 2,   /* the mean number of the journal's writes that queue in the drive */
     SATURATED_WINDOWS = 3, /* a pause of the drive lengthens the writes of at most two */
     JOURNALED_MIN_PERCENT = 25,
     TRIAL_MIN_PERCENT = 90,
@@ -21,7 +21,9 @@ enum {
 void journal_saturation_add_block(struct journal_saturation *saturation, int64_t bytes, int64_t write_ns)
 {
     saturation->_window.journaled_bytes += bytes;
-    saturation->_window.write_ns += write_ns;
+    if (saturation->_fastest_ns == 0 || write_ns < saturation->_fastest_ns)
+        saturation->_fastest_ns = write_ns;
+    saturation->_window.queued_ns += write_ns - saturation->_fastest_ns;
 }
 
 void journal_saturation_add_fsync(struct journal_saturation *saturation, int64_t bypassed_bytes)
@@ -56,7 +58,7 @@ static bool saturation_reaches(const struct journal_saturation *saturation, int 
 static void saturation_judge_journal(struct journal_saturation *saturation, int64_t now_ns)
 {
     const struct journal_saturation_window *window = &saturation->_window;
-    bool is_saturated = window->write_ns >= SATURATED_DEPTH * window->elapsed_ns &&
+    bool is_saturated = window->queued_ns >= SATURATED_DEPTH * window->elapsed_ns &&
                         window->journaled_bytes * 100 >= saturation_bytes(window) * JOURNALED_MIN_PERCENT;
     if (!saturation_reaches(saturation, TRIAL_MIN_PERCENT, saturation->_trial_rate)) /* that trial would pass now */
         saturation->_failed_trials = 0;

@@ -21,19 +21,20 @@ enum journal_saturation_state { SATURATION_NONE, SATURATION_LEAVING, SATURATION_
 struct journal_saturation_window {
     int64_t elapsed_ns;
     int64_t journaled_bytes, bypassed_bytes;
-    int64_t write_ns; /* the sum over the journal's writes */
+    int64_t queued_ns; /* the sum over the journal's writes */
 };
 
 struct journal_saturation {
     enum journal_saturation_state state;
     struct journal_saturation_window _window, _previous;
     int64_t _window_began_ns, _switched_ns;
+    int64_t _fastest_ns; /* of all writes; that much of each is the drive's latency, and no queue */
     int _saturated_windows, _failed_trials;
     int64_t _baseline_ns;               /* the length of the last two windows before the switch */
     double _baseline_rate, _trial_rate; /* bytes per nanosecond in those, and in the last trial */
 };
 
-/* write_ns: how long the system call took, which leaves out the time that the block has waited for a CPU. */
+/* write_ns: how long the system call took, without the wait for a shard or a thread before and after it. */
 void journal_saturation_add_block(struct journal_saturation *saturation, int64_t bytes, int64_t write_ns);
 void journal_saturation_add_fsync(struct journal_saturation *saturation, int64_t bypassed_bytes);
 /* Called after either. log_count: the logs that have entries in the journal. */

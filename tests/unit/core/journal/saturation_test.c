@@ -21,6 +21,7 @@ static void model_open(int journal_rate, int bypass_rate)
 {
     model = (struct model){.journal_rate = journal_rate, .bypass_rate = bypass_rate, .now_ns = 1000 * NS_PER_SECOND};
     prng_seed(&model.prng, (uint64_t)journal_rate);
+    journal_saturation_add_block(&model.saturation, 4096, NS_PER_MS / 10);
 }
 
 static bool model_bypasses(void)
@@ -120,6 +121,19 @@ static void busy_cores_are_no_saturation(void **state)
     assert_int_equal(model.switch_count, 0);
 }
 
+static void the_latency_of_a_network_volume_is_no_saturation(void **state)
+{
+    model = (struct model){0};
+    prng_seed(&model.prng, 1);
+    for (int write = 0; write < 10000; write++) { /* five are in flight */
+        model.now_ns += NS_PER_MS;
+        journal_saturation_add_block(&model.saturation, BLOCK_BYTES / 2,
+                                     prng_between(&model.prng, 4500, 5500) * NS_PER_US);
+        model_update();
+    }
+    assert_int_equal(model.switch_count, 0);
+}
+
 static void a_drive_with_few_iops_is_tried_ever_more_rarely(void **state)
 {
     model_open(60, 40);
@@ -181,6 +195,7 @@ int main(void)
         cmocka_unit_test(a_load_below_the_limit_stays_in_the_journal),
         cmocka_unit_test(pauses_of_the_drive_are_no_saturation),
         cmocka_unit_test(busy_cores_are_no_saturation),
+        cmocka_unit_test(the_latency_of_a_network_volume_is_no_saturation),
         cmocka_unit_test(a_drive_with_few_iops_is_tried_ever_more_rarely),
         cmocka_unit_test(failed_trials_do_not_delay_the_switch_for_a_later_load),
         cmocka_unit_test(the_journal_is_used_again_when_the_load_falls),
