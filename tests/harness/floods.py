@@ -32,6 +32,7 @@ SETTINGS = STABLE_LEADERS | {
     "socket.send.buffer.bytes": "65536",
 }
 FLOODER, OWN_HOST, SHARED_HOST = "flooder", "127.0.0.66", "127.0.0.1"
+CREATOR = "creator"  # the client id that creates the widest topic
 PATIENCE_S = 30  # the request timeout of Kafka's clients
 LIMIT_S = 120
 
@@ -263,9 +264,20 @@ def look_as_operator(cluster: Cluster, outcome: Outcome) -> None:
     outcome.failed_commands += [f"/metrics of node {n.id}: {r}" for n in cluster.nodes if (r := get(n, "/metrics"))[0] != 200]
     described, listed = cluster.run("cluster", "describe"), cluster.run("client", "list", "--json")
     outcome.failed_commands += [f"{done.args[1:3]}: {done.stdout[-300:]} {done.stderr}" for done in (described, listed) if done.returncode]
-    rows = json.loads(listed.stdout)["clients"] if listed.returncode == 0 else []
+    rows = [row for row in json.loads(listed.stdout)["clients"] if row["client_id"] != CREATOR] if listed.returncode == 0 else []
     if not rows or (rows[0]["client_id"] != FLOODER and rows[0]["address"] != OWN_HOST):
         outcome.wrong_rows.append(f"the first rows of the list are {rows[:2]}")
+
+
+def create_wide_topic(node: Node, partitions: int) -> None:
+    """Under a client id of its own, because so many new partitions rank with a flood for a minute."""
+    topic = frames.string("wide") + struct.pack(">ihii", partitions, 1, 0, 0)
+    body = struct.pack(">i", 1) + topic + struct.pack(">ib", PATIENCE_S * 1000, 0)
+    client = Client(node, CREATOR)
+    with client.socket:
+        (error,) = struct.unpack_from(">h", client.call(frames.CREATE_TOPICS, 2, body), 8 + len(frames.string("wide")))
+    if error:
+        raise RuntimeError(f"the topic wide was not created: error {error}")
 
 
 def prepare(cluster: Cluster, flood: Flood) -> None:
@@ -276,7 +288,7 @@ def prepare(cluster: Cluster, flood: Flood) -> None:
     for node in cluster.nodes:
         node.prefix = ["prlimit", f"--nofile={flood.descriptors}"] if flood.descriptors else []
     cluster.start()
-    cluster.create("wide", partitions=300 if flood.steps is flood_unread_responses else 20, replicas=1)
+    create_wide_topic(cluster.node(1), 300 if flood.steps is flood_unread_responses else 20)
     for node, topic in itertools.product(cluster.nodes, ("orders", "flooded")):
         cluster.assign(f"{topic}-{node.id}", [node.id, *(other.id for other in cluster.nodes if other is not node)])
     for node in cluster.nodes:
