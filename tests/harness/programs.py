@@ -57,7 +57,7 @@ def build_release(revision: str) -> str:
         tree.mkdir()
         _run("git", "archive", "--output", tree / "source.tar", revision)
         _run("tar", "-xf", tree / "source.tar", "-C", tree)
-        _run("nice", "make", "-s", f"-j{os.cpu_count()}", "-C", tree, flags)
+        _run("nice", "-n", "3", "make", "-s", f"-j{os.cpu_count()}", "-C", tree, flags)  # It holds a place in the queue meanwhile.
         (tree / "build/ringmain").rename(folder / name)
         shutil.rmtree(tree)
 

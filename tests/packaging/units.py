@@ -88,10 +88,14 @@ def deploy_page_leads_to_a_secured_and_monitored_cluster(checks: Results, binary
         checks.check("a certificate is renewed", servers[1].run(key) != old_key and desk.run(consume, "deployer") == "hello")
 
 
-@test(Tier.ALL, prepare=make_root)
+def first_packaged_release() -> str:
+    """RINGMAIN_PACKAGED names a binary of it that exists already."""
+    return os.environ.get("RINGMAIN_PACKAGED") or build_release(FIRST_PACKAGED_RELEASE)
+
+
+@test(Tier.ALL, prepare=lambda: (make_root(), first_packaged_release()))
 def upgrade_restarts_the_broker_and_restricts_its_configuration(checks: Results, binary: str, work: Path) -> None:
-    """RINGMAIN_PACKAGED names a binary of the earlier release that exists already."""
-    earlier = os.environ.get("RINGMAIN_PACKAGED") or build_release(FIRST_PACKAGED_RELEASE)
+    earlier = first_packaged_release()
     run("git", "-C", TOP, "archive", "--prefix=source/", "--output", work / "source.tar", FIRST_PACKAGED_RELEASE).check_returncode()
     run("tar", "-C", work, "-xf", work / "source.tar").check_returncode()
     old, new = package_of(earlier, work / "old", work / "source"), package_of(binary, work / "new")
