@@ -66,7 +66,6 @@ UNITS = {
     "idle": "% of the time that the cores are idle", "p50": "acknowledgement p50, ms", "p99": "acknowledgement p99, ms",
 }
 ABSOLUTE = {"drive-one-written": 1.3, "drive-four-written": 1.15, "drive-15-p50": 300}
-PEER_GOALS: dict[str, tuple[str, float]] = {}
 
 
 def settings_of(workload: Workload, is_ringmain: bool) -> dict[str, str]:
@@ -179,5 +178,5 @@ def run(bench: Any, found: Any, _: int) -> None:
             for name, binary in targets[turn:] + targets[:turn]:
                 for measure_name, value in run_once(bench, jvm, name, binary, key).items():
                     row = f"{key}-{measure_name}"
-                    found.described[row] = (f"drive-bound, {WORKLOADS[key].title}", UNITS[measure_name], None, PEER_GOALS.get(row))
+                    found.described[row] = (f"drive-bound, {WORKLOADS[key].title}", UNITS[measure_name], None, None)
                     found.add(number, row, name, value)
