@@ -68,6 +68,7 @@ UNITS = {
 ABSOLUTE = {"drive-one-written": 1.3, "drive-four-written": 1.15, "drive-15-p50": 300}
 
 
+
 def settings_of(workload: Workload, is_ringmain: bool) -> dict[str, str]:
     """Periodic writes are as much rarer as the drive is slower. Segments are small, so that a run rolls and deletes many."""
     slowdown = MODELS[workload.model].slowdown
