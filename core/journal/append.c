@@ -29,9 +29,9 @@ static struct journal_write *ring_find_block(struct journal *journal, size_t siz
     if (ring->next_pos >= ring->tail.pos) /* the used part does not wrap, so the ring can grow */
         ring->capacity = ring->ready_bytes;
     if (ring_fits(ring, &pos))
-        return ring_begin_block(ring, pos);
+        return ring_begin_block(ring, pos, io_recent_ns(journal->io));
     if (ring_would_fit(ring, &pos)) {
-        ring_begin_block(ring, pos);
+        ring_begin_block(ring, pos, io_recent_ns(journal->io));
         ring_seal(journal);
     }
     return NULL;

@@ -29,10 +29,10 @@ void ring_update_saturation(struct journal_ring *ring, int64_t now_ns)
         atomic_store_explicit(&ring->is_drive_bound, is_drive_bound, memory_order_relaxed);
 }
 
-void journal_note_bypassed(struct journal *journal, int64_t bytes)
+void journal_note_bypassed(struct journal *journal, int64_t bytes, int64_t wait_ns)
 {
     journal_lock(journal);
-    journal_saturation_add_fsync(&journal->ring->saturation, bytes);
+    journal_saturation_add_fsync(&journal->ring->saturation, bytes, wait_ns);
     ring_update_saturation(journal->ring, io_now_ns(journal->io));
     journal_unlock(journal);
 }

@@ -56,7 +56,7 @@ struct journal_write {
     struct journal *submitter;
     struct list link; /* in ring->unused or submitter->submitting */
     struct io_op op;
-    int64_t sent_ns;
+    int64_t began_ns, sent_ns;
     struct journal_place needed;
     uint64_t complete_number;
 
@@ -249,7 +249,7 @@ void journal_fill(struct journal *journal, struct journal_reservation reservatio
                   const struct slice *pieces, int count);
 
 /* write.c */
-struct journal_write *ring_begin_block(struct journal_ring *ring, int64_t pos); /* takes an unused one */
+struct journal_write *ring_begin_block(struct journal_ring *ring, int64_t pos, int64_t now_ns); /* an unused one */
 void ring_seal(struct journal *journal);     /* ends the block that is being filled, and calls ring_dispatch */
 void ring_dispatch(struct journal *journal); /* makes this shard the submitter of the blocks that can be written now */
 bool ring_shares_commit(const struct journal *journal);

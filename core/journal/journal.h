@@ -59,7 +59,8 @@ bool journal_is_cleared(const struct journal *journal);
 bool journal_is_saturated(const struct journal *journal);
 /* From this size on, an fsync of the log costs less than writing the bytes to the journal as well. */
 int64_t journal_bypass_bytes(const struct journal *journal);
-void journal_note_bypassed(struct journal *journal, int64_t bytes); /* an fsync begins that covers so many of those */
+/* An fsync has covered so many of those. wait_ns: since the first was appended, or 0 if no request waited for them. */
+void journal_note_bypassed(struct journal *journal, int64_t bytes, int64_t wait_ns);
 bool journal_is_busy(const struct journal *journal); /* this shard has a job, an entry or a write pending */
 
 /* ---- logs -------------------------------------------------------------------------------------------------------- */

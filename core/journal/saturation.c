@@ -12,73 +12,118 @@ enum {
     SATURATED_DEPTH = 2,   /* the mean number of the journal's writes that queue in the drive */
     SATURATED_WINDOWS = 3, /* a pause of the drive lengthens the writes of at most two */
     JOURNALED_MIN_PERCENT = 25,
-    TRIAL_MIN_PERCENT = 90,
-    KEPT_MIN_PERCENT = 70,
+    FASTER_PERCENT = 110,
+    SAME_RATE_PERCENT = 90,
+    OTHER_LOAD_PERCENT = 70,
+    SHORTER_WAIT_PERCENT = 60,
+    VERDICTS = 2,     /* one can be chance */
     KEPT_MAX_S = 600, /* the baseline may be from a time when something else was using the drive */
-    FAILED_TRIALS_MAX = 6,
+    BACKOFF_MAX = 3,  /* each step makes the delay four times as long, and a trial that lowers the rate takes two */
 };
 
-void journal_saturation_add_block(struct journal_saturation *saturation, int64_t bytes, int64_t write_ns)
+void journal_saturation_add_block(struct journal_saturation *saturation, int64_t bytes, int64_t write_ns,
+                                  int64_t wait_ns)
 {
     saturation->_window.journaled_bytes += bytes;
+    saturation->_window.waited_byte_ns += (double)bytes * (double)wait_ns;
     if (saturation->_fastest_ns == 0 || write_ns < saturation->_fastest_ns)
         saturation->_fastest_ns = write_ns;
     saturation->_window.queued_ns += write_ns - saturation->_fastest_ns;
 }
 
-void journal_saturation_add_fsync(struct journal_saturation *saturation, int64_t bypassed_bytes)
+void journal_saturation_add_fsync(struct journal_saturation *saturation, int64_t bypassed_bytes, int64_t wait_ns)
 {
     saturation->_window.bypassed_bytes += bypassed_bytes;
+    saturation->_window.waited_byte_ns += (double)bypassed_bytes * (double)wait_ns;
 }
 
-static int64_t saturation_bytes(const struct journal_saturation_window *window)
+static int64_t window_bytes(const struct journal_saturation_window *window)
 {
     return window->journaled_bytes + window->bypassed_bytes;
 }
 
-static double saturation_rate(const struct journal_saturation_window *window)
+static struct journal_saturation_window window_sum(struct journal_saturation_window first,
+                                                   const struct journal_saturation_window *second)
 {
-    return (double)saturation_bytes(window) / (double)window->elapsed_ns;
+    first.elapsed_ns += second->elapsed_ns;
+    first.journaled_bytes += second->journaled_bytes;
+    first.bypassed_bytes += second->bypassed_bytes;
+    first.waited_byte_ns += second->waited_byte_ns;
+    return first;
+}
+
+static bool window_reaches(const struct journal_saturation_window *window, int percent,
+                           const struct journal_saturation_window *baseline)
+{
+    return (double)window_bytes(window) * (double)baseline->elapsed_ns * 100 >=
+           (double)window_bytes(baseline) * (double)window->elapsed_ns * percent;
+}
+
+/* Producers that offer a fixed rate cannot become faster, so they gain only a shorter wait. */
+static bool saturation_pays(const struct journal_saturation *saturation, int same_rate_percent)
+{
+    const struct journal_saturation_window *window = &saturation->_window, *baseline = &saturation->_baseline;
+    bool waits_less = window->waited_byte_ns * (double)window_bytes(baseline) * 100 <=
+                      baseline->waited_byte_ns * (double)window_bytes(window) * SHORTER_WAIT_PERCENT;
+    return window_reaches(window, waits_less ? same_rate_percent : FASTER_PERCENT, baseline);
 }
 
 static bool saturation_is_window_over(const struct journal_saturation *saturation, int64_t block_bytes, int log_count)
 {
     const struct journal_saturation_window *window = &saturation->_window;
     if (saturation->state != SATURATION_NONE)
-        return window->elapsed_ns >= saturation->_baseline_ns * (saturation->state == SATURATION_KEPT ? 2 : 1);
+        return window->elapsed_ns >= saturation->_baseline.elapsed_ns;
     return window->elapsed_ns >= WINDOW_MIN_MS * NS_PER_MS &&
-           saturation_bytes(window) >= block_bytes * MAX(WINDOW_MIN_BLOCKS, log_count / LOGS_PER_BLOCK);
+           window_bytes(window) >= block_bytes * MAX(WINDOW_MIN_BLOCKS, log_count / LOGS_PER_BLOCK);
 }
 
-static bool saturation_reaches(const struct journal_saturation *saturation, int percent, double rate)
+static void saturation_enter(struct journal_saturation *saturation, enum journal_saturation_state state)
 {
-    return saturation_rate(&saturation->_window) * 100 >= rate * percent;
+    saturation->state = state;
+    saturation->_streak = 0;
 }
 
 static void saturation_judge_journal(struct journal_saturation *saturation, int64_t now_ns)
 {
     const struct journal_saturation_window *window = &saturation->_window;
     bool is_saturated = window->queued_ns >= SATURATED_DEPTH * window->elapsed_ns &&
-                        window->journaled_bytes * 100 >= saturation_bytes(window) * JOURNALED_MIN_PERCENT;
-    if (!saturation_reaches(saturation, TRIAL_MIN_PERCENT, saturation->_trial_rate)) /* that trial would pass now */
-        saturation->_failed_trials = 0;
-    saturation->_saturated_windows = is_saturated ? saturation->_saturated_windows + 1 : 0;
-    if (saturation->_saturated_windows < SATURATED_WINDOWS << saturation->_failed_trials)
+                        window->journaled_bytes * 100 >= window_bytes(window) * JOURNALED_MIN_PERCENT;
+    saturation->_streak = is_saturated ? saturation->_streak + 1 : 0;
+    saturation->_delay_windows = MAX(saturation->_delay_windows - 1, 0);
+    if (saturation->_streak < SATURATED_WINDOWS)
         return;
-    saturation->state = SATURATION_LEAVING;
-    saturation->_saturated_windows = 0;
+    /* A failed trial says nothing about a drive that is saturated at a much lower rate. */
+    struct journal_saturation_window recent = window_sum(saturation->_previous, window);
+    if (saturation->_delay_windows > 0 && window_reaches(&recent, OTHER_LOAD_PERCENT, &saturation->_baseline))
+        return;
+    saturation->_baseline = recent;
     saturation->_switched_ns = now_ns;
-    saturation->_baseline_ns = saturation->_previous.elapsed_ns + window->elapsed_ns;
-    saturation->_baseline_rate = (double)(saturation_bytes(&saturation->_previous) + saturation_bytes(window)) /
-                                 (double)saturation->_baseline_ns;
+    saturation_enter(saturation, SATURATION_LEAVING);
+}
+
+static void saturation_return(struct journal_saturation *saturation, bool has_failed)
+{
+    int step = window_reaches(&saturation->_window, SAME_RATE_PERCENT, &saturation->_baseline) ? 1 : 2;
+    saturation->_backoff = has_failed ? MIN(saturation->_backoff + step, BACKOFF_MAX) : 0;
+    saturation->_delay_windows = has_failed ? SATURATED_WINDOWS << 2 * saturation->_backoff : 0;
+    saturation_enter(saturation, SATURATION_NONE);
 }
 
 static void saturation_judge_trial(struct journal_saturation *saturation)
 {
-    bool has_passed = saturation_reaches(saturation, TRIAL_MIN_PERCENT, saturation->_baseline_rate);
-    saturation->_trial_rate = saturation_rate(&saturation->_window);
-    saturation->state = has_passed ? SATURATION_KEPT : SATURATION_NONE;
-    saturation->_failed_trials = has_passed ? 0 : MIN(saturation->_failed_trials + 1, FAILED_TRIALS_MAX);
+    if (!saturation_pays(saturation, SAME_RATE_PERCENT))
+        saturation_return(saturation, true);
+    else if (++saturation->_streak == VERDICTS)
+        saturation_enter(saturation, SATURATION_KEPT);
+}
+
+static void saturation_judge_kept(struct journal_saturation *saturation, int64_t now_ns)
+{
+    saturation->_streak = saturation_pays(saturation, OTHER_LOAD_PERCENT) ? 0 : saturation->_streak + 1;
+    if (saturation->_streak == VERDICTS)
+        saturation_return(saturation, window_reaches(&saturation->_window, OTHER_LOAD_PERCENT, &saturation->_baseline));
+    else if (now_ns - saturation->_switched_ns >= KEPT_MAX_S * NS_PER_SECOND)
+        saturation_return(saturation, false);
 }
 
 void journal_saturation_update(struct journal_saturation *saturation, int64_t block_bytes, int log_count,
@@ -92,15 +137,13 @@ void journal_saturation_update(struct journal_saturation *saturation, int64_t bl
         saturation_judge_journal(saturation, now_ns);
         break;
     case SATURATION_LEAVING:
-        saturation->state = SATURATION_TRIAL;
+        saturation_enter(saturation, SATURATION_TRIAL);
         break;
     case SATURATION_TRIAL:
         saturation_judge_trial(saturation);
         break;
     case SATURATION_KEPT:
-        if (!saturation_reaches(saturation, KEPT_MIN_PERCENT, saturation->_baseline_rate) ||
-            now_ns - saturation->_switched_ns >= KEPT_MAX_S * NS_PER_SECOND)
-            saturation->state = SATURATION_NONE;
+        saturation_judge_kept(saturation, now_ns);
         break;
     }
     saturation->_previous = saturation->_window;

@@ -30,7 +30,7 @@ static void write_enter_state(struct journal_write *write, enum journal_write_st
     write->state = state;
 }
 
-struct journal_write *ring_begin_block(struct journal_ring *ring, int64_t pos)
+struct journal_write *ring_begin_block(struct journal_ring *ring, int64_t pos, int64_t now_ns)
 {
     struct journal_write *write = CONTAINER_OF(list_pop_front(&ring->unused), struct journal_write, link);
     ASSERT(write->submitter == NULL && journal_write_is_copied(write));
@@ -40,6 +40,7 @@ struct journal_write *ring_begin_block(struct journal_ring *ring, int64_t pos)
     write->pos = ring->next_pos = pos;
     write->length = JOURNAL_BLOCK_BYTES;
     write->entry_count = 0;
+    write->began_ns = now_ns;
     atomic_store_explicit(&write->crc, 0, memory_order_relaxed);
     ring->writes[write->number % JOURNAL_WRITES] = write;
     return ring->filling = write;
@@ -283,10 +284,11 @@ static void ring_complete(struct journal *journal, struct journal_write *write)
         return;
     }
     ring_note_commit(journal);
-    journal_saturation_add_block(&ring->saturation, (int64_t)write->length, write->op.write_ns);
-    ring_update_saturation(ring, io_now_ns(journal->io));
-    journal_linger_note_write(&ring->linger, write->sent_ns, io_now_ns(journal->io),
-                              ring->is_commit_due || ring->unwritten_count > 0);
+    int64_t now_ns = io_now_ns(journal->io);
+    journal_saturation_add_block(&ring->saturation, (int64_t)write->length, write->op.write_ns,
+                                 now_ns - write->began_ns);
+    ring_update_saturation(ring, now_ns);
+    journal_linger_note_write(&ring->linger, write->sent_ns, now_ns, ring->is_commit_due || ring->unwritten_count > 0);
     ring_acknowledge(journal);
     ring_dispatch(journal);
     if (ring->is_commit_due)

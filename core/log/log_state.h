@@ -15,9 +15,11 @@ struct log_load {                    /* log_journal.c, log_evict.c: decides on j
     int64_t awaited_ns, read_ns;     /* of the last log_await and log_read; 0: never */
     int64_t window_bytes, window_ns; /* appended since that time, which is at most a second ago */
     int64_t previous_window_bytes;
-    int64_t bypassed_bytes; /* that only the next fsync makes durable */
-    bool has_large_fsyncs;  /* the last one that had such bytes had many */
-    bool is_follower;       /* the last append came from a leader */
+    struct log_bypassed {
+        int64_t bytes, first_ns;
+    } bypassed, flushing;  /* what only the next fsync makes durable, and the running one */
+    bool has_large_fsyncs; /* the last one that had such bytes had many */
+    bool is_follower;      /* the last append came from a leader */
 };
 
 struct log_epoch_cache { /* log_epochs.c */

@@ -56,11 +56,11 @@ bool limited_drive_tick(struct host *host, uint64_t seed, int tick_ms)
         if (ring == NULL || ring->state != JOURNAL_READY)
             continue;
         ring->flush_slots = 1;
-        journal_saturation_add_block(&ring->saturation, 0, 1); /* a write without a queue */
+        journal_saturation_add_block(&ring->saturation, 0, 1, 0); /* a write without a queue */
         if (is_loaded)
-            journal_saturation_add_block(&ring->saturation,
-                                         (int64_t)ring->block_bytes * BLOCKS_PER_SECOND * tick_ms / 1000,
-                                         NS_PER_MS * tick_ms * WRITES_IN_FLIGHT);
+            journal_saturation_add_block(
+                &ring->saturation, (int64_t)ring->block_bytes * BLOCKS_PER_SECOND * tick_ms / 1000,
+                NS_PER_MS * tick_ms * WRITES_IN_FLIGHT, ring->is_drive_bound ? 0 : NS_PER_SECOND);
         ring_update_saturation(ring, now_ns);
         is_bypassed |= ring->is_drive_bound;
     }

@@ -149,7 +149,9 @@ void log_journal_add(struct log *log, const struct log_piece *pieces, int count,
     log->load.window_bytes += bytes;
     if (log_journal_is_worth_it(log, bytes, now_ns) && log_journal_enter(log, pieces, count, from, pos))
         return;
-    log->load.bypassed_bytes += bytes + (log->journaled.end_offset == from ? log->journaled.source.pending_bytes : 0);
+    if (log->load.bypassed.bytes == 0)
+        log->load.bypassed.first_ns = now_ns;
+    log->load.bypassed.bytes += bytes + (log->journaled.end_offset == from ? log->journaled.source.pending_bytes : 0);
 }
 
 int64_t log_bytes_per_second(const struct log *log)
@@ -209,11 +211,10 @@ void log_journal_flush_begins(struct log *log)
     if (log->journal == NULL)
         return;
     journal_flush_begins(log->journal, &log->journaled.source);
-    if (log->load.bypassed_bytes == 0)
-        return;
-    log->load.has_large_fsyncs = log->load.bypassed_bytes >= journal_bypass_bytes(log->journal) / 2;
-    journal_note_bypassed(log->journal, log->load.bypassed_bytes);
-    log->load.bypassed_bytes = 0;
+    log->load.flushing = log->load.bypassed;
+    log->load.bypassed.bytes = 0;
+    if (log->load.flushing.bytes > 0)
+        log->load.has_large_fsyncs = log->load.flushing.bytes >= journal_bypass_bytes(log->journal) / 2;
 }
 
 void log_journal_flush_ended(struct log *log, bool whole)
@@ -221,6 +222,13 @@ void log_journal_flush_ended(struct log *log, bool whole)
     if (log->journal == NULL)
         return;
     journal_flush_ended(log->journal, &log->journaled.source, whole);
+    struct log_bypassed *flushed = &log->load.flushing;
+    if (flushed->bytes > 0) {
+        bool was_awaited = flushed->first_ns - log->load.awaited_ns < WINDOW_NS;
+        journal_note_bypassed(log->journal, flushed->bytes,
+                              was_awaited ? io_recent_ns(log->io) - flushed->first_ns : 0);
+        flushed->bytes = 0;
+    }
     log_journal_mark(log);
 }
 

@@ -1,4 +1,4 @@
-/* Goal: small appends bypass the journal while that raises the throughput of a saturated drive, and only then. */
+/* Goal: small appends bypass the journal while that makes a saturated drive faster, and only then. */
 #include "core/journal/saturation.h"
 #include "io/base/duration.h"
 #include "io/base/prng.h"
@@ -12,16 +12,19 @@ static struct model {
     struct prng prng;
     int64_t now_ns, waiting_bytes;
     int journal_rate, bypass_rate;
-    int cpu_rate; /* 0: the cores are no limit */
+    int cpu_rate;      /* 0: the cores are no limit */
+    int speed_percent; /* of the drive in this quarter of a second */
+    int noise_percent;
     int switch_count;
     int64_t bypassing_ms;
 } model;
 
 static void model_open(int journal_rate, int bypass_rate)
 {
-    model = (struct model){.journal_rate = journal_rate, .bypass_rate = bypass_rate, .now_ns = 1000 * NS_PER_SECOND};
+    model = (struct model){
+        .journal_rate = journal_rate, .bypass_rate = bypass_rate, .now_ns = 1000 * NS_PER_SECOND, .speed_percent = 100};
     prng_seed(&model.prng, (uint64_t)journal_rate);
-    journal_saturation_add_block(&model.saturation, 4096, NS_PER_MS / 10);
+    journal_saturation_add_block(&model.saturation, 4096, NS_PER_MS / 10, NS_PER_MS / 10);
 }
 
 static bool model_bypasses(void)
@@ -51,17 +54,22 @@ static void model_run(int rate, int seconds)
 {
     for (int step = 0; step < seconds * 1000 / STEP_MS; step++) {
         model_offer(rate, STEP_MS);
-        int64_t most = model_step_bytes(model_bypasses() ? model.bypass_rate : model.journal_rate);
+        if (step % (250 / STEP_MS) == 0)
+            model.speed_percent = 100 + (int)prng_between(&model.prng, -model.noise_percent, model.noise_percent);
+        int64_t most =
+            model_step_bytes(model_bypasses() ? model.bypass_rate : model.journal_rate) * model.speed_percent / 100;
         int64_t ready =
             model.cpu_rate > 0 ? MIN(model.waiting_bytes, model_step_bytes(model.cpu_rate)) : model.waiting_bytes;
         int64_t bytes = MIN(ready, most);
+        int64_t wait_ns = STEP_MS * NS_PER_MS * ready / most;
         model.waiting_bytes -= bytes;
         model.bypassing_ms += model_bypasses() ? STEP_MS : 0;
         if (model_bypasses())
-            journal_saturation_add_fsync(&model.saturation, bytes);
+            journal_saturation_add_fsync(&model.saturation, bytes, wait_ns);
         else
             journal_saturation_add_block(&model.saturation, bytes,
-                                         STEP_MS * NS_PER_MS * (ready > 2 * most ? WRITES_MAX : 1) * bytes / most);
+                                         STEP_MS * NS_PER_MS * (ready > 2 * most ? WRITES_MAX : 1) * bytes / most,
+                                         wait_ns);
         model_update();
     }
 }
@@ -71,7 +79,7 @@ static void model_pause(int rate, int ms)
 {
     model_offer(rate, ms);
     for (int i = 0; i < WRITES_MAX; i++) {
-        journal_saturation_add_block(&model.saturation, BLOCK_BYTES, ms * NS_PER_MS);
+        journal_saturation_add_block(&model.saturation, BLOCK_BYTES, ms * NS_PER_MS, ms * NS_PER_MS);
         model_update();
     }
 }
@@ -128,7 +136,7 @@ static void the_latency_of_a_network_volume_is_no_saturation(void **state)
     for (int write = 0; write < 10000; write++) { /* five are in flight */
         model.now_ns += NS_PER_MS;
         journal_saturation_add_block(&model.saturation, BLOCK_BYTES / 2,
-                                     prng_between(&model.prng, 4500, 5500) * NS_PER_US);
+                                     prng_between(&model.prng, 4500, 5500) * NS_PER_US, 5 * NS_PER_MS);
         model_update();
     }
     assert_int_equal(model.switch_count, 0);
@@ -138,17 +146,42 @@ static void a_drive_with_few_iops_is_tried_ever_more_rarely(void **state)
 {
     model_open(60, 40);
     model_run(200, 1200);
-    assert_in_range(model.switch_count, 7, 30);
+    assert_in_range(model.switch_count, 7, 25);
     assert_true(model.bypassing_ms < 1200 * 1000 / 30);
 }
 
-static void failed_trials_do_not_delay_the_switch_for_a_later_load(void **state)
+static void a_noisy_drive_that_loses_a_little_stays_in_the_journal(void **state)
+{
+    for (int bypass_rate = 480; bypass_rate <= 520; bypass_rate += 10) {
+        model_open(550, bypass_rate);
+        model.noise_percent = 20;
+        model_run(2000, 1200);
+        assert_true(model.bypassing_ms < 1200 * 1000 / 20);
+    }
+}
+
+static void a_noisy_drive_that_gains_stays_out_of_the_journal(void **state)
+{
+    model_open(550, 750);
+    model.noise_percent = 20;
+    model_run(2000, 1200);
+    assert_true(model.bypassing_ms > 1200 * 1000 * 95 / 100);
+}
+
+static void a_fixed_rate_just_above_the_limit_switches_for_the_shorter_wait(void **state)
+{
+    model_open(550, 900);
+    model_run(570, 100);
+    assert_int_equal(model.switch_count, 1);
+    assert_int_equal(model.saturation.state, SATURATION_KEPT);
+}
+
+static void failed_trials_do_not_delay_the_switch_at_a_much_lower_rate(void **state)
 {
     model_open(550, 300);
     model_run(700, 300);
-    model_run(100, 2);
-    model.bypass_rate = 900;
-    model_run(700, 3);
+    model.journal_rate = 200;
+    model_run(700, 4);
     assert_int_equal(model.saturation.state, SATURATION_KEPT);
 }
 
@@ -180,8 +213,9 @@ static void a_drive_that_large_appends_saturate_changes_nothing_for_the_small_on
     model_open(0, 0);
     for (int step = 0; step < 1000; step++) {
         model.now_ns += STEP_MS * NS_PER_MS;
-        journal_saturation_add_fsync(&model.saturation, model_step_bytes(1000));
-        journal_saturation_add_block(&model.saturation, model_step_bytes(20), STEP_MS * NS_PER_MS * WRITES_MAX);
+        journal_saturation_add_fsync(&model.saturation, model_step_bytes(1000), NS_PER_MS);
+        journal_saturation_add_block(&model.saturation, model_step_bytes(20), STEP_MS * NS_PER_MS * WRITES_MAX,
+                                     NS_PER_MS);
         model_update();
     }
     assert_int_equal(model.switch_count, 0);
@@ -197,7 +231,10 @@ int main(void)
         cmocka_unit_test(busy_cores_are_no_saturation),
         cmocka_unit_test(the_latency_of_a_network_volume_is_no_saturation),
         cmocka_unit_test(a_drive_with_few_iops_is_tried_ever_more_rarely),
-        cmocka_unit_test(failed_trials_do_not_delay_the_switch_for_a_later_load),
+        cmocka_unit_test(a_noisy_drive_that_loses_a_little_stays_in_the_journal),
+        cmocka_unit_test(a_noisy_drive_that_gains_stays_out_of_the_journal),
+        cmocka_unit_test(a_fixed_rate_just_above_the_limit_switches_for_the_shorter_wait),
+        cmocka_unit_test(failed_trials_do_not_delay_the_switch_at_a_much_lower_rate),
         cmocka_unit_test(the_journal_is_used_again_when_the_load_falls),
         cmocka_unit_test(the_journal_is_used_again_after_another_program_has_slowed_the_drive),
         cmocka_unit_test(a_drive_that_large_appends_saturate_changes_nothing_for_the_small_ones),
