@@ -5,7 +5,6 @@ Each run has a new cluster and new drives. bench/README.md has the method."""
 from __future__ import annotations
 
 import contextlib
-import os
 import shutil
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -17,7 +16,7 @@ import drive_model
 import replicated
 from cluster_lines import BASELINE
 from drive_model import MODELS, Counters, Drive
-from java_load import RECORD_BYTES, Jvm, Load, Side
+from java_load import RECORD_BYTES, Jvm, Load, Side, idle_seconds
 from servers import RINGMAIN
 
 from tests.harness import nodes
@@ -68,7 +67,6 @@ UNITS = {
 ABSOLUTE = {"drive-one-written": 1.3, "drive-four-written": 1.15, "drive-15-p50": 300}
 
 
-
 def settings_of(workload: Workload, is_ringmain: bool) -> dict[str, str]:
     """Periodic writes are as much rarer as the drive is slower. Segments are small, so that a run rolls and deletes many."""
     slowdown = MODELS[workload.model].slowdown
@@ -113,9 +111,8 @@ def reach_retention_limit(jvm: Jvm, side: Side) -> None:
 
 def read_counters(drives: list[Drive]) -> tuple[float, float, Counters]:
     """The time, the idle time of a core, and the counters of a drive, on average."""
-    idle_ticks = sum(map(int, Path("/proc/stat").read_text().split()[4:6]))
     counters = Counters._make(sum(values) // len(drives) for values in zip(*map(Drive.counters, drives), strict=True))
-    return time.monotonic(), idle_ticks / os.sysconf("SC_CLK_TCK") / (os.cpu_count() or 1), counters
+    return time.monotonic(), idle_seconds(), counters
 
 
 def measure(jvm: Jvm, side: Side, drives: list[Drive], workload: Workload, warm_s: float, seconds: float) -> dict[str, float]:

@@ -1,10 +1,12 @@
 """Warm Java clients on the standard cluster: java-* against an earlier build, and kafka-* beside Apache Kafka.
+The workloads latency-* run beside Kafka on one node, so that it does not wait for the CPU.
 
 bench/README.md has the method. The goals against a baseline are for release 0.5.0."""
 
 from __future__ import annotations
 
 import contextlib
+import functools
 import shutil
 import subprocess
 import time
@@ -55,13 +57,17 @@ BESIDE_KAFKA = {
     "kafka-backlog": Load("10 MB/s while a consumer drains an uncached backlog", rate=10_000, groups=1, has_backlog=True),
     "kafka-retention": Load("10 MB/s at the retention limit", rate=10_000, groups=1, has_retention=True),
 }
-LOADS = AGAINST_BASELINE | BESIDE_KAFKA
-SETS = {"java": list(AGAINST_BASELINE), "kafka": list(BESIDE_KAFKA)}
+ON_ONE_NODE = {
+    "latency-light": Load("one node, 200 records per second", "linger.ms=0", (1,), rate=200, groups=1),
+    "latency-paced": Load("one node, 5 MB/s", shards=(1,), rate=5000, groups=1),
+}
+LOADS = AGAINST_BASELINE | BESIDE_KAFKA | ON_ONE_NODE
+SETS = {"java": list(AGAINST_BASELINE), "kafka": list(BESIDE_KAFKA), "latency": list(ON_ONE_NODE)}
 UNITS = {
     "cpu": "records per CPU-second of all", "rate": "records per second", "drain": "MB/s by which the backlog shrinks",
     "p50": "acknowledgement p50, ms", "p99": "acknowledgement p99, ms",
     "end-to-end-p50": "end-to-end p50, ms", "end-to-end-p99": "end-to-end p99, ms",
-    "written": "bytes written per byte of log",
+    "written": "bytes written per byte of log", "idle": "% of the time that the cores are idle",
     "new": "MB resident per node, new", "used": "MB resident per node, after load",
 }
 DETAILS = {
@@ -108,6 +114,9 @@ class Comparison:
         self.bench, self.found, self.options, self.keys = bench, found, bench.options, keys
         self.jvms = {options: Jvm(bench, stack, options) for options in {LOADS[key].jvm_options for key in keys}}
         self.shards = {key: self.options.shards or LOADS[key].shards for key in keys}
+        self.node_count = 1 if keys[0] in ON_ONE_NODE else 3
+        self.rounds, self.seconds = ((self.options.java_rounds, self.options.java_seconds) if keys[0] in AGAINST_BASELINE
+                                     else (self.options.published_rounds, self.options.published_seconds))
         self.all_shards = sorted({count for counts in self.shards.values() for count in counts})
 
     def start(self, stack: contextlib.ExitStack, name: str, binary: str | None, shards: Sequence[int]) -> Side:
@@ -120,10 +129,11 @@ class Comparison:
                 stores, client = secure.write_stores(Path(self.bench.directory) / self.bench.topic("stores"))
                 tls_words.extend([f"bootstrap.servers={add_tls_listeners(cluster, stores)}", *client.read_text().split()])
 
-        label = f"{name}-{shards[0]}" if binary else name  # of its directories and its cgroup
-        target = replicated.start_cluster(self.bench, stack, label, binary, standard_cluster.settings_of(shards[0]), configure)
+        label = f"{name}-{shards[0] if binary else 0}-of-{self.node_count}"  # of its directories and its cgroup
+        target = replicated.start_cluster(self.bench, stack, label, binary, standard_cluster.settings_of(shards[0]), configure, self.node_count)
         target.name = name
-        standard_cluster.create_idle_topics(target)
+        if self.node_count > 1:
+            standard_cluster.create_idle_topics(target)
         return Side(target, tuple(shards), " ".join(tls_words))
 
     def add(self, number: int, key: str, side: Side, figures: dict[str, float]) -> None:
@@ -132,7 +142,7 @@ class Comparison:
         self.bench.raw.append({"target": name, "workload": key, "options": [], "report": figures})
         for shards in side.shards:
             title = f"Java clients, {shards} shard{'s' * (shards > 1)}, {LOADS[key].title}"
-            for measure, unit in (UNITS if key in BESIDE_KAFKA else UNITS | DETAILS).items():
+            for measure, unit in (UNITS | DETAILS if key in AGAINST_BASELINE else UNITS).items():
                 if measure in figures:
                     row = f"{key}-{shards}-{measure}"
                     self.found.described[row] = (title, unit, GOALS.get(row), goal_beside_kafka(key, shards, measure))
@@ -140,7 +150,7 @@ class Comparison:
 
     def renew_topics(self, sides: list[Side], load: Load) -> bool:
         """These sides all get new topics or none does, so that their logs have the same age."""
-        options = load.topic_options(self.options.java_seconds)
+        options = load.topic_options(self.seconds)
         if all(side.topic_options == options for side in sides) and sum(side.disk_bytes() for side in sides) < DISK_BYTES:
             return False
         for side in sides:
@@ -195,7 +205,7 @@ class Comparison:
             """Repeated runs must not fill the disk either."""
             if may_repeat and not load.has_retention and self.renew_topics([side], load):
                 self.exercise(side, load, 1)
-            return dict(java_load.measure(self.jvms[load.jvm_options], side, load, self.options.java_seconds))
+            return dict(java_load.measure(self.jvms[load.jvm_options], side, load, self.seconds))
 
         pids = side.target.pids if may_repeat else []
         figures: dict[str, float] = warm.repeat_while_compiling(f"{key} on kafka", once, self.bench.say, pids)
@@ -203,11 +213,14 @@ class Comparison:
             self.bench.note(f"Kafka was still compiling during {key}, so it was NOT fully warm. Its CPU time excludes the compiler's.")
         if not figures.pop("deleted") and load.has_retention:
             self.bench.note(f"A run of {key} was too short for {side.target.name} to delete a segment.")
+        if key not in AGAINST_BASELINE and "p50" in figures and (figures["idle"] < 50 or figures["rate"] < 0.97 * load.rate):
+            self.bench.note(f"A latency of {side.target.name} in {key} is left out: it did not sustain the rate with half of the cores idle.")
+            return {measure: value for measure, value in figures.items() if not measure.endswith(("p50", "p99"))}
         return figures
 
     def measure(self, sides: list[Side], key: str) -> None:
         load = LOADS[key]
-        for number in range(self.options.java_rounds):
+        for number in range(self.rounds):
             if number == 0 or (not load.has_retention and self.renew_topics(sides, load)):
                 self.warm_clients(sides, key)
                 for side in sides if load.has_retention else []:
@@ -230,7 +243,7 @@ def chosen(bench: Any, name: str) -> list[str]:
         bench.note(f"The workloads {name}-* were left out: they need Java.")
         return []
     if options.smoke and not options.only:
-        bench.note("A smoke run has the workloads java-* and kafka-* only if --only names them.")
+        bench.note("A smoke run has the workloads java-*, kafka-* and latency-* only if --only names them.")
         return []
     return keys
 
@@ -262,8 +275,8 @@ def run_against_baseline(bench: Any, found: Any, _: int) -> None:
     compare_builds(bench, found, {"ringmain": RINGMAIN} | ({BASELINE: baseline} if baseline else {}))
 
 
-def run_beside_kafka(bench: Any, found: Any, _: int) -> None:
-    keys = chosen(bench, "kafka")
+def run_beside_kafka(name: str, bench: Any, found: Any, _: int) -> None:
+    keys = chosen(bench, name)
     if not keys:
         return
     with contextlib.ExitStack() as stack:
@@ -274,11 +287,11 @@ def run_beside_kafka(bench: Any, found: Any, _: int) -> None:
             if not bench.options.smoke:
                 comparison.warm_kafka(sides[-1])
         else:
-            bench.note("The workloads kafka-* ran only on Ringmain: Kafka's cluster needs --peer kafka.")
+            bench.note(f"The workloads {name}-* ran only on Ringmain: Kafka's cluster needs --peer kafka.")
         for key in keys:
             comparison.measure(sides, key)
     if warm.is_rising([found.rounds[f"{key}-{comparison.all_shards[0]}-cpu"] for key in keys], "kafka"):
         raise RuntimeError("kafka was still getting faster")
 
 
-LINES = {"java": run_against_baseline, "kafka": run_beside_kafka}
+LINES = {"java": run_against_baseline, **{name: functools.partial(run_beside_kafka, name) for name in ("kafka", "latency")}}

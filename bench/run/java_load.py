@@ -71,7 +71,9 @@ class Side:
             self.target.command("topic", "delete", self.topic)
             self.target.wait_for_deletion(self.topic)
         self.topic, self.topic_options = self.target.bench.topic("java"), options
-        self.target.command("topic", "create", self.topic, *f"--replication-factor 3 --config min.insync.replicas=2 {options}".split())
+        replicas = len(self.target.pids)
+        words = f"--replication-factor {replicas} --config min.insync.replicas={min(2, replicas)} {options}"
+        self.target.command("topic", "create", self.topic, *words.split())
 
 
 class Jvm:
@@ -127,6 +129,11 @@ def shard_microseconds(target: LocalTarget) -> dict[Path, float]:
     return found
 
 
+def idle_seconds() -> float:
+    """Of an average core, since the machine has started."""
+    return sum(map(int, Path("/proc/stat").read_text().split()[4:6])) / os.sysconf("SC_CLK_TCK") / (os.cpu_count() or 1)
+
+
 def measure(jvm: Jvm, side: Side, load: Load, seconds: float) -> dict[str, float]:
     """The costs are counted until the records are in the segments and on the disk, so that the next run inherits no work."""
     target = side.target
@@ -141,15 +148,17 @@ def measure(jvm: Jvm, side: Side, load: Load, seconds: float) -> dict[str, float
     segment_bytes = 0 if load.has_retention else target.segment_bytes(side.topic)
     before, shards_before, cpu_s = counters(target), shard_microseconds(target), target.cpu_seconds()
     written_bytes = target.written_bytes()
+    idle_s, began, replicas = idle_seconds(), time.monotonic(), len(target.pids)
     found, jit_share = warm.with_compiler_share(jvm.run, target.pids if target.is_peer else [])
+    found["idle"] = 100 * (idle_seconds() - idle_s) / (time.monotonic() - began)
     peer_cpu_s = (target.cpu_seconds() - cpu_s) * (1 - max(0, jit_share))  # Kafka defers no writes, and the kernel does its writeback
     if load.has_retention:
         time.sleep(WRITE_BUFFER_S)
     else:
-        target.wait_for_segments(side.topic, segment_bytes + 0.99 * 3 * found["bytes"])
+        target.wait_for_segments(side.topic, segment_bytes + 0.99 * replicas * found["bytes"])
     target.sync()
     cpu_s = max(peer_cpu_s if target.is_peer else target.cpu_seconds() - cpu_s, 0.01)
-    found["written"] = (target.written_bytes() - written_bytes) / (3 * found["bytes"])
+    found["written"] = (target.written_bytes() - written_bytes) / (replicas * found["bytes"])
     records = found.pop("records")
     found["bytes"] /= records
     if load.has_backlog:

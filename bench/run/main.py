@@ -33,7 +33,7 @@ from servers import RINGMAIN, ROOT, Cores, Kafka, Limit, Ringmain, Stranger, loa
 SETS = replicated.SETS | java_clients.SETS | drive_bound.SETS
 JAVA_LOADS = {*java_clients.LOADS, *drive_bound.WORKLOADS}  # these start their own clusters
 SETS["single"] = [*chart.SINGLE, "idle"]
-SETS["published"] = SETS["single"] + SETS["kafka"]  # the figures of docs/performance.md
+SETS["published"] = SETS["single"] + SETS["kafka"] + SETS["latency"]  # the figures of docs/performance.md
 LINE_OF = {key: line for line in ("replicated", "drive", *java_clients.SETS) for key in SETS[line]}  # workloads that share clusters
 
 
@@ -198,12 +198,13 @@ class Bench:
         targets = ["limit", "ringmain"] + ([self.peer_name] if self.peer and not line.config else [])
         turn = number % len(targets)
         found = [{} for _ in line.metrics]
+        seconds = self.options.published_seconds if line.key in chart.SINGLE else None
         for name in targets[turn:] + targets[:turn]:
             try:
                 if name == "limit":
                     report = self.measure_limit(line)
                 else:
-                    report = self.measure(self.ringmain_with(line.config) if name == "ringmain" else self.peer, line)
+                    report = self.measure(self.ringmain_with(line.config) if name == "ringmain" else self.peer, line, seconds)
             except RuntimeError as error:
                 self.failures.append(str(error))
                 continue
@@ -249,7 +250,7 @@ def add_shared_options(parser, only):
     parser.add_argument("--only", type=expand, default=only, metavar="KEY,...",
                         help="workloads, or the sets " + ", ".join(SETS))
     parser.add_argument("--rounds", type=int)
-    parser.add_argument("--seconds", type=float, help="of each run (default 1; 4 for a cluster, and 2.5 with Java clients)")
+    parser.add_argument("--seconds", type=float, help="of each run (default 1; 4 for a cluster, 2.5 for java-*, 20 for published figures, 60 for drive-*)")
     parser.add_argument("--shards", type=shard_counts, metavar="N,...", help="of java-* and kafka-*, instead of each workload's own")
     parser.add_argument("--cache-mib", type=int, help="page cache of each broker or cluster (default 1024); 0: no cgroup")
     parser.add_argument("--smoke", action="store_true")
@@ -263,6 +264,7 @@ def complete_shared_options(parser, options, rounds, more_keys):
     if options.smoke:
         options.rounds, options.seconds, options.fill, options.pause = 1, 0.4, 32e6, 0
     options.java_rounds, options.java_seconds = options.rounds or 5, options.seconds or 2.5
+    options.published_rounds, options.published_seconds = options.rounds or 3, options.seconds or 20
     options.drive_rounds, options.drive_seconds = options.rounds or 1, 4 if options.smoke else options.seconds or 60
     options.cluster_rounds, options.cluster_seconds = options.rounds or 3, options.seconds or 4.0
     options.rounds, options.seconds = options.rounds or rounds, options.seconds or 1.0
@@ -273,7 +275,7 @@ def complete_shared_options(parser, options, rounds, more_keys):
 def parse():
     parser = argparse.ArgumentParser()
     add_shared_options(parser, "")
-    parser.add_argument("--minutes", type=float, default=30, help="runs are shortened where it would take longer")
+    parser.add_argument("--minutes", type=float, default=40, help="runs are shortened where it would take longer")
     parser.add_argument("--baseline", metavar="BINARY", help="an earlier build to compare clusters with; the goals of java-* are against 0.5")
     parser.add_argument("--warm-seconds", type=float, help="warm up Kafka's cluster for this time instead of until it is steady")
     parser.add_argument("--out", default="build/bench")

@@ -196,7 +196,7 @@ LINES = {"many-shards": many_shards, "open": open_loop, "durable": durable, "par
 # The last round only: after so many bytes a shared disk is slow for minutes. Seconds that they take.
 LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "consumer-groups": 450, "sql": 40, "tls": 120, "tiered": 200, "replicated": 900,
         "large-server": 300, "floods": 270, "on-disk": 120, "standard-1": 200, "standard-16": 500, "standard-52": 200,
-        "java": 500, "kafka": 1500, "drive": 1800}
+        "java": 500, "kafka": 2400, "latency": 450, "drive": 1800}
 
 # row: title, number, suffix, goal against the limit, goal against the peer
 ROWS = {
