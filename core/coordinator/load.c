@@ -83,7 +83,7 @@ static void place_found(struct partition_read *read)
         return;
     }
     if (load->has_met_corruption)
-        (void)log_verify_read(&read->_log_read, -1); /* the next load tries again */
+        (void)log_verify_read(&read->_log_read); /* the next load tries again */
     load->op.done = bytes_read;
     io_read(load->owner_io, &load->op, read->file, load->buffer, MIN(read->length, load->capacity), read->pos);
 }

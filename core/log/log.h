@@ -228,6 +228,14 @@ bool log_remains_in_journal(const struct log *log);
 /* ---- read -----------------------------------------------------------------------------------------------------------
  */
 
+/* A copy must not take over a flipped bit in a field that no CRC covers, because it could never be found there. */
+struct log_verification {
+    bool is_on;
+    /* Another replica can supply a batch whose epoch differs from the cache. Otherwise it is copied as it is. */
+    bool has_replicas;
+    int32_t leader_epoch; /* of the partition */
+};
+
 struct log_read {
     void (*done)(struct log_read *read);
     int64_t offset; /* local start <= offset <= end */
@@ -236,6 +244,7 @@ struct log_read {
     bool accepts_buffered; /* the reader uses log_ref_buffered; otherwise the write buffer is written first */
     bool skips_empty;      /* it begins after batches without records, unless such a batch is the last before `below` */
     bool ends_with_empty;  /* nothing follows a batch without records; that costs a scan of the headers */
+    struct log_verification verification; /* a job reads the batches, and the range ends before a corrupt one */
     /* The answer: from the batch that holds `offset` to max_bytes, or that one batch when it is larger. */
     enum err err;
     struct log_ref *ref; /* NULL: nothing to read */

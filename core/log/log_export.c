@@ -2,7 +2,7 @@
 
 #include "core/log/log_internal.h"
 #include "core/log/log_untimed.h"
-#include "core/log/walk.h"
+#include "core/log/recovery/log_verify.h"
 
 enum {
     EXPORT_WINDOW_BYTES = 2 << 20,
@@ -66,6 +66,10 @@ enum err log_export_start(struct log *log, int64_t offset, struct log_export *ex
                                .next_offset = segment->base_offset,
                                .below_offset = SEGMENT_OF(segment->link.next)->base_offset,
                                .crc = true};
+    if (!log_copy_epochs(log, segment, export->verification, &scan->walk.epochs)) {
+        MEM_DELETE(log->mem, scan);
+        return ERR_NO_MEMORY;
+    }
     scan->truncations = log->truncation.count;
     if (!segment->aborted_loaded || segment->aborted_first > 0)
         scan->txn_index = txn_file_of(log->directory, segment);
@@ -251,6 +255,7 @@ static void export_work_done(struct io_job *job)
         io_job_start(log->io, &scan->job);
         return;
     }
+    log_free_epochs(log, &scan->walk.epochs);
     segment_drop_index(log->mem, &scan->shadow);
     segment_drop_aborted(log->mem, &scan->shadow);
     MEM_DELETE(log->mem, scan);

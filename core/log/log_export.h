@@ -19,6 +19,7 @@ struct log_export {
     void (*done)(struct log_export *export); /* never inside log_export_start */
     struct log_observer *observer;           /* called for every batch, on the shard */
     struct arena *arena;
+    struct log_verification verification;
     bool repairs_txn_index; /* the aborted transactions that the observer returns replace a corrupt index */
 
     /* Results: */

@@ -259,6 +259,9 @@ void log_tell_hole(struct log *log, struct segment *segment, int64_t offset, int
  * memory. */
 bool log_survey(struct log_read *read) MUST_CHECK;
 void log_read_surveyed(struct log_read *read, enum err err);
+/* Likewise for the range that a read has found; log_read_verified is called. ERR_AGAIN there: it is to be repeated. */
+bool log_verify_range(struct log_read *read) MUST_CHECK;
+void log_read_verified(struct log_read *read, enum err err);
 /* log_aborted.c: lines of .txnindex. */
 void log_put_aborted(uint8_t *to, const struct log_aborted *line); /* LOG_ABORTED_BYTES */
 enum err log_load_aborted(struct log *log, struct fs *fs, struct segment *segment) MUST_CHECK;

@@ -196,6 +196,12 @@ static bool is_possible(const struct log_read *read, const struct batch_header *
            (int64_t)header->size <= segment->size - pos;
 }
 
+/* Its base offset may have lost a bit, and it would be passed for an earlier batch. */
+static bool is_out_of_order(const struct log_read *read, const struct batch_header *header)
+{
+    return read->_stage == STAGE_BEGIN && header->base_offset < read->_passed_offset;
+}
+
 /* The index has no checksum. A search never begins after its offset, unless it has passed damage. */
 static bool is_beyond_target(const struct log_read *read, const struct batch_header *header)
 {
@@ -216,7 +222,8 @@ static bool scan_buffer(struct log_read *read, const uint8_t *bytes, size_t leng
     const struct log_damage *damage = log_damage_behind(read->_log, read->_segment, read->_scan_pos);
     int64_t limit = damage == NULL ? read->_segment->size : damage->pos;
     while (read->_scan_pos + (int64_t)at < limit && batch_read_stored(bytes + at, length - at, &header) == ERR_OK) {
-        if (!is_possible(read, &header, read->_scan_pos + (int64_t)at) || is_beyond_target(read, &header))
+        if (!is_possible(read, &header, read->_scan_pos + (int64_t)at) || is_beyond_target(read, &header) ||
+            is_out_of_order(read, &header))
             break;
         int64_t pos = read->_scan_pos + (int64_t)at, end_pos = pos + (int64_t)header.size;
         if (batch_last_offset(&header) >= target_offset(read) && !read_skips_batch(read, &header))
@@ -282,16 +289,42 @@ static void finish(struct log_read *read)
     }
 }
 
-/* Who reads on asks for the first offset of a batch: the floor of the index is the batch before it, and two places
- * would have to be read. True: the batch at pos, that of the next entry, is the one. */
-static bool guess(struct log_read *read, int64_t pos, struct batch_header *header)
+/* The search has ended. False: its range is being verified. Bytes that are still in the write buffer need not be, and
+ * on a stalled drive the job would hold up the reader's other partitions. */
+static bool conclude(struct log_read *read)
 {
+    if (UNLIKELY(read->verification.is_on) && read->err == ERR_OK && read->ref != NULL &&
+        read->pos < write_buffer_base_pos(read->_segment) && !log_is_stalled(read->_log)) {
+        if (log_verify_range(read))
+            return false;
+        read->err = ERR_NO_MEMORY;
+    }
+    finish(read);
+    return true;
+}
+
+void log_read_verified(struct log_read *read, enum err err)
+{
+    if (err == ERR_AGAIN) {
+        restart(read);
+        return;
+    }
+    read->err = err;
+    finish(read);
+    read->done(read);
+}
+
+/* Who reads on asks for the first offset of a batch: the floor of the index is the batch before it, and two places
+ * would have to be read. True: the batch of the next entry is the one. */
+static bool guess(struct log_read *read, struct index_entry entry, struct batch_header *header)
+{
+    int64_t pos = entry.pos, last_offset = read->_segment->base_offset + entry.relative_offset;
     uint8_t bytes[BATCH_HEADER_BYTES];
     size_t got;
     return pos > 0 && read_now(read, bytes, sizeof(bytes), pos, &got) == ERR_OK &&
            batch_read_stored(bytes, got, header) == ERR_OK && is_possible(read, header, pos) &&
-           header->base_offset <= read->offset && batch_last_offset(header) >= read->offset &&
-           !read_skips_batch(read, header);
+           header->base_offset <= read->offset && read->offset <= last_offset &&
+           batch_last_offset(header) == last_offset && !read_skips_batch(read, header);
 }
 
 static int64_t relative_target(const struct log_read *read)
@@ -303,9 +336,12 @@ static int64_t relative_target(const struct log_read *read)
 static bool take_bounds(struct log_read *read, struct index_bounds bounds)
 {
     struct batch_header header;
-    if (read->_stage == STAGE_BEGIN && guess(read, bounds.next.pos, &header))
+    if (read->_stage == STAGE_BEGIN && guess(read, bounds.next, &header))
         return found(read, bounds.next.pos, header.size);
-    read->_scan_pos = segment_bounds_floor(bounds, relative_target(read));
+    read->_passed_offset = 0;
+    /* If the next entry's batch should have been the one, the scan begins before it and so checks its order. */
+    read->_scan_pos =
+        read->_stage == STAGE_BEGIN ? bounds.below.pos : segment_bounds_floor(bounds, relative_target(read));
     if (read->_stage == STAGE_END && (read->_scan_pos < read->pos || read->ends_with_empty))
         read->_scan_pos = read->pos;
     return false;
@@ -351,10 +387,8 @@ static void look_done(struct io_op *op)
     bool answered = op->err != ERR_OK;
     if (!answered)
         answered = scan_buffer(read, read->_buffer, (size_t)op->result) ? settle(read) : look(read);
-    if (answered) {
-        finish(read);
+    if (answered && conclude(read))
         read->done(read);
-    }
 }
 
 static bool look(struct log_read *read)
@@ -399,8 +433,8 @@ void log_read_surveyed(struct log_read *read, enum err err)
         if (wait_for_rebuild(read) || !look(read))
             return;
     }
-    finish(read);
-    read->done(read);
+    if (conclude(read))
+        read->done(read);
 }
 
 void log_read_sought(struct log_read *read, enum err err, struct index_bounds bounds)
@@ -412,8 +446,8 @@ void log_read_sought(struct log_read *read, enum err err, struct index_bounds bo
         return;
     if (err == ERR_OK && !take_bounds(read, bounds) && !look(read))
         return;
-    finish(read);
-    read->done(read);
+    if (conclude(read))
+        read->done(read);
 }
 
 /* The segment and its index are there. False: the device is asked. */
@@ -434,8 +468,8 @@ static void index_ready(struct log_index_waiter *waiter, enum err err)
     read->err = err;
     if (err == ERR_OK && !begin(read))
         return;
-    finish(read);
-    read->done(read);
+    if (conclude(read))
+        read->done(read);
 }
 
 bool log_read(struct log *log, struct log_read *read)
@@ -477,8 +511,5 @@ bool log_read(struct log *log, struct log_read *read)
     if (read->err != ERR_OK)
         return true;
     log_hold(segment);
-    if (!begin(read))
-        return false;
-    finish(read);
-    return true;
+    return begin(read) && conclude(read);
 }

@@ -23,55 +23,6 @@ bool log_has_corruption(const struct log *log)
     return false;
 }
 
-/* ---- lowered leader epochs --------------------------------------------------------------------------------------- */
-
-enum epoch_match { EPOCH_NO_BATCH, EPOCH_NOT_LOWER, EPOCH_ONE_BIT_LOWER, EPOCH_LOWER }; /* than the cache's */
-
-static void log_scrub_copy_epochs(struct log_scrub *scrub, const struct log *log, int64_t offset)
-{
-    scrub->_epoch_count = 0;
-    if (log_last_epoch(log) > scrub->leader_epoch) /* an adopted log, whose new batches have lower epochs */
-        return;
-    for (int32_t i = 0; i < log->epochs.count && scrub->_epoch_count < LOG_SCRUB_EPOCHS; i++)
-        if (i + 1 == log->epochs.count || log->epochs.items[i + 1].start_offset > offset)
-            scrub->_epochs[scrub->_epoch_count++] = log->epochs.items[i];
-}
-
-static enum epoch_match log_scrub_match_epoch(const struct log_scrub *scrub, const struct batch_header *header)
-{
-    int32_t cached = -1;
-    for (int i = 0; i < scrub->_epoch_count && scrub->_epochs[i].start_offset <= header->base_offset; i++)
-        cached = scrub->_epochs[i].epoch;
-    if (header->leader_epoch < 0 || header->leader_epoch >= cached)
-        return EPOCH_NOT_LOWER;
-    int32_t bits = header->leader_epoch ^ cached;
-    return (bits & (bits - 1)) == 0 ? EPOCH_ONE_BIT_LOWER : EPOCH_LOWER;
-}
-
-/* As walk_next. A batch whose epoch lacks one bit of the cached one is corrupt if its neighbors in the segment confirm
- * the cache. Several lower batches in a row mean that the cache is wrong, or that the epochs have begun again. */
-static enum err log_scrub_next(struct log_scrub *scrub, struct batch_header *header)
-{
-    struct walk *walk = &scrub->_walk;
-    struct batch_header next;
-    int64_t offset = walk->next_offset, pos, next_pos;
-    enum err err = walk_next(walk, header, &pos);
-    if (err != ERR_OK)
-        return err;
-    enum epoch_match match = log_scrub_match_epoch(scrub, header), before = scrub->_last_epoch_match;
-    if (match == EPOCH_ONE_BIT_LOWER) {
-        enum epoch_match after =
-            walk_next(walk, &next, &next_pos) == ERR_OK ? log_scrub_match_epoch(scrub, &next) : EPOCH_NO_BATCH;
-        bool is_corrupt = MAX(before, after) == EPOCH_NOT_LOWER;
-        walk->pos = is_corrupt ? pos : pos + (int64_t)header->size;
-        walk->next_offset = is_corrupt ? offset : batch_last_offset(header) + 1;
-        if (is_corrupt)
-            return ERR_CORRUPT;
-    }
-    scrub->_last_epoch_match = (uint8_t)match;
-    return ERR_OK;
-}
-
 /* ---- the job ----------------------------------------------------------------------------------------------------- */
 
 /* A step ends near the end of a window, so that the next one reads little again. */
@@ -80,10 +31,8 @@ static enum err log_scrub_walk(struct log_scrub *scrub)
     struct walk *walk = &scrub->_walk;
     struct batch_header header;
     enum err err = ERR_OK;
-    while (walk->pos < walk->size && (err = log_scrub_next(scrub, &header)) == ERR_OK) {
-        if (scrub->_epoch_count == LOG_SCRUB_EPOCHS &&
-            walk->next_offset >= scrub->_epochs[LOG_SCRUB_EPOCHS - 1].start_offset)
-            break;
+    int64_t pos;
+    while (walk->pos < walk->size && (err = walk_next(walk, &header, &pos)) == ERR_OK) {
         int64_t left_bytes = scrub->_from_pos + SCRUB_STEP_BYTES - walk->pos;
         if (left_bytes <= 0 || (left_bytes < SCRUB_WINDOW_BYTES && walk_buffered_bytes(walk, walk->pos) < header.size))
             break;
@@ -170,7 +119,7 @@ static void log_scrub_advance(struct log_scrub *scrub, struct log *log, struct s
     scrub->offset = MIN(walk->next_offset, log_scrub_next_segment(log, segment));
     segment->scrub.has_mismatch = scrub->_err != ERR_OK && !is_definite;
     segment->scrub.pos = walk->pos;
-    segment->scrub.last_epoch_match = scrub->_last_epoch_match;
+    segment->scrub.last_epoch_match = walk->epoch_match;
     segment->scrub.offset = scrub->offset;
     if (walk->pos < walk->size)
         return;
@@ -186,6 +135,7 @@ static void log_scrub_done(struct io_job *job)
     struct log *log = segment->ref.log;
     if (log_scrub_is_stable(log, segment) && !err_is_shortage(scrub->_err))
         log_scrub_advance(scrub, log, segment);
+    log_free_epochs(log, &scrub->_walk.epochs);
     log_ref_release(&segment->ref);
     log->surveys--;
     scrub->done(scrub);
@@ -237,18 +187,24 @@ bool log_scrub(struct log *log, struct log_scrub *scrub)
     }
     if (segment == log_active(log) && log_has_buffered_bytes(log) && log_segment_file(log, segment) != ERR_OK)
         return true;
+    /* Without replicas, a wrong epoch is only logged. */
+    const struct log_verification verification = {
+        .is_on = true, .has_replicas = true, .leader_epoch = scrub->leader_epoch};
+    struct walk_epochs epochs;
+    if (!log_copy_epochs(log, segment, verification, &epochs))
+        return true;
+    epochs.needs_neighbor = !scrub->has_replicas;
     log_scrub_seek(log, segment, scrub->offset);
     scrub->_segment = segment;
     scrub->_from_pos = segment->scrub.pos;
     scrub->_is_repeated = segment->scrub.has_mismatch;
-    scrub->_last_epoch_match = segment->scrub.last_epoch_match;
-    log_scrub_copy_epochs(scrub, log, segment->scrub.offset);
     scrub->_find.segment_offset = segment->base_offset;
     scrub->_walk = (struct walk){.size = segment->size,
                                  .pos = segment->scrub.pos,
                                  .next_offset = segment->scrub.offset,
                                  .known_end = segment->end_offset,
-                                 .epochs = log_possible_epochs(log, scrub->leader_epoch),
+                                 .epochs = epochs,
+                                 .epoch_match = segment->scrub.last_epoch_match,
                                  .crc = true,
                                  .is_direct = true,
                                  .bytes = scrub->buffer,

@@ -14,7 +14,7 @@
 #include "core/log/log_tiered.h"
 #include "core/log/walk.h"
 
-enum { LOG_SCRUB_BUFFER_BYTES = (256 << 10) + IO_DIRECT_BYTES, LOG_SCRUB_EPOCHS = 16 };
+enum { LOG_SCRUB_BUFFER_BYTES = (256 << 10) + IO_DIRECT_BYTES };
 
 enum log_scrub_outcome {
     LOG_SCRUB_CONTINUE,
@@ -43,9 +43,6 @@ struct log_scrub {
     struct walk _walk;
     struct log_damage _find;
     int64_t _from_pos;
-    struct log_epoch _epochs[LOG_SCRUB_EPOCHS]; /* of the cache, from the step's offset on */
-    int _epoch_count;
-    uint8_t _last_epoch_match;
     bool _is_repeated;
     enum err _err;
 };

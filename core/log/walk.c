@@ -1,5 +1,6 @@
 #include "core/log/walk.h"
 
+#include "core/log/log_tiered.h"
 #include "core/log/log_versions.h"
 
 enum { AT_MAGIC = 16 };
@@ -95,6 +96,39 @@ static enum err check_gap(struct walk *walk, const struct batch_header *header)
     return overlaps && following.base_offset > walk->next_offset + header->last_offset_delta ? ERR_CORRUPT : ERR_OK;
 }
 
+enum epoch_match { EPOCH_NO_BATCH, EPOCH_SAME, EPOCH_ONE_BIT_OFF, EPOCH_OTHER }; /* as the cache's */
+
+static enum epoch_match walk_match_epoch(const struct walk_epochs *epochs, const struct batch_header *header)
+{
+    int32_t low = 0, high = epochs->cache_count;
+    while (low < high) {
+        int32_t middle = low + (high - low) / 2;
+        if (epochs->cache[middle].start_offset <= header->base_offset)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    if (low == 0 || header->leader_epoch == -1 || header->leader_epoch == epochs->cache[low - 1].epoch)
+        return EPOCH_SAME;
+    uint32_t bits = (uint32_t)(header->leader_epoch ^ epochs->cache[low - 1].epoch);
+    return (bits & (bits - 1)) == 0 ? EPOCH_ONE_BIT_OFF : EPOCH_OTHER;
+}
+
+static enum err walk_check_epoch(struct walk *walk, const struct batch_header *header)
+{
+    const struct walk_epochs *epochs = &walk->epochs;
+    if (epochs->below_epoch > 0 && header->leader_epoch >= epochs->below_epoch &&
+        header->base_offset >= epochs->from_offset)
+        return ERR_CORRUPT;
+    if (walk_match_epoch(epochs, header) != EPOCH_ONE_BIT_OFF)
+        return ERR_OK;
+    struct batch_header following;
+    enum epoch_match neighbors = walk->epoch_match;
+    if (header_at(walk, walk->pos + (int64_t)header->size, &following) == ERR_OK)
+        neighbors = MAX(neighbors, walk_match_epoch(epochs, &following));
+    return neighbors == EPOCH_SAME || (neighbors == EPOCH_NO_BATCH && !epochs->needs_neighbor) ? ERR_CORRUPT : ERR_OK;
+}
+
 enum err walk_next(struct walk *walk, struct batch_header *header, int64_t *pos)
 {
     if (walk->pos >= walk->size)
@@ -103,9 +137,8 @@ enum err walk_next(struct walk *walk, struct batch_header *header, int64_t *pos)
     if (err == ERR_OK && (header->base_offset < walk->next_offset ||
                           (walk->below_offset > 0 && batch_last_offset(header) >= walk->below_offset)))
         err = ERR_CORRUPT;
-    if (err == ERR_OK && walk->epochs.below_epoch > 0 && header->leader_epoch >= walk->epochs.below_epoch &&
-        header->base_offset >= walk->epochs.from_offset)
-        err = ERR_CORRUPT;
+    if (err == ERR_OK)
+        err = walk_check_epoch(walk, header);
     if (err == ERR_OK && walk->crc)
         err = check_crc(walk, walk->pos, header);
     if (err == ERR_OK && header->base_offset > walk->next_offset)
@@ -115,6 +148,7 @@ enum err walk_next(struct walk *walk, struct batch_header *header, int64_t *pos)
     *pos = walk->pos;
     walk->pos += (int64_t)header->size;
     walk->next_offset = batch_last_offset(header) + 1;
+    walk->epoch_match = (uint8_t)walk_match_epoch(&walk->epochs, header);
     return ERR_OK;
 }
 

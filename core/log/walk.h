@@ -19,8 +19,14 @@
 
 enum { WALK_BYTES = 128 << 10, WALK_BYTES_MIN = 4096 };
 
-struct walk_epochs { /* batches from that offset on have a lower leader epoch; all zeros: they may have any */
-    int64_t from_offset, below_epoch;
+/* The leader epochs that batches may have, since no CRC covers them either. All zeros: any. */
+struct walk_epochs {
+    int64_t from_offset, below_epoch; /* batches from that offset on have a lower one */
+    /* A copy of the epoch cache. A batch that differs from it in one bit is corrupt, unless a neighbor differs too:
+     * then the cache is wrong, or the epochs have begun again. */
+    struct log_epoch *cache;
+    int32_t cache_count;
+    bool needs_neighbor; /* a batch that is alone in its segment is not judged */
 };
 
 struct walk {
@@ -34,6 +40,7 @@ struct walk {
     int64_t known_end;    /* the last batch ends here, unless it only goes on from there; 0: not known */
     bool crc;             /* verify it */
     bool is_direct;       /* reads whole blocks, for O_DIRECT: the window is aligned and one block above capacity */
+    uint8_t epoch_match;  /* of the batch before pos; 0 at first, and kept by a walk that continues another */
     uint8_t *bytes;       /* the window */
     size_t capacity;      /* at least WALK_BYTES_MIN */
     int64_t _at;          /* what the window holds */

@@ -2,6 +2,7 @@
 #include "core/partition/partition.h"
 
 #include "core/partition/remote_log.h"
+#include "core/partition/leader/lead.h"
 #include "core/partition/leader/replicas.h"
 #include "core/partition/internal.h"
 #include "core/partition/leader/stalled_disk.h"
@@ -40,12 +41,34 @@ struct io *partition_io(const struct partition *partition)
     return partition->_context->io;
 }
 
-int64_t partition_last_stable(const struct partition *partition)
+static int64_t partition_stable_below(const struct partition *partition, int64_t end)
 {
     int64_t unstable = producer_first_unstable(&partition->producers), start = log_start_offset(partition->log);
     if (unstable < start) /* its beginning was deleted */
         unstable = start;
-    return MIN(unstable, partition->high_watermark);
+    return MIN(unstable, end);
+}
+
+int64_t partition_last_stable(const struct partition *partition)
+{
+    return partition_stable_below(partition, partition->high_watermark);
+}
+
+int64_t partition_reported_end(const struct partition *partition)
+{
+    return MAX(partition->high_watermark, partition->_uncommitted.acknowledged_offset);
+}
+
+int64_t partition_reported_stable(const struct partition *partition)
+{
+    return partition_stable_below(partition, partition_reported_end(partition));
+}
+
+struct log_verification partition_verification(const struct partition *partition)
+{
+    const struct image_partition *image = partition->image;
+    return (struct log_verification){
+        .is_on = true, .has_replicas = image != NULL && image->isr_count > 1, .leader_epoch = partition->leader_epoch};
 }
 
 void partition_moved(struct partition *partition)
@@ -288,7 +311,7 @@ bool partition_read(struct partition *partition, struct partition_read *read)
     read->ref = NULL;
     read->partition = partition;
     read->aborted_count = 0;
-    read->awaits_remote = read->is_remote_failure = false;
+    read->awaits_remote = read->is_remote_failure = read->is_unverified = false;
     read->length = read->first_batch_bytes = 0;
     read->high_watermark = read->last_stable_offset = read->log_start_offset = -1;
     read->diverging_epoch = -1;
@@ -339,6 +362,10 @@ bool partition_read(struct partition *partition, struct partition_read *read)
                                         .accepts_buffered = read->accepts_buffered,
                                         .skips_empty = read->replica_id < 0 && partition->_repair == NULL,
                                         .ends_with_empty = read->is_old_consumer && may_be_compacted};
+    if (UNLIKELY(read->verifies))
+        read->_log_read.verification = partition_verification(partition);
+    else if (read->replica_id >= 0)
+        read->is_unverified = lead_wants_verification(partition, read);
     return log_read(partition->log, &read->_log_read) && answer_read(read);
 }
 

@@ -212,6 +212,7 @@ struct partition_read {
     bool may_follow;              /* a consumer that may read here what another broker leads (KIP-392) */
     bool accepts_buffered;        /* as in struct log_read */
     bool is_old_consumer;         /* it may fail at a batch that follows one without records */
+    bool verifies;                /* a follower; see struct log_verification */
     bool _was_noted;              /* the same fetch of a follower has read before; false at first */
     bool is_stranded;             /* out, with an error: the consumer is to be disconnected (stalled_disk.h) */
     enum partition_isolation isolation;
@@ -234,6 +235,7 @@ struct partition_read {
     bool is_remote_failure; /* the error comes from remote storage */
     /* A follower is to be answered at once: its next fetch is waited for (partition_check_leadership). */
     bool is_called;
+    bool is_unverified; /* the bytes that are sent have to be read again with `verifies` */
     int64_t high_watermark, last_stable_offset, log_start_offset; /* -1 on error */
     int32_t leader_epoch;
     int32_t diverging_epoch; /* -1: none */
@@ -256,6 +258,11 @@ struct partition_read {
 
 /* Finds the bytes; copies nothing. True: answered; false: the device has to be asked, done() will be called. */
 bool partition_read(struct partition *partition, struct partition_read *read) MUST_CHECK;
+struct log_verification partition_verification(const struct partition *partition); /* for a copy of its batches */
+/* The high watermark and the last stable offset as readers are told them. Without followers they include the records
+ * that were acknowledged with acks=1 and cannot be read yet, so that no reader stops before those. */
+int64_t partition_reported_end(const struct partition *partition);
+int64_t partition_reported_stable(const struct partition *partition);
 void partition_release_read(struct partition_read *read);
 void partition_release_ref(struct partition *partition, struct log_ref *ref); /* the same for a read that is gone */
 /* So many of the bytes found were taken. While the read holds them. */

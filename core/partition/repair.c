@@ -258,12 +258,20 @@ static bool repair_accepts_gap(const struct partition *partition, struct log_pee
            (is_first && !is_corrupt ? own.base_offset : repair_first_offset(&own)) >= end_offset;
 }
 
+/* Unlike compaction, a start that fills the lost end of a log gives its batch no timestamp. */
+static bool repair_may_replace_loss(const struct batch_header *header)
+{
+    return repair_first_offset(header) > header->base_offset && header->max_timestamp == BATCH_NO_TIMESTAMP;
+}
+
 /* False: the leader lacks the record at next_offset. */
-static bool repair_check_batch(struct partition *partition, struct log_peek *peek, const struct batch_header *header)
+static bool repair_check_batch(struct partition *partition, struct log_peek *peek, const struct batch_header *header,
+                               bool trusts_gaps)
 {
     int64_t *next_offset = &partition->_repair->check.next_offset, end_offset = batch_last_offset(header) + 1;
     int64_t first_offset = repair_first_offset(header);
-    if (first_offset > *next_offset && !repair_accepts_gap(partition, peek, first_offset))
+    if (first_offset > *next_offset && (!trusts_gaps || repair_may_replace_loss(header)) &&
+        !repair_accepts_gap(partition, peek, first_offset))
         return false;
     *next_offset = MAX(end_offset, *next_offset);
     return true;
@@ -280,16 +288,18 @@ static void repair_check_corrupt_batch(struct partition *partition, struct slice
         repair_note_source(partition, partition->image->leader, range, INT64_MAX);
 }
 
-static void repair_check_records(struct partition *partition, struct slice records)
+static void repair_check_records(struct partition *partition, const struct repair_response *response)
 {
     struct partition_repair *repair = partition->_repair;
+    struct slice records = response->records;
+    bool trusts_gaps = response->reports_losses && !repair_allows_unclean(partition);
     struct log_batches batches;
     struct log_peek peek = {0};
     enum err err;
     do {
         err = log_take_batches(&records, 0, partition->leader_epoch, &batches);
         for (int i = 0; i < batches.count; i++) {
-            if (!repair_check_batch(partition, &peek, &batches.headers[i])) {
+            if (!repair_check_batch(partition, &peek, &batches.headers[i], trusts_gaps)) {
                 repair_check_failed(partition);
                 return;
             }
@@ -319,7 +329,7 @@ static void repair_check_response(struct partition *partition, const struct repa
     else if (is_moved)
         repair_enter(partition->_repair, REPAIR_TRUNCATING);
     else if (response->error == KAFKA_ERROR_NONE)
-        repair_check_records(partition, response->records);
+        repair_check_records(partition, response);
 }
 
 /* ---- the fetcher ------------------------------------------------------------------------------------------------- */

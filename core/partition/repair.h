@@ -65,6 +65,7 @@ struct repair_response {
     const struct partition_position *sent;
     int16_t error;
     bool diverges;
+    bool reports_losses; /* the leader is Ringmain, which follows invariant 2, so its gaps are from compaction */
     int64_t high_watermark, log_start_offset;
     struct slice records;
 };

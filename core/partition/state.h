@@ -33,6 +33,7 @@ struct partition_waiting {         /* requests that wait for the followers or th
 
 struct partition_uncommitted { /* high_watermark.c: the records above the high watermark */
     uint64_t bytes;
+    int64_t acknowledged_offset; /* without followers: after the last one that was acknowledged with acks=1 */
     bool has_marker;
 };
 

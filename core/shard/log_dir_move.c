@@ -376,7 +376,8 @@ static void copy_piece(struct partition_move *move)
     move->read = (struct log_read){.done = piece_found,
                                    .offset = log_end_offset(move->copy->log),
                                    .below = log_end_offset(move->partition->log),
-                                   .max_bytes = PIECE_BYTES};
+                                   .max_bytes = PIECE_BYTES,
+                                   .verification = partition_verification(move->partition)};
     if (log_read(move->partition->log, &move->read))
         piece_found(&move->read);
 }

@@ -1,4 +1,5 @@
-/* Notices that another program has deleted files of the metadata log, and writes the metadata again from memory.
+/* Writes the metadata again from memory if another program has deleted files of its log, or a fetch has found a corrupt
+ * batch there.
  *
  * A single node replaces its log (rewrite.c). A node of a cluster has acknowledged offsets and epochs, so it keeps
  * its log and does what retention would do later:
@@ -42,6 +43,13 @@ static bool deleted_files_are_found(struct quorum *quorum)
 
 static enum quorum_recreation_stage deleted_files_probe(struct quorum *quorum)
 {
+    int count = log_damage_count(quorum->log);
+    if (count > 0 && !quorum->is_alone &&
+        log_damage_at(quorum->log, count - 1)->end_offset > log_start_offset(quorum->log)) {
+        DIAG(quorum->io, DIAG_ERROR, "the metadata log has a corrupt batch; it is written again from memory",
+             "directory=\"%s\"", quorum->directory);
+        return RECREATION_ROLLING;
+    }
     if (!deleted_files_are_found(quorum))
         return RECREATION_IDLE;
     DIAG(quorum->io, DIAG_ERROR, "files of the metadata log were deleted; it is written again from memory",

@@ -53,6 +53,22 @@ static enum err take_batches(struct quorum *quorum, struct log_batches *batches)
     return err;
 }
 
+/* This log has no gaps, and its epochs never fall. No CRC covers those fields. */
+static enum err drop_implausible_batches(const struct quorum *quorum, struct log_batches *batches)
+{
+    int64_t offset = log_end_offset(quorum->log);
+    int32_t epoch = log_last_epoch(quorum->log);
+    for (int i = 0; i < batches->count; i++) {
+        if (batches->headers[i].base_offset != offset || batches->headers[i].leader_epoch < epoch) {
+            batches->count = i;
+            return ERR_CORRUPT;
+        }
+        offset = batch_last_offset(&batches->headers[i]) + 1;
+        epoch = batches->headers[i].leader_epoch;
+    }
+    return ERR_OK;
+}
+
 void quorum_take_records(struct quorum *quorum, struct slice records)
 {
     ASSERT(quorum->raft.state == RAFT_FOLLOWER && !quorum->follower.is_truncating);
@@ -61,6 +77,8 @@ void quorum_take_records(struct quorum *quorum, struct slice records)
     quorum_compare_clocks(quorum, records);
     while (err == ERR_OK && batches != NULL) {
         err = log_take_batches(&records, log_end_offset(quorum->log), quorum->raft.election.epoch, batches);
+        if (drop_implausible_batches(quorum, batches) != ERR_OK)
+            err = ERR_CORRUPT;
         if (batches->count == 0)
             break;
         enum err taken = take_batches(quorum, batches);

@@ -177,6 +177,7 @@ static void found(struct log_read *read)
 
 static void read_records(struct quorum_fetch *fetch)
 {
+    enum { RECENT_RECORDS = 8 }; /* a broker that is up to date often gets records that are already committed */
     struct quorum *quorum = fetch->_quorum;
     int64_t end = log_end_offset(quorum->log);
     fetch->read = (struct log_read){.done = found};
@@ -187,6 +188,10 @@ static void read_records(struct quorum_fetch *fetch)
     fetch->read.offset = fetch->raft.offset;
     fetch->read.below = end;
     fetch->read.max_bytes = fetch->max_bytes;
+    fetch->read.verification =
+        (struct log_verification){.is_on = fetch->raft.offset + RECENT_RECORDS <= quorum->committed,
+                                  .has_replicas = true,
+                                  .leader_epoch = quorum->raft.election.epoch};
     if (log_read(quorum->log, &fetch->read))
         found(&fetch->read);
 }

@@ -309,6 +309,7 @@ static struct segment *next_segment(const struct log_clean *clean, int64_t below
 static void begin_source(struct log_clean *clean)
 {
     clean->_pos = 0;
+    clean->_passed_offset = 0;
     clean->_read_size = clean->step_bytes;
 }
 

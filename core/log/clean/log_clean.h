@@ -89,6 +89,7 @@ struct log_clean {
     struct log_clean_source _sources[LOG_CLEAN_GROUP];
     int _source_count, _source;
     int64_t _pos;       /* in the present source */
+    int64_t _passed_offset; /* after the batch before _pos */
     int64_t _read_size; /* of one read: a batch may be larger than step_bytes */
     int64_t _step_bytes_done;
     int32_t _interval_bytes;

@@ -34,7 +34,8 @@ static enum err next_batch(struct log_clean *clean, struct stretch *stretch, str
     enum err err = batch_read_stored(stretch->data + stretch->at, left, header);
     if (err == ERR_OK && ((int64_t)header->size > source->size - clean->_pos || header->magic < 0 ||
                           header->magic > BATCH_MAGIC ||
-                          header->last_offset_delta < 0 || header->base_offset < source->base_offset))
+                          header->last_offset_delta < 0 ||
+                          header->base_offset < MAX(source->base_offset, clean->_passed_offset)))
         return ERR_CORRUPT;
     if (err == ERR_OK && header->base_offset >= source->below_offset - header->last_offset_delta)
         return ERR_CORRUPT;
@@ -56,6 +57,7 @@ static void passed(struct log_clean *clean, struct stretch *stretch, const struc
 {
     stretch->at += header->size;
     clean->_pos += (int64_t)header->size;
+    clean->_passed_offset = batch_last_offset(header) + 1;
     clean->_step_bytes_done += (int64_t)header->size;
     clean->read_bytes += (int64_t)header->size;
 }

@@ -9,6 +9,15 @@ static bool crc_matches(const uint8_t *data, const struct batch_header *header)
     return batch_crc_add(header, 0, data + from, header->size - from) == header->crc;
 }
 
+/* No CRC covers the base offset. One that has gained a bit leaves a gap, which the following batch fits into. */
+static bool take_is_raised(const struct slice *records, int64_t next_offset, const struct batch_header *header)
+{
+    if (header->base_offset == next_offset || records->length - header->size < BATCH_PREFIX_BYTES)
+        return false;
+    int64_t following_offset = get_i64(records->data + header->size);
+    return following_offset <= batch_last_offset(header) && following_offset > next_offset + header->last_offset_delta;
+}
+
 /* Validates the first batch. ERR_AGAIN: it is incomplete. */
 static enum err take_one(const struct slice *records, int64_t next_offset, struct batch_header *header)
 {
@@ -20,7 +29,9 @@ static enum err take_one(const struct slice *records, int64_t next_offset, struc
     if (header->magic < 0 || header->magic > BATCH_MAGIC || header->last_offset_delta < 0 || header->base_offset < 0 ||
         header->base_offset > INT64_MAX - INT32_MAX - 1 || !crc_matches(records->data, header))
         return ERR_CORRUPT;
-    return header->base_offset < next_offset ? ERR_INVALID : ERR_OK;
+    if (header->base_offset < next_offset)
+        return ERR_INVALID;
+    return take_is_raised(records, next_offset, header) ? ERR_CORRUPT : ERR_OK;
 }
 
 enum err log_take_batches(struct slice *records, int64_t next_offset, int32_t max_epoch, struct log_batches *batches)

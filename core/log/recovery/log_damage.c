@@ -90,12 +90,13 @@ struct survey {
     struct log_read *read;   /* NULL: of log_verify */
     struct segment *segment; /* held by the read, or else by the survey */
     struct walk walk;
-    int64_t base_offset, end_offset, met_pos;
+    int64_t base_offset, end_offset;
+    int64_t from_pos, met_pos; /* the segment is read from its start only if a batch that begins in here is corrupt */
+    int64_t wanted_offset;     /* no batch in there ends below it */
     struct log_damage finds[SURVEY_FINDS];
     int count;
     int unknown_magics[SURVEY_FINDS]; /* of each find; 0: none */
     enum err err;
-    uint8_t bytes[WALK_BYTES];
 };
 
 enum err log_pass_damage(struct walk *walk, int64_t below_offset, int64_t end_offset, struct log_damage *damage)
@@ -121,13 +122,36 @@ enum err log_measure_corruption(struct walk *walk, int64_t base_offset, int64_t 
     return err;
 }
 
+/* ERR_NOT_FOUND: its batches are intact. */
+static enum err survey_check_range(const struct survey *survey)
+{
+    struct walk walk = survey->walk;
+    struct batch_header header;
+    int64_t pos;
+    for (walk.pos = survey->from_pos; walk.pos <= survey->met_pos;) {
+        enum err err = walk_next(&walk, &header, &pos);
+        if (err != ERR_OK)
+            return err;
+        if (walk.next_offset <= survey->wanted_offset)
+            return ERR_CORRUPT;
+    }
+    return ERR_NOT_FOUND;
+}
+
 static void survey_work(struct io_job *job, struct fs *fs)
 {
     struct survey *survey = CONTAINER_OF(job, struct survey, job);
     struct walk *walk = &survey->walk;
     struct batch_header header;
     int64_t pos;
+    uint8_t bytes[WALK_BYTES];
     walk->fs = fs;
+    walk->bytes = bytes;
+    walk->capacity = sizeof bytes;
+    if (survey->from_pos > 0) {
+        enum err err = survey_check_range(survey);
+        survey->err = err == ERR_CORRUPT ? ERR_OK : err;
+    }
     while (survey->err == ERR_OK && walk->pos <= survey->met_pos && survey->count < SURVEY_FINDS) {
         survey->err = walk_next(walk, &header, &pos);
         if (survey->err != ERR_CORRUPT)
@@ -137,6 +161,7 @@ static void survey_work(struct io_job *job, struct fs *fs)
             log_measure_corruption(walk, survey->base_offset, survey->end_offset, &survey->finds[survey->count]);
         survey->count += survey->err == ERR_OK;
     }
+    walk->bytes = NULL;
     if (survey->err == ERR_NOT_FOUND)
         survey->err = ERR_OK;
 }
@@ -186,10 +211,10 @@ static void survey_done(struct io_job *job)
     log_read_surveyed(read, err);
 }
 
-/* NULL: no memory, or the file cannot be opened. */
+/* Of the part of an open segment that is in its file. NULL: no memory. */
 static struct survey *survey_new(struct log *log, struct segment *segment, int64_t met_pos)
 {
-    struct survey *survey = log_segment_file(log, segment) == ERR_OK ? MEM_NEW(log->mem, struct survey) : NULL;
+    struct survey *survey = MEM_NEW(log->mem, struct survey);
     if (survey == NULL)
         return NULL;
     survey->segment = segment;
@@ -197,40 +222,112 @@ static struct survey *survey_new(struct log *log, struct segment *segment, int64
     survey->end_offset = segment->end_offset;
     survey->met_pos = met_pos;
     survey->walk = (struct walk){.file = segment->file,
-                                 .size = segment->size,
+                                 .size = write_buffer_base_pos(segment),
                                  .next_offset = segment->base_offset,
-                                 .crc = true, /* a wrong length hides the batches behind it */
-                                 .bytes = survey->bytes,
-                                 .capacity = sizeof(survey->bytes)};
-    log->surveys++;
+                                 .known_end = segment->end_offset,
+                                 .crc = true}; /* a wrong length hides the batches behind it */
     return survey;
+}
+
+static void survey_start(struct survey *survey, void (*done)(struct io_job *job))
+{
+    struct log *log = survey->segment->ref.log;
+    log->surveys++;
+    survey->job = (struct io_job){.work = survey_work, .done = done};
+    io_job_start(log->io, &survey->job);
 }
 
 bool log_survey(struct log_read *read)
 {
-    struct survey *survey = survey_new(read->_log, read->_segment, read->_scan_pos);
+    bool is_open = log_segment_file(read->_log, read->_segment) == ERR_OK;
+    struct survey *survey = is_open ? survey_new(read->_log, read->_segment, read->_scan_pos) : NULL;
     if (survey == NULL)
         return false;
     survey->read = read;
-    survey->job = (struct io_job){.work = survey_work, .done = survey_done};
-    io_job_start(read->_log->io, &survey->job);
+    survey_start(survey, survey_done);
+    return true;
+}
+
+/* ---- a read is verified before its range is copied --------------------------------------------------------------- */
+
+/* Neither bound is enough alone: an adopted log can be ahead of the metadata, and the epoch cache has no checksum. When
+ * epochs have begun again at 0, followers and Apache Kafka drop the cache's entries for the earlier batches. */
+bool log_copy_epochs(const struct log *log, const struct segment *segment, struct log_verification verification,
+                     struct walk_epochs *epochs)
+{
+    const struct log_epoch *first = log->epochs.items, *end = first;
+    *epochs = (struct walk_epochs){0};
+    if (!verification.is_on || verification.leader_epoch < 0 || log->epochs.count == 0)
+        return true;
+    epochs->from_offset = first->start_offset;
+    epochs->below_epoch = (int64_t)MAX(verification.leader_epoch, log_last_epoch(log)) + 1;
+    if (!verification.has_replicas || log_last_epoch(log) > verification.leader_epoch) /* its new ones are lower */
+        return true;
+    for (; end < log->epochs.items + log->epochs.count && end->start_offset < segment->end_offset; end++)
+        first = end->start_offset <= segment->base_offset ? end : first;
+    size_t bytes = (size_t)(end - first) * sizeof *first;
+    if (bytes == 0)
+        return true;
+    epochs->cache = mem_alloc(log->mem, bytes);
+    if (epochs->cache == NULL)
+        return false;
+    memcpy(epochs->cache, first, bytes);
+    epochs->cache_count = (int32_t)(end - first);
+    return true;
+}
+
+void log_free_epochs(const struct log *log, struct walk_epochs *epochs)
+{
+    mem_free(log->mem, epochs->cache, (size_t)epochs->cache_count * sizeof *epochs->cache);
+    *epochs = (struct walk_epochs){0};
+}
+
+static enum err log_verify_range_result(struct survey *survey, struct log *log)
+{
+    const struct log_read *read = survey->read;
+    if (read->_cuts != log->truncation.count)
+        return ERR_AGAIN;
+    if (survey->err != ERR_OK || survey->count == 0)
+        return survey->err;
+    if (survey->segment->remove_ms != 0 || log->truncation.running != NULL)
+        return ERR_AGAIN;
+    enum err err = survey_note_finds(survey, log);
+    const struct log_damage *damage = log_damage_behind(log, survey->segment, read->pos);
+    if (err == ERR_OK && damage != NULL && damage->pos <= survey->met_pos)
+        return ERR_AGAIN;
+    return survey->count == SURVEY_FINDS ? ERR_CORRUPT : err; /* it has not come as far as the range */
+}
+
+static void log_verify_range_done(struct io_job *job)
+{
+    struct survey *survey = CONTAINER_OF(job, struct survey, job);
+    struct log_read *read = survey->read;
+    struct log *log = read->_log;
+    enum err err = log_verify_range_result(survey, log);
+    log_free_epochs(log, &survey->walk.epochs);
+    MEM_DELETE(log->mem, survey);
+    log->surveys--;
+    log_read_verified(read, err);
+}
+
+bool log_verify_range(struct log_read *read)
+{
+    struct log *log = read->_log;
+    struct survey *survey = survey_new(log, read->_segment, read->pos + (int64_t)read->length - 1);
+    if (survey == NULL)
+        return false;
+    if (!log_copy_epochs(log, read->_segment, read->verification, &survey->walk.epochs)) {
+        MEM_DELETE(log->mem, survey);
+        return false;
+    }
+    survey->read = read;
+    survey->from_pos = read->pos;
+    survey->wanted_offset = read->offset;
+    survey_start(survey, log_verify_range_done);
     return true;
 }
 
 /* ---- a reader could not use a batch ------------------------------------------------------------------------------ */
-
-/* The segment is read from its start only if that batch is corrupt. */
-static void log_verify_work(struct io_job *job, struct fs *fs)
-{
-    struct survey *survey = CONTAINER_OF(job, struct survey, job);
-    struct walk one = survey->walk;
-    struct batch_header header;
-    int64_t pos;
-    one.fs = fs;
-    one.pos = survey->met_pos;
-    if (walk_next(&one, &header, &pos) == ERR_CORRUPT)
-        survey_work(job, fs);
-}
 
 static void log_verify_done(struct io_job *job)
 {
@@ -243,38 +340,27 @@ static void log_verify_done(struct io_job *job)
     log->surveys--;
 }
 
-/* Neither bound is enough alone: an adopted log can be ahead of the metadata, and the epoch cache has no checksum. When
- * epochs have begun again at 0, followers and Apache Kafka drop the cache's entries for the earlier batches. */
-struct walk_epochs log_possible_epochs(const struct log *log, int32_t leader_epoch)
-{
-    if (leader_epoch < 0 || log->epochs.count == 0)
-        return (struct walk_epochs){0};
-    return (struct walk_epochs){.from_offset = log->epochs.items[0].start_offset,
-                                .below_epoch = (int64_t)MAX(leader_epoch, log_last_epoch(log)) + 1};
-}
-
-static bool log_verify_start(struct log *log, struct segment *segment, int64_t pos, int32_t leader_epoch)
+static bool log_verify_start(struct log *log, struct segment *segment, int64_t from_pos, int64_t pos)
 {
     /* A truncation that begins later waits for the job. */
-    if (segment->remove_ms != 0 || log->truncation.running != NULL)
+    if (segment->remove_ms != 0 || log->truncation.running != NULL || log_segment_file(log, segment) != ERR_OK)
         return false;
     struct survey *survey = survey_new(log, segment, pos);
     if (survey == NULL)
         return false;
     log_hold(segment);
-    survey->walk.epochs = log_possible_epochs(log, leader_epoch);
-    survey->job = (struct io_job){.work = log_verify_work, .done = log_verify_done};
-    io_job_start(log->io, &survey->job);
+    survey->from_pos = from_pos;
+    survey_start(survey, log_verify_done);
     return true;
 }
 
 bool log_verify(struct log *log, struct segment *segment, int64_t pos)
 {
-    return log_verify_start(log, segment, pos, -1);
+    return log_verify_start(log, segment, 0, pos);
 }
 
-bool log_verify_read(const struct log_read *read, int32_t leader_epoch)
+bool log_verify_read(const struct log_read *read)
 {
     ASSERT(read->ref != NULL);
-    return log_verify_start(read->_log, read->_segment, read->pos, leader_epoch);
+    return log_verify_start(read->_log, read->_segment, read->pos, read->pos);
 }

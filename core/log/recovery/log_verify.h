@@ -1,7 +1,7 @@
-/* core/log/recovery/log_verify.h -- verifies the CRC of one stored batch that its reader could not use.
+/* core/log/recovery/log_verify.h -- verifies stored batches that a reader could not use.
  *
  * A read looks only at headers, so the log does not notice a wrong CRC by itself. These functions start a job and
- * return. If the batch is corrupt, the log records that like any other corruption and calls its listener.
+ * return. If a batch is corrupt, the log records that like any other corruption and calls its listener.
  *
  * Core: the log's shard. Memory: the log's; without it nothing is verified. Errors: none are reported. */
 #ifndef RINGMAIN_CORE_LOG_RECOVERY_LOG_VERIFY_H
@@ -10,16 +10,16 @@
 #include "core/log/log.h"
 #include "core/log/walk.h"
 
-/* False: the job was not started. */
+/* The segment from its start to the batch at pos. False: the job was not started. */
 bool log_verify(struct log *log, struct segment *segment, int64_t pos);
-/* The first batch of a read that has just completed with records. Its epoch is verified too, unless leader_epoch,
- * which is the partition's, is -1. */
-bool log_verify_read(const struct log_read *read, int32_t leader_epoch);
+bool log_verify_read(const struct log_read *read); /* the first batch of a read that has just completed with records */
 
 /* Whether the offset is in a known range of corrupt bytes, as opposed to missing ones. */
 bool log_is_corrupt_at(const struct log *log, int64_t offset);
-/* The epochs that the log's batches can have while its partition is in leader_epoch. */
-struct walk_epochs log_possible_epochs(const struct log *log, int32_t leader_epoch);
+/* The epochs that the segment's batches can have. False: no memory. */
+bool log_copy_epochs(const struct log *log, const struct segment *segment, struct log_verification verification,
+                     struct walk_epochs *epochs) MUST_CHECK;
+void log_free_epochs(const struct log *log, struct walk_epochs *epochs);
 /* Blocks. Moves a walk from a corrupt batch to the next valid one, or to the end of its segment with these offsets. */
 enum err log_measure_corruption(struct walk *walk, int64_t base_offset, int64_t end_offset,
                                 struct log_damage *find) MUST_CHECK;

@@ -460,24 +460,6 @@ static void follow_restart_instead(struct partition_follow *follow, enum follow_
         follow_schedule(follow, 0);
 }
 
-/* A batch with a lower epoch rewrites the epoch cache, although no CRC covers that field. The rest of the response is
- * dropped, so that the next fetch names this epoch, and the leader compares it with its own cache. That is
- * skipped if no other in-sync replica could supply the batch, because the follower would wait forever. */
-static void follow_stop_at_lower_epoch(struct partition_follow *follow, struct log_batches *batches)
-{
-    const struct partition *partition = follow->_partition;
-    int32_t last_epoch = log_last_epoch(partition->log);
-    for (int i = 0; i < batches->count; i++) {
-        int32_t epoch = batches->headers[i].leader_epoch;
-        if (epoch >= 0 && epoch < last_epoch && !partition->_shard.is_copy && partition->image != NULL &&
-            partition->image->isr_count > 1) {
-            batches->count = i + 1;
-            follow->records.length = 0;
-        }
-        last_epoch = MAX(last_epoch, epoch);
-    }
-}
-
 static void follow_append_step(struct partition_follow *follow)
 {
     struct partition *partition = follow->_partition;
@@ -521,7 +503,6 @@ static void follow_append_step(struct partition_follow *follow)
                                       refused.magic);
         if (err != ERR_OK)
             follow->error = err == ERR_INVALID ? KAFKA_ERROR_OFFSET_OUT_OF_RANGE : KAFKA_ERROR_CORRUPT_MESSAGE;
-        follow_stop_at_lower_epoch(follow, batches);
         int count = follow_update_producers(follow);
         if (count == 0)
             break;
@@ -570,6 +551,7 @@ static void follow_replay_done(struct log_replay *replay)
         partition->_cleaner.offset = end;
     partition->_cleaner.is_uncleanable = false; /* what it could not read may be gone */
     partition->_uncommitted.bytes = 0;
+    partition->_uncommitted.acknowledged_offset = 0;
     if (partition->state == PARTITION_ONLINE && !log_is_sealed(partition->log))
         partition_set_watermark(partition, MIN(partition->high_watermark, end));
     partition_moved(partition);

@@ -2,7 +2,6 @@
 
 #include "core/controller/controller.h"
 #include "core/log/follower/log_follow.h"
-#include "core/log/recovery/log_verify.h"
 #include "core/meta/assignment.h"
 #include "core/partition/follower/follow.h"
 #include "core/partition/internal.h"
@@ -246,14 +245,12 @@ void lead_note_fetch(struct partition *partition, struct partition_read *read)
     lead_note_position(partition, read);
 }
 
-void lead_verify_if_refetched(struct partition *partition, const struct partition_read *read)
+bool lead_wants_verification(const struct partition *partition, const struct partition_read *read)
 {
     enum { REFETCH_MS = 2000 };
-    struct replica *replica = partition->replicas == NULL ? NULL : replicas_find(partition->replicas, read->replica_id);
-    if (replica == NULL || replica->is_verified || replica->end_offset != read->fetch_offset)
-        return;
-    if (UNLIKELY(replica->fetched_ns - replica->progress_ns >= REFETCH_MS * NS_PER_MS))
-        replica->is_verified = log_verify_read(&read->_log_read, partition->leader_epoch);
+    const struct replica *replica = replicas_find(partition->replicas, read->replica_id);
+    return !replica->in_isr || read->fetch_offset < partition->high_watermark ||
+           replica->fetched_ns - replica->progress_ns >= REFETCH_MS * NS_PER_MS;
 }
 
 static bool lead_is_in_rack(const struct image_broker *broker, struct slice rack)

@@ -70,9 +70,9 @@ int32_t partition_near_replica(const struct partition *partition, struct slice r
 /* It leads a replicated partition from another rack. */
 bool partition_may_redirect(const struct partition *partition, struct slice rack);
 
-/* After a follower's read has found records. A follower that keeps fetching the same offset may have found a wrong CRC
- * there, which it cannot report. */
-void lead_verify_if_refetched(struct partition *partition, const struct partition_read *read);
+/* Whether the batches for this follower have to be verified. One that is in sync gets them from the page cache right
+ * after their append. If it keeps fetching the same offset, it may have found a wrong CRC, which it cannot report. */
+bool lead_wants_verification(const struct partition *partition, const struct partition_read *read);
 
 /* False while a new leader's high watermark is below its epoch's start. ListOffsets returns OFFSET_NOT_AVAILABLE. */
 bool partition_knows_its_end(const struct partition *partition);

@@ -83,7 +83,6 @@ void replicas_fetched(struct replicas *replicas, struct replica *replica, int64_
         replica->caught_up_ns = replica->fetched_ns;
     if (offset >= leader->end_offset || offset != replica->end_offset)
         replica->progress_ns = leader->now_ns;
-    replica->is_verified &= offset == replica->end_offset;
     replica->fetched_ns = leader->now_ns;
     replica->last_leader_end = leader->end_offset;
     replica->end_offset = offset;

@@ -39,7 +39,6 @@ struct replica {
     bool joins, leaves;                  /* in the pending change */
     bool may_join;                       /* online, not shutting down, fetches with the broker epoch of the image */
     bool is_stalled;                     /* rule 7 */
-    bool is_verified;                    /* the leader has verified its own batch at end_offset */
     int64_t broker_epoch;                /* of its last fetch; -1: not sent */
     int64_t end_offset;                  /* -1: has not fetched in this leader epoch */
     int64_t start_offset;                /* -1: likewise */

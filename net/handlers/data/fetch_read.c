@@ -20,8 +20,6 @@ static struct shard *fetch_part_shard(const struct fetch_part *part)
 /* Without memory for the hold, the next round or fetch reads the records again. */
 static void fetch_hold_records(struct fetch_part *part)
 {
-    if (part->read.ref != NULL && part->read.replica_id >= 0)
-        lead_verify_if_refetched(part->read.partition, &part->read);
     if (part->read.ref == NULL || part->shard == part->fetch->request->shard->index)
         return;
     part->hold = fetch_hold_new(fetch_part_shard(part)->io, &part->read);

@@ -162,6 +162,28 @@ static void fetch_extend_for_remote(struct fetch *fetch)
     }
 }
 
+/* Only now is it known which bytes the response takes. Verifying all that were found would read far more. */
+static void fetch_verify_and_respond(struct fetch *fetch)
+{
+    bool is_verified = true;
+    for (int32_t i = 0; fetch->replica_id >= 0 && i < fetch->count; i++) {
+        struct fetch_part *part = &fetch->parts[i];
+        if (part->take == 0 || !part->read.is_unverified)
+            continue;
+        part->read.verifies = true;
+        part->read.max_bytes = (int32_t)part->take;
+        part->take = 0;
+        fetch_release_part(part);
+        part->has_result = is_verified = false;
+    }
+    if (is_verified) {
+        fetch_answer(fetch);
+        return;
+    }
+    fetch->timed_out = true;
+    fetch_read_parts(fetch);
+}
+
 void fetch_round_read_done(struct fetch *fetch)
 {
     bool has_grown = false;
@@ -182,7 +204,7 @@ void fetch_round_read_done(struct fetch *fetch)
     if (missing_bytes > 0 && fetch_may_wait(fetch))
         fetch_wait(fetch, missing_bytes);
     else
-        fetch_answer(fetch);
+        fetch_verify_and_respond(fetch);
 }
 
 /* ---- waiting ----------------------------------------------------------------------------------------------------- */
@@ -278,7 +300,7 @@ static void fetch_wait(struct fetch *fetch, int64_t missing_bytes)
     fetch->timer.fire = fetch_timed_out;
     if (io_timer_start(request->io, &fetch->timer, fetch->deadline_ns) != ERR_OK) {
         fetch_return_room(fetch);
-        fetch_answer(fetch);
+        fetch_verify_and_respond(fetch);
         return;
     }
     request->handler_state = fetch;

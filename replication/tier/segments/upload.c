@@ -206,6 +206,7 @@ static enum err upload_start(struct tier_partition *owner, struct partition *par
     ASSERT(upload->segment.end_offset <= partition_last_stable(partition));
     upload->is_replay_only = upload->segment.end_offset <= pending_offset;
     s3_digest_init(&upload->export.body.digest, worker->tiering->settings.checksum);
+    upload->export.verification = partition_verification(partition);
     enum err err = producer_chain_restore(owner, &upload->producers);
     if (err == ERR_OK)
         err = log_export_start(partition->log, upload->replay_from, &upload->export);

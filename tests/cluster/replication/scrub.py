@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import shutil
 import subprocess
-import time
 
 from tests.harness.browser import Browser
 from tests.harness.checks import must, require, require_equal, wait_until
@@ -95,8 +94,7 @@ def followers_rejoin_despite_a_raised_epoch_on_the_leader(cluster: Cluster) -> l
         segment.write(b"\x01")
     follower = cluster.node(2)
     flip(follower, 50)
-    done = cluster.run("scrub", "--broker", "2", "--wait", "2")
-    require(done.returncode == 1 and "--wait" in done.stderr, f"the repair waits for the leader: {done}")
+    require_equal("what is found", scrub(cluster, "--broker", "2"), {2: 1})
     cluster.wait_for_isr("t", 3)
     follower.stop()
     cluster.wait_for_isr("t", 2)
@@ -136,15 +134,11 @@ def a_lowered_epoch_is_copied_if_no_replica_has_it_intact(cluster: Cluster) -> l
 
 
 @scenario(Tier.ALL, settings=STABLE_LEADERS | {"auto.leader.rebalance.enable": "false"})
-def a_lowered_epoch_keeps_a_follower_out_until_the_scrub(cluster: Cluster) -> list[str]:
-    """That follower's epoch cache is wrong, so as a leader it would make the intact replica truncate."""
+def a_lowered_epoch_is_repaired_before_a_follower_copies_it(cluster: Cluster) -> list[str]:
     cluster.assign("t", [1, 2, 3])
     follower = lower_an_epoch_while_a_follower_is_down(cluster)
-    wait_until(lambda: "has a wrong leader epoch; run `ringmain scrub`" in follower.log(), "the follower warns")
-    time.sleep(2)  # The follower must neither truncate nor join the ISR in this time.
-    require_equal("the ISR", sorted(json.loads(must(cluster, "topic", "describe", "t", "--json"))[0]["partitions"][0]["isr"]), [2, 3])
+    wait_until(lambda: "truncating a corrupt replica" in cluster.node(2).log(), "the leader is repaired")
     require_equal("the truncated files", list(follower.data.glob("t-0/*.truncated")), [])
-    must(cluster, "scrub")
     cluster.wait_for_isr("t", 3)
     require_equal("the records", must(cluster, "consume", "t", "--exit").split(), ["first", "second", "third", "fourth"])
     return compare(cluster, "t")

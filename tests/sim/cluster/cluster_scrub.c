@@ -190,7 +190,6 @@ static void flips_change(const struct flips *flips, const struct stored_batch *b
         cluster_broke(flips->cluster, "%s cannot be changed", batch->path);
 }
 
-/* It is the only flip at its time, because a replica that is repaired from this one would copy the epoch. */
 static void flips_lower_epoch(const struct flips *flips)
 {
     enum { ATTEMPTS = 20 };
@@ -209,6 +208,50 @@ static void flips_lower_epoch(const struct flips *flips)
         if (flips_locate(flips, i, offset, &batch) && batch.header.leader_epoch != epoch)
             cluster_broke(cluster, "K43: node %d keeps a lowered leader epoch in %s", i + 1, batch.path);
         return;
+    }
+}
+
+static int flips_leader(const struct flips *flips)
+{
+    for (int i = 0; i < flips->cluster->count; i++) {
+        const struct partition *replica = flips_replica(flips, i);
+        if (replica != NULL && replica->leads)
+            return i;
+    }
+    return -1;
+}
+
+/* A follower returns with an empty disk, and a field that no CRC covers changes on the leader just before it fetches.
+ * */
+static void flips_precede_copy(const struct flips *flips)
+{
+    static const int positions[] = {0, 6, 7, 7, 7, 10, 11, 12, 15, 15, 15, 16};
+    struct cluster *cluster = flips->cluster;
+    struct stored_batch flipped, copied;
+    int follower = cluster_between(cluster, 0, cluster->count - 1);
+    if (follower == flips_leader(flips) || flips_replica(flips, follower) == NULL)
+        return;
+    cluster_replace_disk(cluster, follower);
+    for (int ms = 0; flips_replica(flips, follower) == NULL && ms < PATIENCE_MS; ms++)
+        cluster_wait_ms(cluster, 1);
+    int leader = flips_leader(flips);
+    const struct partition *replica = leader < 0 ? NULL : flips_replica(flips, leader);
+    int64_t offset = replica == NULL ? 0 : prng_between(&cluster->prng, 0, MAX(replica->high_watermark - 1, 0));
+    bool has_flipped = replica != NULL && replica->isr_count > 1 && offset < replica->high_watermark &&
+                       flips_locate(flips, leader, offset, &flipped);
+    if (has_flipped) {
+        int at = positions[cluster_between(cluster, 0, COUNT_OF(positions) - 1)];
+        flips_change(flips, &flipped, at, 1 << cluster_between(cluster, 0, at == 15 ? 3 : 7));
+    }
+    flips_await_repairs(flips);
+    cluster_wait_ms(cluster, TWO_PASSES_MS);
+    flips_await_repairs(flips);
+    for (int i = 0; has_flipped && i < cluster->count; i++) {
+        replica = flips_replica(flips, i);
+        if (replica != NULL && offset >= log_local_start_offset(replica->log) &&
+            (!flips_locate(flips, i, offset, &copied) || copied.header.base_offset != flipped.header.base_offset ||
+             copied.header.leader_epoch != flipped.header.leader_epoch || copied.header.crc != flipped.header.crc))
+            cluster_broke(cluster, "K43: node %d lacks the batch with offset %" PRId64 " as it was", i + 1, offset);
     }
 }
 
@@ -241,6 +284,7 @@ void cluster_scrub_flip_bits(struct cluster *cluster)
     cluster_wait_ms(cluster, CALL_MS);
     cluster->reader.asker.next_ns = INT64_MAX; /* until the next pass, it would be sent the corrupt batches */
     cluster->is_quiet = false;
+    flips_precede_copy(&flips);
     for (int rounds = cluster_between(cluster, 1, FLIPS_MAX / REPLICAS); rounds > 0; rounds--)
         flips_hit_all_replicas(&flips);
     cluster_wait_ms(cluster, cluster_between(cluster, 0, TWO_PASSES_MS / 2));

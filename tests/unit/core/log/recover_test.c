@@ -2,6 +2,7 @@
  * next. Method: logs on the simulated disk, damaged and recovered, and many draws of what a power cut then leaves. */
 #include "core/log/log.h"
 #include "core/log/log_tiered.h"
+#include "core/log/log_internal.h"
 #include "core/log/recovery/log_verify.h"
 #include "io/reactor/backend.h"
 #include "io/sim/sim.h"
@@ -385,8 +386,10 @@ static void expect_epochs_after_flip(int batch, uint8_t bit)
     for (int i = 0; i < 8; i++)
         if (i != batch)
             assert_int_equal(log_epoch_of(log, i), 2 + i / 4);
-    assert_int_equal(log_possible_epochs(log, 3).below_epoch, 4); /* so scrubbing finds a raised one */
-    assert_int_equal(log_possible_epochs(log, 3).from_offset, 0);
+    struct walk_epochs epochs;
+    assert_true(log_copy_epochs(log, log_active(log), (struct log_verification){.is_on = true, .leader_epoch = 3}, &epochs));
+    assert_int_equal(epochs.below_epoch, 4); /* so scrubbing finds a raised one */
+    assert_int_equal(epochs.from_offset, 0);
     log_close(log);
     sim_close(sim);
 }

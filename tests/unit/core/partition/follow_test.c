@@ -471,21 +471,15 @@ static void a_log_that_has_matched_does_not_diverge_in_that_leader_epoch(void **
     assert_false(partition_follow_has_corrupt_epoch(first(), &position));
 }
 
-static void a_response_ends_at_a_batch_with_a_lower_epoch(void **state)
+/* As from a leader that does not verify what it sends. */
+static void a_raised_base_offset_is_not_taken_for_a_gap(void **state)
 {
-    enum { BATCHES = 4 };
-    struct partition_position position;
+    struct sent_batches sent = {.length = 0};
     led_by(2, 5, 3, 3);
-    for (int lowered = 1; lowered < BATCHES; lowered++) {
-        struct sent_batches sent = {.length = 0};
-        for (int i = 0; i < BATCHES; i++)
-            add_batch(&sent, i, i == lowered ? 1 : 5, -1, -1, 0);
-        assert_int_equal(take_over(sent_slice(&sent), 5, 0, 0), KAFKA_ERROR_NONE);
-        assert_true(partition_follow_position(first(), &position));
-        assert_int_equal(position.fetch_offset, lowered + 1);
-        assert_true(partition_follow_has_corrupt_epoch(first(), &position));
-        assert_int_equal(cut_to(0, 5, false), KAFKA_ERROR_NONE);
-    }
+    for (int i = 0; i < 4; i++)
+        add_batch(&sent, i == 1 ? 1025 : i, 5, -1, -1, 0);
+    assert_int_equal(take_over(sent_slice(&sent), 5, 0, 0), KAFKA_ERROR_CORRUPT_MESSAGE);
+    assert_int_equal(partition_log_end(first()), 1);
 }
 
 /* A leader that has copied a compacted log may not know the epoch to which a repair truncates. */
@@ -528,7 +522,7 @@ int main(void)
         ON_DISK(an_old_compacted_log_is_fetched_again_when_the_leader_skips_offsets),
         ON_DISK(an_old_compacted_log_is_kept_if_its_leader_is_corrupt),
         ON_DISK(a_log_that_has_matched_does_not_diverge_in_that_leader_epoch),
-        ON_DISK(a_response_ends_at_a_batch_with_a_lower_epoch),
+        ON_DISK(a_raised_base_offset_is_not_taken_for_a_gap),
         ON_DISK(a_log_that_has_matched_may_diverge_after_a_truncation),
         ON_DISK(a_log_within_the_retention_time_is_not_fetched_again),
     };

@@ -8,6 +8,7 @@ enum { RECORDS = 6, EPOCH = 5 };
 #define CORRUPT(pos) "printf xxxx | dd of=" SEGMENT " bs=1 conv=notrunc status=none seek=" #pos
 
 static int32_t leader_epoch;
+static bool leader_reports_losses;
 
 /* `isr` has a digit for each member. This is broker 1. */
 static void publish(int32_t leader, const char *isr, bool is_lost)
@@ -67,6 +68,7 @@ static void restart_with(const char *offsets, const char *command)
     run_in_directory(command);
     open_all();
     leader_epoch = EPOCH + 1;
+    leader_reports_losses = false;
 }
 
 static void restart_after(const char *command)
@@ -102,8 +104,11 @@ static int64_t fetch(const char *offsets, int16_t error)
             break;
     }
     assert_int_equal(repair_take_truncation(first()), -1);
-    struct repair_response response = {
-        .sent = &position, .error = error, .high_watermark = RECORDS, .records = batches_of(&sent, offsets)};
+    struct repair_response response = {.sent = &position,
+                                       .error = error,
+                                       .reports_losses = leader_reports_losses,
+                                       .high_watermark = RECORDS,
+                                       .records = batches_of(&sent, offsets)};
     assert_int_equal(repair_take_response(first(), &response), position.is_check);
     return position.fetch_offset;
 }
@@ -263,9 +268,10 @@ static void a_follower_keeps_its_log_if_its_leader_lacks_a_later_record(void **s
 }
 
 /* The log was copied after a compaction, and the topic is not compacted any more. */
-static int64_t truncation_between_gaps(const char *leader_offsets)
+static int64_t truncation_between_gaps(const char *leader_offsets, bool reports_losses)
 {
     restart_with("0235", CORRUPT(77));
+    leader_reports_losses = reports_losses;
     publish(2, "123", false);
     assert_int_equal(read_at(2, -1, -1).error, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
     withdraw_and_reconcile();
@@ -275,17 +281,22 @@ static int64_t truncation_between_gaps(const char *leader_offsets)
 
 static void gaps_that_both_logs_have_do_not_prevent_a_repair(void **state)
 {
-    assert_int_equal(truncation_between_gaps("235"), 1);
+    assert_int_equal(truncation_between_gaps("235", false), 1);
 }
 
 static void a_wider_gap_of_the_leader_prevents_a_repair(void **state)
 {
-    assert_int_equal(truncation_between_gaps("25"), -1);
+    assert_int_equal(truncation_between_gaps("25", false), -1);
+}
+
+static void a_leader_that_reports_its_losses_may_have_compacted_further(void **state)
+{
+    assert_int_equal(truncation_between_gaps("25", true), 1);
 }
 
 static void a_leader_without_the_batch_after_a_gap_is_no_source(void **state)
 {
-    assert_int_equal(truncation_between_gaps("35"), -1);
+    assert_int_equal(truncation_between_gaps("35", false), -1);
 }
 
 int main(void)
@@ -304,6 +315,7 @@ int main(void)
         ON_DISK(a_follower_keeps_its_log_if_its_leader_lacks_a_later_record),
         ON_DISK(gaps_that_both_logs_have_do_not_prevent_a_repair),
         ON_DISK(a_wider_gap_of_the_leader_prevents_a_repair),
+        ON_DISK(a_leader_that_reports_its_losses_may_have_compacted_further),
         ON_DISK(a_leader_without_the_batch_after_a_gap_is_no_source),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -216,6 +216,27 @@ static void a_damaged_log_is_tried_once(void **state)
     assert_int_equal(partition_log_end(first()), 201);
 }
 
+/* The later records of its key would seem to be older, and would be removed. */
+static void a_raised_base_offset_stops_the_compaction(void **state)
+{
+    compacted();
+    broker.log_cleaner_enable = false;
+    for (int i = 0; i < 200; i++)
+        send_key(10 + i % 7, i);
+    char path[300];
+    snprintf(path, sizeof(path), "%s/orders-0/00000000000000000000.log", directory);
+    FILE *file = fopen(path, "r+");
+    assert_non_null(file);
+    assert_int_equal(fseek(file, sizeof(int64_t) - 1, SEEK_SET), 0);
+    assert_int_equal(fputc(2, file), 2);
+    assert_int_equal(fclose(file), 0);
+    broker.log_cleaner_enable = true;
+    while (log_damage_count(first()->log) == 0 && first()->_cleaner.offset == 0)
+        machine_turn(machine, true);
+    assert_int_equal(first()->_cleaner.offset, 0);
+    assert_int_equal(log_damage_at(first()->log, 0)->end_offset, 1);
+}
+
 static void a_partition_whose_compaction_fails_lets_the_others_go_first_and_is_retried(void **state)
 {
     struct partition *second = shard_data_find(data, topic.id, 1);
@@ -336,6 +357,7 @@ int main(void)
         ON_DISK(no_compaction_begins_during_a_truncation),
         ON_DISK(a_truncation_stops_a_compaction_and_waits_for_its_end),
         ON_DISK(a_damaged_log_is_tried_once),
+        ON_DISK(a_raised_base_offset_stops_the_compaction),
         ON_DISK(a_partition_whose_compaction_fails_lets_the_others_go_first_and_is_retried),
         ON_DISK(old_values_that_an_earlier_release_has_passed_are_removed),
     };

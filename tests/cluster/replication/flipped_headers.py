@@ -1,0 +1,62 @@
+"""No copy takes over a flipped bit in a batch's base offset or leader epoch, which no CRC covers."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from tests.harness.checks import must, require, require_equal, wait_until
+from tests.harness.nodes import STABLE_LEADERS, Cluster
+from tests.harness.scenario import Tier, scenario
+from tests.harness.topics import batches, compare, records
+
+OFFSET_LOW_POS, EPOCH_LOW_POS = 7, 15
+RECORDS = [f"record-{number}" for number in range(12)]
+
+
+def flip(segment: Path, offset: int, at: int, mask: int) -> None:
+    """In the first batch that begins at or after the offset."""
+    data, position = segment.read_bytes(), 0
+    while int.from_bytes(data[position : position + 8], "big") < offset:
+        position += 12 + int.from_bytes(data[position + 8 : position + 12], "big")
+        require(position < len(data), f"{segment} has offset {offset}")
+    with segment.open("r+b") as file:
+        file.seek(position + at)
+        file.write(bytes([data[position + at] ^ mask]))
+
+
+def fill(cluster: Cluster, topic: str) -> Path:
+    """Each record is a batch. Returns the segment of node 1."""
+    for record in RECORDS:
+        must(cluster, "produce", topic, text=f"{record}\n")
+    wait_until(lambda: RECORDS[-1].encode() in batches(cluster.node(1), topic), "the batches are in the segment")
+    return next(cluster.node(1).folder.glob(f"*/{topic}-0/*.log"))
+
+
+@scenario(Tier.CI, settings=STABLE_LEADERS)
+def a_new_replica_copies_no_flipped_header(cluster: Cluster) -> list[str]:
+    flips = {"raised": (3, OFFSET_LOW_POS, 4), "lowered": (5, OFFSET_LOW_POS, 4), "last": (11, OFFSET_LOW_POS, 16)}
+    for topic, place in flips.items():
+        cluster.assign(topic, [1, 2])
+        flip(fill(cluster, topic), *place)
+        must(cluster, "topic", "alter", topic, "--replication-factor", "3")
+    for topic in flips:
+        cluster.wait_for_isr(topic, 3)
+        require_equal(f"the records of {topic}", records(cluster, topic), RECORDS)
+    return [problem for topic in flips for problem in compare(cluster, topic)]
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rb", settings=STABLE_LEADERS)
+def a_broker_copies_no_flipped_header_of_the_metadata_log(cluster: Cluster) -> list[str]:
+    controller, broker = cluster.nodes
+    topics = [f"t{number}" for number in range(20)]
+    for topic in topics:
+        cluster.assign(topic, [1])
+    broker.kill()
+    broker.lose_disk()
+    flip(next(controller.folder.glob("*/__cluster_metadata-0/*.log")), 20, OFFSET_LOW_POS, 32)
+    broker.format()
+    broker.start()
+    require("the metadata log has a corrupt batch" in controller.log(), "the controller reports the batch")
+    listed = must(cluster, "topic", "list", "--bootstrap", broker.address).splitlines()
+    require_equal("the broker's topics", {line.split()[0] for line in listed}, set(topics))
+    return []
