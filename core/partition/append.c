@@ -356,6 +356,10 @@ static void acknowledge(struct partition *partition, struct partition_append *ap
             partition_flush(partition);
         return;
     }
+    if (partition->replica_count <= 1 && append->last_offset >= partition_reported_end(partition)) {
+        partition->_uncommitted.acknowledged_offset = append->last_offset + 1;
+        wait_queue_touch(&partition->waits);
+    }
     answer(append, append->acks == -1 ? confirmed_error(partition) : KAFKA_ERROR_NONE);
 }
 

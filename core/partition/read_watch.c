@@ -87,7 +87,7 @@ bool read_watch_predict(const struct read_watch *watch, struct partition_read *r
     read->error = KAFKA_ERROR_NONE;
     read->length = read->first_batch_bytes = 0;
     read->aborted_count = 0;
-    read->is_called = read->awaits_remote = false;
+    read->is_called = read->awaits_remote = read->is_unverified = false;
     read->diverging_epoch = -1;
     read->diverging_end_offset = -1;
     read->leader_epoch = watch->_leader_epoch;
@@ -135,23 +135,33 @@ static void read_watch_keep_result(struct read_watch *watch, const struct partit
     if (read->replica_id >= 0)
         read_watch_skip_records(watch, partition_log_end(partition));
     else if (read->isolation == PARTITION_READ_COMMITTED)
-        read_watch_skip_records(watch, read->last_stable_offset);
+        read_watch_skip_records(watch, partition_last_stable(partition));
     else
-        read_watch_skip_records(watch, read->high_watermark);
+        read_watch_skip_records(watch, partition->high_watermark);
     /* What a log under repair gives a reader changes without a signal, so every fetch reads it. */
     watch->has_position = partition->_repair == NULL &&
                           (read->replica_id < 0 || read_watch_follower_is_in_sync(partition, read->replica_id));
 }
 
+static bool read_watch_read_partition(struct partition *partition, struct partition_read *read)
+{
+    bool is_complete = partition_read(partition, read);
+    if (read->replica_id < 0 && read->high_watermark >= 0 && partition_reported_end(partition) > read->high_watermark) {
+        read->high_watermark = partition_reported_end(partition);
+        read->last_stable_offset = partition_reported_stable(partition);
+    }
+    return is_complete;
+}
+
 bool read_watch_read(struct read_watch *watch, struct partition *partition, struct partition_read *read)
 {
     if (watch == NULL || partition == NULL)
-        return partition_read(partition, read);
+        return read_watch_read_partition(partition, read);
     /* First, because a follower's read completes other requests, and those may signal the queue. */
     watch->has_position = watch->awaits_ack = false;
     watch->_partition = partition;
     watch_start(&watch->base, read->replica_id >= 0 ? &partition->replica_waits : &partition->waits);
-    bool is_complete = partition_read(partition, read);
+    bool is_complete = read_watch_read_partition(partition, read);
     if (read->error != KAFKA_ERROR_NONE || read->diverging_epoch >= 0)
         watch_stop(&watch->base);
     else if (!watch_is_stale(&watch->base))
@@ -245,12 +255,13 @@ static void read_watch_check(const struct watch *base)
         return;
     ASSERT(watch->_leader_epoch == partition->leader_epoch);
     ASSERT(watch->_log_start_offset == partition_log_start(partition));
-    ASSERT(watch->_high_watermark == partition->high_watermark);
     if (watch->position.replica_id < 0) {
-        ASSERT(watch->_last_stable_offset == partition_last_stable(partition));
+        ASSERT(watch->_high_watermark == partition_reported_end(partition));
+        ASSERT(watch->_last_stable_offset == partition_reported_stable(partition));
         ASSERT(partition->leads || watch->position.may_follow);
         return;
     }
+    ASSERT(watch->_high_watermark == partition->high_watermark);
     ASSERT(partition->leads && read_watch_follower_is_in_sync(partition, watch->position.replica_id));
     /* A write signals when it ends. */
     ASSERT(watch->position.fetch_offset == partition_log_end(partition) || partition->_appends.write != NULL);

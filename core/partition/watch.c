@@ -110,6 +110,16 @@ void wait_queue_move(struct wait_queue *queue)
         watch_signal(WATCH_OF(queue->watches.next));
 }
 
+void wait_queue_touch(struct wait_queue *queue)
+{
+    LIST_EACH_ENTRY (struct watch, watch, &queue->watches, _link) {
+        if (watch->ignores_bytes || watch_is_stale(watch))
+            continue;
+        atomic_store(&watch->_is_stale, true);
+        watch_publish(watch);
+    }
+}
+
 void wait_queue_check(const struct wait_queue *queue)
 {
     LIST_EACH_ENTRY (const struct watch, watch, &queue->watches, _link)

@@ -19,7 +19,7 @@
  *   1. A watch that is not stale is in a queue, which has not signaled since watch_start.
  *   2. A watch that becomes stale by a signal is listed before a waiting request can be woken for it.
  *   3. A wait ends once: through done(), or through a watch_set_cancel_wait that returns true.
- *   4. A signal removes the watch from its queue, unless a request goes on waiting for more bytes.
+ *   4. A signal removes the watch from its queue, unless a request goes on waiting for more bytes. A touch does not.
  *
  * Threads: the functions of sets on the set's shard, those of queues and watch_start on the queue's. One request at a
  * time uses a set. Memory: the set's shard's. A queue must get a wait_queue_move before it is freed.
@@ -95,6 +95,7 @@ struct watch_set {
 void wait_queue_init(struct wait_queue *queue, struct io *io);
 void wait_queue_add(struct wait_queue *queue, uint64_t bytes); /* so many became readable, perhaps none */
 void wait_queue_move(struct wait_queue *queue);                /* something else has changed, which ends every wait */
+void wait_queue_touch(struct wait_queue *queue);               /* something has changed that can wait for a response */
 void wait_queue_check(const struct wait_queue *queue);
 static inline bool wait_queue_is_watched(const struct wait_queue *queue)
 {

@@ -14,7 +14,7 @@ from tests.histories.traffic import ADDS, SEQUENCE_ERRORS, Request
 ATOMICITY = ("torn transaction", "aborted transaction visible", "committed transaction lost", "not copied once")
 PROMISES = {
     "1, nothing acknowledged is lost or changed": (
-        *("lost record", "moved record", "foreign record", "wrong read", "skipped record"),
+        *("lost record", "moved record", "foreign record", "wrong read", "skipped record", "false end"),
         *("lost offset", "wrong offset", "lost topic", "diverged replicas"),
     ),
     "2, records are stored once and in order": ("duplicate", "reordered record"),
@@ -156,6 +156,13 @@ def _responses(facts: Facts) -> Iterator[Anomaly]:
             yield Anomaly(kind, f"{error} for {request.fields()}", request.session, request=request)
 
 
+def _ends(facts: Facts) -> Iterator[Anomaly]:
+    """A request that has timed out may still append, so an end can be higher."""
+    for event in facts.events["ends"]:
+        if min(event["ends"].values()) < event["acknowledged"]:
+            yield Anomaly("false end", f"records below {event['acknowledged']} were acknowledged, and then the ends were {event['ends']}")
+
+
 def _liveness(facts: Facts) -> Iterator[Anomaly]:
     for event in facts.events["recovery"]:
         if event["missing"]:
@@ -171,6 +178,7 @@ def _liveness(facts: Facts) -> Iterator[Anomaly]:
 def find(facts: Facts) -> Iterator[Anomaly]:
     yield from _liveness(facts)
     yield from _responses(facts)
+    yield from _ends(facts)
     for kind in {event["type"] for event in facts.events["unknown"]}:
         yield Anomaly("incomplete history", f'this version of the checker cannot judge events of the type "{kind}"')
     if not facts.events["topics"]:

@@ -25,6 +25,8 @@ def records() -> Cases:
     yield "two records are swapped", Example().send(1).send(2).log(2, 1), "reordered record"
     yield "a record was read and then truncated", Example().send(1, outcome="unknown").read(1, 0).log(), "wrong read"
     yield "a group leaves a gap", Example().send(1).send(2).read(2, 1).log(1, 2), "skipped record"
+    yield "every end includes an acknowledged record", Example().add("ends", acknowledged=5, ends={"Fetch": 5, "ListOffsets": 6}), ""
+    yield "one end is before an acknowledged record", Example().add("ends", acknowledged=5, ends={"Fetch": 4, "ListOffsets": 5}), "false end"
     yield "a group repeats records and lags", Example().send(1).send(2).read(1, 0).read(1, 0).log(1, 2), ""
 
 

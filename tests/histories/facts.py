@@ -12,7 +12,7 @@ from tests.histories.history import CLOCK_SECONDS, Event
 from tests.histories.traffic import Request, Traffic
 
 Partition = tuple[str, int]
-RARE_EVENTS = ("run", "stopped", "fault", "created", "recovery", "exit", "offsets", "replicas", "topics")
+RARE_EVENTS = ("run", "stopped", "fault", "created", "ends", "recovery", "exit", "offsets", "replicas", "topics")
 
 
 class Sent(NamedTuple):

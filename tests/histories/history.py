@@ -7,6 +7,7 @@
   fault      name, targets, start                                  a fault has ended; the targets are its nodes or its topic
   request    the fields of traffic.Request                         the proxy has seen a request and its response, or the end of its connection
   created    topic                                                 the creation of a topic was acknowledged
+  ends       acknowledged, ends                                    the end of a record with acks=1, and the ends that were reported next
   recovery   start, missing                                        what did not work again after a round of faults
   exit       process, text                                         a node or client ended by itself, or a sanitizer reported an error
 

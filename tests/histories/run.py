@@ -19,6 +19,7 @@ from tests.harness.requirements import Need, missing
 from tests.harness.results import Results
 from tests.histories import check, final_state
 from tests.histories.controls import ATTEMPTS, CONTROLS, Control
+from tests.histories.ends import EndReader
 from tests.histories.faults import Faults
 from tests.histories.history import PARTITIONS, TOPICS, History, now
 from tests.histories.messages import call
@@ -81,7 +82,8 @@ class Run:
         self.workers = [worker for program in self.programs for worker in workers_of(program, history, control.acks)]
         self.faults = Faults(cluster, self.programs, history, seed, control.faults)
         self.administrator = self.faults.administrator
-        for thread in (*self.workers, self.administrator):
+        self.end_reader = EndReader(cluster, history)
+        for thread in (*self.workers, self.administrator, self.end_reader):
             thread.start()
 
     def _wait_for_none(self, lacking: Callable[[], list[str]]) -> list[str]:
@@ -137,6 +139,9 @@ class Run:
             has_recovered = self._recover()
 
     def finish(self) -> None:
+        if not self.end_reader.is_alive() or self.end_reader.count == 0:
+            self.history.add("exit", process="the reader of ends", text="it has raised an exception, or never got a response")
+        self.end_reader.is_stopping = True
         for worker in self.workers:
             if not worker.is_alive():
                 self.history.add("exit", process=worker.name, text="the worker's thread has raised an exception")

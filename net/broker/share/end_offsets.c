@@ -14,7 +14,7 @@ static void end_offset_read(struct io_call *call)
     const struct partition *partition = shard_data_find(shard->data, query->_topic_id, query->partition);
     query->error = partition_check_access(partition, -1);
     if (query->error == KAFKA_ERROR_NONE)
-        query->offset = partition->high_watermark;
+        query->offset = partition_reported_end(partition);
     io_call_release(call);
 }
 

@@ -233,6 +233,8 @@ static void list_offsets_shown(struct partition_append *wait)
     partition_answer *answer = part->base.answer;
     io_timer_stop(partition_io(part->partition), &part->patience);
     if (wait->error == KAFKA_ERROR_NONE || wait->error == KAFKA_ERROR_REQUEST_TIMED_OUT) {
+        int64_t acknowledged_end = MIN(partition_reported_end(part->partition), wait->last_offset + 1);
+        part->is_unsure |= part->partition->high_watermark < acknowledged_end; /* the drive has stalled */
         list_offsets_look(part, part->partition);
         return;
     }

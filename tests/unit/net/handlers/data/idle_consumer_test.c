@@ -138,6 +138,23 @@ static int open_all(void **state)
     return 0;
 }
 
+static void the_high_watermark_includes_an_acknowledged_record_that_is_not_durable_yet(void **state)
+{
+    int hidden_count = 0;
+    topic = handler_topic("flushed", PARTITIONS, NULL);
+    consumer = (struct consumer){.has_session = *state != NULL, .count = PARTITIONS, .max_bytes = INT32_MAX};
+    for (int i = 0; i < 4 * PARTITIONS; i++) {
+        int32_t index = i % PARTITIONS;
+        fetch(0);
+        pass(100);
+        int64_t end = handler_produce(&topic, index, handler_text("v"), 1)->base_offset + 1;
+        fetch(0);
+        assert_int_equal(consumer.watermarks[index], end);
+        hidden_count += consumer.offsets[index] < end;
+    }
+    assert_true(hidden_count > 0);
+}
+
 static void a_record_that_a_consumer_waits_for_takes_at_most_five_messages(void **state)
 {
     enum { RECORDS = 64 };
@@ -419,6 +436,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         BOTH(a_record_that_a_consumer_waits_for_takes_at_most_five_messages),
         BOTH(fetches_of_idle_partitions_take_no_message),
+        BOTH(the_high_watermark_includes_an_acknowledged_record_that_is_not_durable_yet),
         BOTH(a_fetch_that_does_not_wait_sees_every_acknowledged_record),
         BOTH(a_consumer_that_seeks_back_gets_the_records_again),
         BOTH(a_wait_for_min_bytes_ends_with_the_record_that_completes_them),

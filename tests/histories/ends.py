@@ -1,0 +1,68 @@
+"""Asks for the end of an unreplicated partition in every way, right after a record was acknowledged with acks=1."""
+
+from __future__ import annotations
+
+import contextlib
+import random
+import socket
+import threading
+import time
+
+from tests.harness import frames, wire
+from tests.harness.nodes import Cluster
+from tests.harness.wire import Fields, flat, one
+from tests.histories.history import History
+from tests.histories.messages import decode
+
+TOPIC = "unreplicated"
+ROUNDS = 20  # on one connection, whose fetch session is idle between them
+
+
+def _call(connection: socket.socket, api: str, version: int, body: Fields) -> Fields:
+    frames.send(connection, wire.pack(api, "Request", version, 1, body))
+    return decode(api, "Response", version, frames.receive(connection))
+
+
+def _partition(response: Fields) -> Fields:
+    fields = flat(response)
+    if fields["ErrorCode"] or response.get("ErrorCode"):
+        raise ConnectionError("the broker does not lead the partition now")
+    return fields
+
+
+class EndReader(threading.Thread):
+    """All requests share a connection, so the broker has not restarted between an acknowledgement and the others."""
+
+    def __init__(self, cluster: Cluster, history: History) -> None:
+        super().__init__(daemon=True)
+        self.node, self.history = cluster.brokers[0], history
+        self.count = 0
+        self.is_stopping = False
+        cluster.assign(TOPIC, [self.node.id], "--config", "min.insync.replicas=1")
+
+    def _ask(self) -> None:
+        with socket.create_connection((self.node.host, self.node.port), 5) as connection:
+            latest = one(Topic=TOPIC, Name=TOPIC, PartitionIndex=0, Timestamp=-1, ReplicaId=-1)
+            end = _partition(_call(connection, "ListOffsets", 5, latest))["Offset"]
+            fetch = one(Topic=TOPIC, Partition=0, FetchOffset=end, PartitionMaxBytes=1, MaxWaitMs=0, IsolationLevel=1, SessionEpoch=0)
+            response = _call(connection, "Fetch", 10, fetch)
+            session, reported = response["SessionId"], _partition(response)
+            for epoch in range(1, ROUNDS * bool(session) + 1):
+                time.sleep(random.uniform(0, 0.2))
+                produce = one(Name=TOPIC, Index=0, Acks=1, TimeoutMs=5000, Records=frames.batch())
+                acknowledged = _partition(_call(connection, "Produce", 7, produce))["BaseOffset"] + 1
+                response = _call(connection, "Fetch", 10, fetch | {"SessionId": session, "SessionEpoch": epoch})
+                if response["ErrorCode"]:
+                    return
+                reported = _partition(response) if response["Responses"] else reported
+                end = _partition(_call(connection, "ListOffsets", 5, latest))["Offset"]
+                ends = {"high watermark": reported["HighWatermark"], "last stable offset": reported["LastStableOffset"], "ListOffsets": end}
+                self.history.add("ends", acknowledged=acknowledged, ends=ends)
+                self.count += 1
+                fetch = one(Topic=TOPIC, Partition=0, FetchOffset=end, PartitionMaxBytes=1, MaxWaitMs=0, IsolationLevel=1)
+
+    def run(self) -> None:
+        while not self.is_stopping:
+            with contextlib.suppress(OSError):
+                self._ask()
+            time.sleep(1)
