@@ -44,6 +44,7 @@ struct network_pending {
     struct network_link *sent_on;
     int16_t api_key;
     const void *request;
+    int64_t started_ns;
     struct peer_call exchange;
     struct arena arena;
     enum err err;
@@ -208,6 +209,27 @@ static void network_request_failed(struct network_link *link, struct network_pen
     network_pending_fail(pending, err, why);
 }
 
+static int32_t network_call_timeout_ms(const struct network *network, const struct network_call *call)
+{
+    return call->timeout_ms > 0 ? call->timeout_ms : network->timeout_ms;
+}
+
+static int64_t network_pending_age_ms(const struct network_pending *pending)
+{
+    return (io_now_ns(pending->network->io) - pending->started_ns) / NS_PER_MS;
+}
+
+/* A single broker has two addresses: the bootstrap address and its own. */
+static bool network_may_ask_another(const struct network_link *connection, const struct network_pending *pending)
+{
+    const struct network *network = pending->network;
+    int16_t key = pending->api_key;
+    return (key == API_METADATA || key == API_FIND_COORDINATOR || key == API_DESCRIBE_CONFIGS) &&
+           connection->channel != NULL && connection->opener->node == NETWORK_ANY_BROKER &&
+           network->bootstrap.fixed_count == 0 && network->_address_count > 2 &&
+           network_pending_age_ms(pending) < network_call_timeout_ms(network, pending->call);
+}
+
 static void network_exchange_done(struct peer_call *exchange)
 {
     struct network_pending *pending = CONTAINER_OF(exchange, struct network_pending, exchange);
@@ -217,6 +239,10 @@ static void network_exchange_done(struct peer_call *exchange)
     link->has_responded |= err == ERR_OK;
     if (pending->call == NULL) {
         network_pending_free(pending);
+        return;
+    }
+    if (err == ERR_TIMEOUT && network_may_ask_another(link, pending)) {
+        list_push_back(&link->opener->waiting, &pending->link); /* network_link_down connects again */
         return;
     }
     if (err == ERR_OK && !slice_is_null(exchange->body)) {
@@ -237,7 +263,9 @@ static void network_link_send(struct network_link *link, struct network_pending 
 {
     const struct network_call *call = pending->call;
     int version = peer_version(&link->peer, pending->api_key);
-    int64_t timeout_ms = (int64_t)link->network->timeout_ms + call->wait_ms;
+    int64_t timeout_ms = (int64_t)network_call_timeout_ms(link->network, call) + call->wait_ms;
+    if (network_may_ask_another(link, pending)) /* each try gets longer, in case all brokers are slow */
+        timeout_ms = MIN(timeout_ms, NETWORK_SILENCE_MS + network_pending_age_ms(pending));
     if (call->version_max > 0 && version > call->version_max)
         version = call->version_max;
     pending->exchange =
@@ -297,11 +325,15 @@ static enum err network_link_open(struct network_link *link, struct network_link
                                   const struct network_address *address)
 {
     const struct network *network = link->network;
-    bool is_patient = network_link_address_count(link) == 1 || link->patience_ms >= network->timeout_ms;
+    int32_t timeout_ms = network->timeout_ms;
+    if (!list_empty(&link->waiting))
+        timeout_ms =
+            network_call_timeout_ms(network, CONTAINER_OF(link->waiting.next, struct network_pending, link)->call);
+    bool is_patient = network_link_address_count(link) == 1 || link->patience_ms >= timeout_ms;
     connection->opener = link;
     connection->address = (int)(address - network->_addresses);
     connection->has_responded |= link->has_responded;
-    connection->peer.connect_timeout_ms = is_patient ? network->timeout_ms : link->patience_ms;
+    connection->peer.connect_timeout_ms = is_patient ? timeout_ms : link->patience_ms;
     connection->peer.client_id = network->client_id;
     bool has_host = stream_endpoint_set(&connection->peer.endpoint, slice_from_string(address->host), address->port);
     connection->err = has_host ? peer_open(&connection->peer) : ERR_UNKNOWN_HOST;
@@ -373,7 +405,8 @@ static void network_link_connect_failed(struct network_link *link, const struct 
     network_link_explain(connection, network_connect_hint(connection, err), why, sizeof why);
     if (strstr(link->why, why) == NULL && length + 1 + strlen(why) < sizeof link->why)
         memcpy(length == 0 ? link->why : stpcpy(link->why + length, " "), why, strlen(why) + 1);
-    link->was_impatient |= err == ERR_TIMEOUT && connection->peer.connect_timeout_ms < network->timeout_ms;
+    link->was_impatient |= err == ERR_TIMEOUT && link->node == NETWORK_ANY_BROKER &&
+                           connection->peer.connect_timeout_ms < network->timeout_ms;
     bool may_go_on = err != ERR_AUTHENTICATION || network->bootstrap.repeats_login;
     if (may_go_on && link->tried_count < network_link_address_count(link))
         network_link_try_address(link);
@@ -511,6 +544,7 @@ static struct network_pending *network_pending_new(struct network *network, stru
     pending->call = call;
     pending->network = network;
     pending->api_key = api_key;
+    pending->started_ns = io_now_ns(network->io);
     arena_init(&pending->arena, network->mem, NETWORK_ARENA_BYTES);
     return pending;
 }

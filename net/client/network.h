@@ -7,7 +7,8 @@
  *
  * A broker responds to the requests of a connection in order. A request that waits (Fetch, JoinGroup, Produce)
  * therefore needs a channel of its own, and quick ones share network->shared. Nothing is retried here, except that
- * NETWORK_ANY_BROKER tries every known address. Calls to one node on one channel are sent in the order of network_send.
+ * NETWORK_ANY_BROKER tries every known address, and repeats a lookup at another one if the broker stays silent. Calls
+ * to one node on one channel are sent in the order of network_send.
  *
  * Thread: the one that runs the io. A blocking command gets its network from client_network and runs the loop with
  * client->turn. Memory: everything is embedded by its user. A call can be released and a channel closed at any time,
@@ -21,6 +22,7 @@
 #include "core/wire/messages.h"
 
 enum { NETWORK_ANY_BROKER = -1, NETWORK_BROKERS_MAX = 4096 };
+enum { NETWORK_SILENCE_MS = 2000 }; /* after it, a request that any broker can answer is sent to another one */
 enum { NETWORK_FIRST_BOOTSTRAP = INT32_MIN }; /* the node id of the first bootstrap address; the others count up */
 
 struct network;
@@ -30,6 +32,7 @@ struct network_pending;
 struct network_call {
     void (*done)(struct network_call *call); /* never inside network_send */
     int16_t version_max;                     /* 0: the highest that both sides know */
+    int32_t timeout_ms;                      /* 0: the network's */
     int32_t wait_ms;                         /* how long the broker may hold the request, on top of the timeout */
     struct arena *response_arena;            /* optional: for what *response points to; forbids a release in flight */
     /* The results, valid from done() until the call is sent again or released: */
@@ -130,6 +133,12 @@ void network_release(struct network_call *call);
 
 /* The Kafka error code that comes closest to call->err. It is retriable exactly if network_may_retry is true. */
 int16_t network_error_code(enum err err);
+
+/* The timeout of one request to a coordinator. If that broker hangs, it leaves time to find the next coordinator. */
+static inline int32_t network_attempt_ms(int32_t timeout_ms)
+{
+    return MAX(timeout_ms / 4, MIN(timeout_ms, NETWORK_SILENCE_MS));
+}
 
 static inline bool network_is_in_flight(const struct network_call *call)
 {

@@ -172,10 +172,12 @@ static enum err group_client_start(struct group_client_call *call)
     if (client->_coordinator == GROUP_CLIENT_NO_COORDINATOR) {
         exchange->done = group_client_coordinator_done;
         exchange->version_max = 0;
+        exchange->timeout_ms = 0;
         return network_send_find_coordinator(client->network, exchange, client->group);
     }
     exchange->done = group_client_exchange_done;
     exchange->version_max = group_client_version_max(call);
+    exchange->timeout_ms = network_attempt_ms(client->network->timeout_ms);
     return network_send(client->_channel, exchange, client->_coordinator, call->_api_key, call->_request);
 }
 

@@ -10,6 +10,23 @@ enum { PAUSE_MS = 100, PRODUCE_ADDS_PARTITIONS = 12 };
 typedef enum err transaction_ask(struct transaction *transaction, struct client *client, struct arena *arena,
                                  const void *request);
 
+static enum err transaction_attempt(struct transaction *transaction, struct client *client, struct arena *arena,
+                                    transaction_ask *ask, const void *request)
+{
+    enum err err = ERR_OK;
+    int timeout_ms = client->timeout_ms;
+    client->timeout_ms = network_attempt_ms(timeout_ms);
+    arena_reset(arena);
+    transaction->error = KAFKA_ERROR_NONE;
+    if (transaction->coordinator == CLIENT_ANY_BROKER)
+        err = client_find_coordinator(client, CLIENT_COORDINATOR_TRANSACTION, transaction->id, arena,
+                                      &transaction->coordinator, &transaction->error);
+    if (err == ERR_OK)
+        err = ask(transaction, client, arena, request);
+    client->timeout_ms = timeout_ms;
+    return transaction->error != KAFKA_ERROR_NONE ? ERR_OK : err;
+}
+
 /* Until the coordinator has done it, refused it for good, or the client's timeout has passed. An answer that was lost
  * is asked for again: the coordinator knows a second try. */
 static enum err insist(struct transaction *transaction, struct client *client, struct arena *arena,
@@ -17,13 +34,7 @@ static enum err insist(struct transaction *transaction, struct client *client, s
 {
     int64_t until_ns = io_now_ns(client->io) + (int64_t)client->timeout_ms * 1000000;
     for (;;) {
-        enum err err = ERR_OK;
-        arena_reset(arena);
-        if (transaction->coordinator == CLIENT_ANY_BROKER)
-            err = client_find_coordinator(client, CLIENT_COORDINATOR_TRANSACTION, transaction->id, arena,
-                                          &transaction->coordinator, &transaction->error);
-        if (err == ERR_OK)
-            err = ask(transaction, client, arena, request);
+        enum err err = transaction_attempt(transaction, client, arena, ask, request);
         if (err == ERR_OK && transaction->error == KAFKA_ERROR_NONE)
             return ERR_OK;
         bool fatal = err == ERR_INVALID || err == ERR_UNSUPPORTED || err == ERR_NO_MEMORY;

@@ -14,6 +14,7 @@ import time
 from pathlib import Path
 
 from tests.harness import sql
+from tests.harness.gateway import Gateway
 from tests.harness.nodes import Cluster, wait_for
 from tests.harness.scenario import Tier, scenario
 from tests.harness.sql import ONE_BROKER, PATIENCE_SECONDS, SMALL_COORDINATORS, Checks, Record, Running
@@ -232,4 +233,31 @@ def sql_window_waits_for_a_leader_that_does_not_respond(cluster: Cluster) -> lis
     hung.resume()
     checks.equal("the second window", counts.next_values(), (2,))
     checks.equal("the exit code", counts.end(), 0)
+    return checks.problems
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rb", settings=ONE_BROKER, timed=True)
+def sql_insert_and_gateway_leave_a_broker_that_hangs(cluster: Cluster) -> list[str]:
+    """It is their bootstrap broker and both coordinators."""
+    checks, (other, hung) = Checks(cluster), cluster.brokers
+    for topic in ("__consumer_offsets", "__transaction_state"):
+        cluster.assign(topic, [hung.id, other.id], "--config", "cleanup.policy=compact", partitions=2)
+    for topic in ("source", "copy"):
+        cluster.assign(topic, [other.id], "--config", "retention.ms=-1")
+    cluster.excluded = [other]
+    job = Running(cluster, "INSERT INTO copy SELECT value FROM source EMIT CHANGES", "--timeout", "16000")
+    checks.true("the statement starts", job.says("Started"), job.errors)
+    with Gateway(cluster) as gateway:
+        gateway.call("GET", "/ready").expect(204)
+        cluster.excluded = [hung]
+        hung.pause()
+        cluster.run("produce", "source", text="first\n")
+        began = time.monotonic()
+        gateway.call("GET", "/ready").expect(204)
+        checks.true("the gateway does not wait for its timeout", time.monotonic() - began < 20)
+    copied = "SELECT value FROM copy"
+    wait_for(lambda: job.process.poll() is not None or bool(sql.run(cluster, copied).rows), PATIENCE_SECONDS, 1)
+    checks.rows(copied, [("first",)])
+    hung.resume()
+    checks.equal(f"the exit code after {job.errors}", job.end(signal.SIGTERM), 0)
     return checks.problems
