@@ -485,6 +485,17 @@ struct peer *network_peer(struct network *network, int32_t node)
     return link == NULL ? NULL : link->up != NULL ? &link->up->peer : &link->peer;
 }
 
+void network_prefer(struct network *network, int32_t node)
+{
+    const struct network_address *address = network_address_of(network, node);
+    struct network_link *link = network_link_of(&network->shared, NETWORK_ANY_BROKER);
+    if (address == NULL || link == NULL)
+        return;
+    network->_preferred = (int)(address - network->_addresses);
+    if (link->up != NULL && link->up->address != network->_preferred)
+        peer_close(&link->up->peer);
+}
+
 bool network_was_up(struct peer *peer)
 {
     return CONTAINER_OF(peer, struct network_link, peer)->was_up;

@@ -89,6 +89,8 @@ void network_init(struct network *network, struct io *io, const struct peer_secu
  * the latter by themselves. */
 enum err network_add_address(struct network *network, int32_t node, struct slice host, int32_t port) MUST_CHECK;
 const struct network_address *network_address_of(const struct network *network, int32_t node); /* NULL: unknown */
+/* NETWORK_ANY_BROKER continues with this broker. Its calls that are in flight fail. */
+void network_prefer(struct network *network, int32_t node);
 /* After all of its other channels have been closed. closed() follows, never inside, and may free the network. */
 void network_close(struct network *network, void (*closed)(struct network *network));
 /* The same for a caller that runs the loop itself, and repeats this until it returns true. */

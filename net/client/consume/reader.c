@@ -96,6 +96,22 @@ void reader_set_paused(struct reader *reader, struct reader_range *range, bool i
     reader_rewind(reader, range);
 }
 
+bool reader_follow_elections(struct reader *reader, const struct metadata_response *metadata)
+{
+    bool has_moved = false;
+    LIST_EACH_ENTRY (struct reader_range, range, &reader->_ranges, _link) {
+        struct leader leader;
+        if (leaders_find(metadata, range->topic, range->partition, &leader) != KAFKA_ERROR_NONE ||
+            !uuid_equal(leader.topic_id, range->_leader.topic_id) || leader.epoch <= range->_leader.epoch)
+            continue;
+        range->_leader = leader;
+        range->high_watermark = range->last_stable_offset = -1;
+        range->_is_new = has_moved = true;
+        reader_rewind(reader, range);
+    }
+    return has_moved;
+}
+
 struct reader_range *reader_add(struct reader *reader, struct slice topic, int32_t partition, int64_t offset,
                                 int64_t end_offset)
 {

@@ -62,18 +62,25 @@ static bool sql_windows_emit(struct sql_windows *windows, int64_t start_ms)
     return is_emitted && sql_store_execute(&windows->store, "DELETE FROM records WHERE k0 = %lld", (long long)start_ms);
 }
 
+/* The start of the first window that has records. SQL_STEP_END: there is none before until_ms. */
+static enum sql_step sql_windows_find_due(struct sql_windows *windows, int64_t until_ms, int64_t *start_ms)
+{
+    enum sql_step step = sql_store_step(&windows->store, windows->first);
+    if (step != SQL_STEP_ROW)
+        return step;
+    *start_ms = sqlite.column_int64(windows->first, 0);
+    sqlite.reset(windows->first);
+    return *start_ms < until_ms ? SQL_STEP_ROW : SQL_STEP_END;
+}
+
 /* Emits the windows that start before until_ms. Returns how many, or -1. */
 static int64_t sql_windows_close(struct sql_windows *windows, int64_t until_ms)
 {
-    int64_t count = 0;
+    int64_t count = 0, start_ms;
     for (; !sql_rows_are_enough(windows->query); count++) {
-        enum sql_step step = sql_store_step(&windows->store, windows->first);
+        enum sql_step step = sql_windows_find_due(windows, until_ms, &start_ms);
         if (step != SQL_STEP_ROW)
             return step == SQL_STEP_END ? count : -1;
-        int64_t start_ms = sqlite.column_int64(windows->first, 0);
-        sqlite.reset(windows->first);
-        if (start_ms >= until_ms)
-            break;
         if (!sql_windows_emit(windows, start_ms))
             return -1;
     }
@@ -117,18 +124,12 @@ static bool sql_windows_take(struct sql_windows *windows, const struct sql_recor
     return is_late || sql_windows_add(windows, record);
 }
 
-/* Records that wait for a transaction to end count too, since they would be late after it. */
-static bool sql_position_has_unread(const struct reader_range *range)
-{
-    return !range->is_paused && (range->high_watermark < 0 || range->next_offset < range->high_watermark);
-}
-
 /* A partition may have records that the query does not know of, unless its leader has responded since the last tick. */
 static bool sql_windows_know_all_ends(const struct sql_live *live)
 {
     for (int i = 0; i < live->position_count; i++) {
         const struct reader_range *range = live->positions[i].range;
-        if (range != NULL && !range->is_paused && !sql_position_has_unread(range) &&
+        if (range != NULL && !range->is_paused && !sql_position_has_unread(&live->positions[i]) &&
             range->response_count == live->positions[i].response_count)
             return false;
     }
@@ -146,7 +147,7 @@ static int64_t sql_windows_stream_time(struct sql_windows *windows)
             continue;
         newest_ms = MAX(position->newest_ms, newest_ms);
         position->response_count = position->range->response_count;
-        if (!sql_position_has_unread(position->range))
+        if (!sql_position_has_unread(position))
             continue;
         has_unread = true;
         slowest_ms = MIN(position->newest_ms, slowest_ms);
@@ -176,9 +177,11 @@ static bool sql_windows_tick(struct sql_windows *windows)
     if (!sql_windows_know_all_ends(query->live))
         return !sql_live_commit_is_old(query->live) || sql_windows_commit(windows);
     int64_t time_ms = sql_windows_stream_time(windows);
-    int64_t until_ms = sql_window_first_open(query, MIN(time_ms, windows->ticked_time_ms));
-    int64_t closed_count = sql_windows_close(windows, until_ms);
-    bool is_committed = closed_count >= 0 &&
+    int64_t until_ms = sql_window_first_open(query, MIN(time_ms, windows->ticked_time_ms)), start_ms;
+    bool may_close =
+        sql_windows_find_due(windows, until_ms, &start_ms) == SQL_STEP_ROW && sql_live_confirm_leaders(query->live);
+    int64_t closed_count = may_close ? sql_windows_close(windows, until_ms) : 0;
+    bool is_committed = closed_count >= 0 && query->outcome == SQL_DONE &&
                         ((closed_count == 0 && !sql_live_commit_is_old(query->live)) || sql_windows_commit(windows));
     windows->ticked_ms = sql_now_ms(query);
     windows->ticked_time_ms = time_ms;

@@ -261,3 +261,23 @@ def sql_insert_and_gateway_leave_a_broker_that_hangs(cluster: Cluster) -> list[s
     hung.resume()
     checks.equal(f"the exit code after {job.errors}", job.end(signal.SIGTERM), 0)
     return checks.problems
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rb", settings=ONE_BROKER, proxies=True)
+def sql_window_does_not_trust_a_leader_that_is_cut_off(cluster: Cluster) -> list[str]:
+    """The old leader is also the query's source of metadata. Another partition moves the stream time."""
+    checks, (new, old) = Checks(cluster), cluster.brokers
+    cluster.run("topic", "create", "clicks", "--replica-assignment", f"{old.id}:{new.id},{new.id}:{old.id}", "--config", "retention.ms=-1")
+    sql.write(cluster, "clicks", 0, [Record(b"", timestamp=0), Record(b"", timestamp=HOUR_MS)])
+    cluster.excluded = [new]
+    counts = Running(cluster, "SELECT count(*) FROM clicks WINDOW TUMBLING (SIZE 1 HOUR) WHERE offset >= 0 EMIT CHANGES LIMIT 2")
+    checks.equal("the first window", counts.next_values(), (1,))
+    cluster.excluded = [old]
+    cluster.cut_off(old)
+    cluster.wait_for_leader("clicks", other_than=old)
+    sql.write(cluster, "clicks", 0, [Record(b"", timestamp=HOUR_MS)])
+    sql.write(cluster, "clicks", 1, [Record(b"", timestamp=2 * HOUR_MS)])
+    checks.equal("the second window", counts.next_values(), (2,))
+    checks.equal("the exit code", counts.end(), 0)
+    cluster.heal(old)
+    return checks.problems

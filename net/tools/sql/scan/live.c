@@ -273,6 +273,72 @@ enum sql_step sql_live_step(struct sql_live *live, struct sql_record *record)
     return sql_keys_check(live->query) && sql_live_watch_partitions(live) ? SQL_STEP_PAUSE : SQL_STEP_FAILED;
 }
 
+bool sql_position_has_unread(const struct sql_position *position)
+{
+    const struct reader_range *range = position->range;
+    return !range->is_paused && (range->high_watermark < 0 || range->next_offset < range->high_watermark);
+}
+
+/* NULL: there is none. */
+static struct metadata_response *sql_live_ask_broker(struct sql_live *live, struct network_call *call, int32_t node)
+{
+    struct sql_query *query = live->query;
+    struct slice name = slice_from_string(live->source->topic->name);
+    struct metadata_request_metadata_request_topic topic = {.name = name};
+    struct metadata_request request = {.topics = {&topic, 1}};
+    call->done = sql_live_metadata_done;
+    call->timeout_ms = node == NETWORK_ANY_BROKER ? 0 : network_attempt_ms(query->network->timeout_ms);
+    if (network_send(&query->network->shared, call, node, API_METADATA, &request) != ERR_OK)
+        sql_fail_memory(query);
+    while (network_is_in_flight(call))
+        if (!sql_wait(query))
+            network_release(call);
+    struct metadata_response *response = call->response;
+    if (response == NULL || response->topics.count != 1 || response->topics.items[0].error_code != KAFKA_ERROR_NONE)
+        return NULL;
+    leaders_sort(response);
+    return response;
+}
+
+/* Whether the broker has one of several replicas of a partition that has been read to its end. */
+static bool sql_live_is_witness(const struct sql_live *live, const struct metadata_response *metadata, int32_t node)
+{
+    const struct metadata_response_metadata_response_topic *topic = metadata->topics.items;
+    for (int32_t i = 0; i < MIN(topic->partitions.count, live->position_count); i++) {
+        const struct metadata_response_metadata_response_partition *partition = &topic->partitions.items[i];
+        if (live->positions[i].range == NULL || sql_position_has_unread(&live->positions[i]))
+            continue;
+        for (int32_t k = 0; partition->replica_nodes.count > 1 && k < partition->replica_nodes.count; k++)
+            if (partition->replica_nodes.items[k] == node)
+                return true;
+    }
+    return false;
+}
+
+/* A leader that is cut off from the controller keeps sending empty responses, and its metadata is as old as it is. Its
+ * successor knows better. A broker that does not respond may be that successor, so one response is not enough. */
+bool sql_live_confirm_leaders(struct sql_live *live)
+{
+    struct network_call listing = {0}, call = {0};
+    const struct metadata_response *metadata = sql_live_ask_broker(live, &listing, NETWORK_ANY_BROKER);
+    bool is_current = metadata != NULL && !reader_follow_elections(&live->source->reader, metadata);
+    int asked_count = 0, response_count = 0;
+    for (int32_t i = 0; is_current && live->query->outcome == SQL_DONE && i < metadata->brokers.count; i++) {
+        int32_t node = metadata->brokers.items[i].node_id;
+        if (!sql_live_is_witness(live, metadata, node))
+            continue;
+        const struct metadata_response *response = sql_live_ask_broker(live, &call, node);
+        asked_count++;
+        response_count += response != NULL;
+        is_current = response == NULL || !reader_follow_elections(&live->source->reader, response);
+        if (!is_current)
+            network_prefer(live->query->network, node);
+    }
+    network_release(&call);
+    network_release(&listing);
+    return is_current && live->query->outcome == SQL_DONE && response_count >= MIN(asked_count, 2);
+}
+
 /* Positions only grow, so their sum tells whether one has moved. */
 static int64_t sql_live_position_sum(const struct sql_live *live)
 {

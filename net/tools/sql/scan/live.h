@@ -45,6 +45,11 @@ bool sql_live_find_starts(struct sql_query *query, struct sql_topic *topic, cons
 enum sql_step sql_live_step(struct sql_live *live, struct sql_record *record) MUST_CHECK;
 /* For a query without windows: it waits for the next record, and commits meanwhile. */
 enum sql_step sql_live_next(struct sql_live *live, struct sql_record *record) MUST_CHECK;
+/* Records that wait for a transaction to end count too. */
+bool sql_position_has_unread(const struct sql_position *position);
+/* Whether the partitions without unread records are still led by the brokers that said so. It waits for responses.
+ * False also if that is not known, or the query has failed. */
+bool sql_live_confirm_leaders(struct sql_live *live);
 /* Commits the rows of an INSERT together with the positions. Without an INSERT it does nothing. */
 bool sql_live_commit(struct sql_live *live) MUST_CHECK;
 /* Whether the last commit is so old that it is repeated, so that the group's offsets do not expire. */
