@@ -268,6 +268,11 @@ enum err client_set_bootstrap(struct client *client, const char *servers)
     return add_bootstrap(client, list);
 }
 
+void client_keep_to_bootstrap(struct client *client)
+{
+    client->_blocking.bootstrap.is_exclusive = true;
+}
+
 enum err client_share_bootstrap(struct client *client, struct network *network)
 {
     enum err err = ERR_OK;

@@ -56,6 +56,8 @@ void client_close(struct client *client);
 /* Replaces the bootstrap addresses, before the first call. It takes the forms of Kafka's bootstrap.servers: blanks
  * around the commas, and a prefix such as SASL_SSL://. */
 enum err client_set_bootstrap(struct client *client, const char *servers) MUST_CHECK;
+/* Without this, CLIENT_ANY_BROKER is one of the known brokers if no bootstrap address responds. */
+void client_keep_to_bootstrap(struct client *client);
 /* The non-blocking connections (net/client/network.h) with the client's addresses, security and timeout;
  * client->turn runs them. It is made by the first call and closed by client_close. NULL: out of memory. */
 struct network *client_network(struct client *client);

@@ -318,7 +318,7 @@ static int network_link_address_count(const struct network_link *link)
     const struct network *network = link->network;
     if (link->node != NETWORK_ANY_BROKER)
         return 1;
-    return network->bootstrap.fixed_count > 0 ? network->bootstrap.fixed_count : network->_address_count;
+    return network->bootstrap.is_exclusive ? network->bootstrap.fixed_count : network->_address_count;
 }
 
 static enum err network_link_open(struct network_link *link, struct network_link *connection,
@@ -530,7 +530,7 @@ bool network_try_disconnect(struct network *network, int32_t node)
 bool network_explain(struct network *network, int32_t node, char *why, size_t size)
 {
     int32_t first = node == NETWORK_ANY_BROKER ? NETWORK_FIRST_BOOTSTRAP : node;
-    int count = network_shared_link(network, node)->tried_count;
+    int count = MIN(network_shared_link(network, node)->tried_count, network->bootstrap.fixed_count);
     const char *hint = "";
     bool is_rejected = false;
     size_t length = 0;

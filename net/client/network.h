@@ -59,7 +59,8 @@ struct network_address {
 
 /* How NETWORK_ANY_BROKER finds a broker: it tries one address after the other, and keeps the first that responds. */
 struct network_bootstrap {
-    int fixed_count;     /* only so many addresses, from the first; 0: all, from the one that responded last */
+    int fixed_count;     /* so many addresses always come first; 0: the one that responded last does */
+    bool is_exclusive;   /* only those are tried */
     int32_t patience_ms; /* for each of several addresses; doubled for another round if one of them timed out */
     int32_t overlap_ms;  /* after this time the next address is tried as well; 0: one at a time */
     bool repeats_login;  /* a refused login is tried at the next address */

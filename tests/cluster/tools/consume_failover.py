@@ -1,14 +1,15 @@
-"""`ringmain consume` during a rolling restart and an outage."""
+"""`ringmain consume` during a rolling restart and an outage, and beside other clients."""
 
 from __future__ import annotations
 
 import contextlib
 import subprocess
+from pathlib import Path
 
-from tests.harness.checks import PATIENCE, difference, must, require
+from tests.harness.checks import PATIENCE, difference, must, require, wait_until
 from tests.harness.nodes import Cluster, end_with_parent
 from tests.harness.numbered_topic import create, numbers, write
-from tests.harness.scenario import Tier, scenario
+from tests.harness.scenario import Need, Tier, scenario
 
 
 @scenario(Tier.ALL, nodes="Rbc,Rb", settings={"group.initial.rebalance.delay.ms": "0"})
@@ -51,3 +52,30 @@ def a_consumer_waits_for_the_cluster_until_its_timeout(cluster: Cluster) -> list
     must(cluster, "produce", "t", text="second\n")
     results = [(consumer.communicate(timeout=PATIENCE)[0], consumer.returncode) for consumer in patient]
     return problems + difference("output and exit codes", results, [("second\n", 0)] * 2)
+
+
+def run_in_background(cluster: Cluster, name: str, *words: str) -> Path:
+    """Returns the file with its output."""
+    path = cluster.folder / name
+    with path.open("w") as output:
+        cluster.loads.append(subprocess.Popen(words, stdout=output, stderr=subprocess.STDOUT, text=True, preexec_fn=end_with_parent))
+    return path
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rb", settings={"share.coordinator.state.topic.num.partitions": "1"})
+def a_share_consumer_and_a_watch_outlast_their_bootstrap_broker(cluster: Cluster) -> list[str]:
+    other, first = cluster.brokers
+    for topic in ("__consumer_offsets", "__share_group_state"):
+        cluster.assign(topic, [other.id])
+    cluster.assign("t", [first.id, other.id])
+    must(cluster, "config", "alter", "group", "workers", "--set", "share.auto.offset.reset=earliest")
+    must(cluster, "produce", "t", text="first\n")
+    must(cluster, "consume", "t", "--group", "g", "--exit")
+    share = run_in_background(cluster, "share", cluster.binary, "consume", "t", "--share", "workers", "--bootstrap", first.address)
+    watch = run_in_background(cluster, "watch", cluster.binary, "group", "lag", "g", "--interval", "500", "--bootstrap", first.address)
+    wait_until(lambda: "first" in share.read_text() and "max lag" in watch.read_text(), "both have started")
+    first.stop()
+    must(cluster, "produce", "t", text="second\n")
+    wait_until(lambda: "second" in share.read_text(), "the share consumer reads from the new leader")
+    wait_until(lambda: ["g", "t", "0", "1"] in [line.split()[:4] for line in watch.read_text().splitlines()], "the watch shows the lag")
+    return []

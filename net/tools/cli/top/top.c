@@ -447,6 +447,7 @@ int top_command(int argc, char **argv)
     arena_init(&top.clients_arena, cli.client.mem, SAMPLE_BYTES);
     cli.client.timeout_ms = cli_status_timeout_ms(&cli);
     cli.client.on_slow = NULL;
+    client_keep_to_bootstrap(&cli.client); /* the node that it shows */
     top.place = top_node_find(&top.node, &cli, top.place);
     code = top.place == NULL ? CLI_FAILED : watch(&top);
     for (int i = 0; i < 2; i++) {
