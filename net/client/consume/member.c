@@ -389,8 +389,9 @@ static void member_join(struct member *member)
         member_fail_for_memory(member);
         return;
     }
-    protocols[0].name = SLICE_LITERAL(ASSIGNOR_RANGE);
-    protocols[1].name = SLICE_LITERAL(ASSIGNOR_COOPERATIVE_STICKY);
+    int range_index = member->options.prefers_range ? 0 : 1;
+    protocols[range_index].name = SLICE_LITERAL(ASSIGNOR_RANGE);
+    protocols[1 - range_index].name = SLICE_LITERAL(ASSIGNOR_COOPERATIVE_STICKY);
     protocols[0].metadata = protocols[1].metadata = subscription;
     *request = (struct join_group_request){.group_id = member->options.group,
                                            .session_timeout_ms = MEMBER_SESSION_MS,
@@ -398,8 +399,7 @@ static void member_join(struct member *member)
                                            .member_id = slice_from_string(member->_id),
                                            .group_instance_id = member->options.instance_id,
                                            .protocol_type = SLICE_LITERAL("consumer"),
-                                           .protocols.items = member->options.offers_range ? protocols : protocols + 1,
-                                           .protocols.count = member->options.offers_range ? 2 : 1};
+                                           .protocols = {protocols, 2}};
     member->_call.done = member_join_done;
     /* The slowest member decides how long it takes; Java's default for that is five minutes. */
     member->_call.exchange.wait_ms = member->_sync.exchange.wait_ms = 300000;

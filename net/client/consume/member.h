@@ -31,7 +31,7 @@ struct member_options {
     void (*on_change)(struct member *member); /* never inside a call of this header; it may close the member */
     struct slice group;                       /* the caller's, as is the next */
     struct slice instance_id;                 /* null: it is not a static member */
-    bool offers_range;                        /* in preference to cooperative-sticky */
+    bool prefers_range;                       /* to cooperative-sticky; it offers both */
     int32_t rebalance_timeout_ms;
     int32_t commit_interval_ms; /* 0: the member commits nothing by itself */
 };

@@ -579,7 +579,7 @@ static struct rest_instance *rest_instance_new(struct rest_request *request, str
         &instance->member, &request->user->network,
         &(struct member_options){.on_change = rest_instance_group_changed,
                                  .group = instance->group,
-                                 .offers_range = true,
+                                 .prefers_range = true,
                                  .rebalance_timeout_ms = REST_INSTANCE_REBALANCE_MS,
                                  .commit_interval_ms = settings->commits_automatically ? REST_INSTANCE_COMMIT_MS : 0});
     reader_init(&instance->reader, &request->user->network,

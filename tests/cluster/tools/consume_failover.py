@@ -79,3 +79,43 @@ def a_share_consumer_and_a_watch_outlast_their_bootstrap_broker(cluster: Cluster
     wait_until(lambda: "second" in share.read_text(), "the share consumer reads from the new leader")
     wait_until(lambda: ["g", "t", "0", "1"] in [line.split()[:4] for line in watch.read_text().splitlines()], "the watch shows the lag")
     return []
+
+
+def share_a_group(cluster: Cluster, group: str, *commands: list[str]) -> list[str]:
+    """The first member is the group's leader. It reads both partitions, then one, and both again when the other has left."""
+
+    def produce(step: str) -> None:
+        for partition in "01":
+            must(cluster, "produce", group, "--partition", partition, text=f"{step}{partition}\n")
+
+    def wait_for_records(count: int) -> list[str]:
+        wait_until(lambda: sum(len(path.read_text().split()) for path in outputs) >= count, f"{count} records are printed in {group}")
+        return ["".join(sorted(word[0] for word in path.read_text().split())) for path in outputs]
+
+    def has_two_owners() -> bool:
+        rows = [line.split() for line in cluster.run("group", "describe", group).stdout.splitlines()]
+        return all(any(row[:1] == [group] and client in "".join(row) for row in rows) for client in ("rdkafka", "ringmain"))
+
+    cluster.create(group, partitions=2, replicas=1)
+    produce("a")
+    outputs = [run_in_background(cluster, f"{group}-first", *commands[0])]
+    wait_for_records(2)
+    outputs.append(run_in_background(cluster, f"{group}-second", *commands[1]))
+    wait_until(has_two_owners, "each member has a partition")
+    produce("b")
+    wait_for_records(4)
+    cluster.loads[-1].terminate()
+    cluster.loads[-1].wait(PATIENCE)
+    produce("c")
+    return difference(f"the records of the members of {group}", wait_for_records(6), ["aabcc", "b"])
+
+
+@scenario(Tier.ALL, needs=[Need.KCAT], nodes="Rbc", settings={"offsets.topic.replication.factor": "1"})
+def a_consumer_shares_a_group_with_librdkafka(cluster: Cluster) -> list[str]:
+    def ours(name: str) -> list[str]:
+        return [cluster.binary, "consume", name, "--group", name, "--bootstrap", cluster.bootstrap]
+
+    def kcat(name: str) -> list[str]:
+        return ["kcat", "-b", cluster.bootstrap, "-q", "-u", "-X", "auto.offset.reset=earliest", "-G", name, name]
+
+    return share_a_group(cluster, "g", ours("g"), kcat("g")) + share_a_group(cluster, "h", kcat("h"), ours("h"))
