@@ -379,7 +379,7 @@ enum err log_dirs_identify(struct log_dirs *dirs, struct fs *fs, char unusable[W
     struct survey survey = {0};
     if (err == ERR_OK && dirs->metadata_path != NULL)
         err = survey_add_metadata(&survey, fs, dirs->metadata_path);
-    bool has_metadata = dirs->metadata_path != NULL ? survey.has_metadata_log : formatted > 0;
+    bool has_metadata = dirs->metadata_path != NULL ? survey.has_metadata_log : formatted > 0 || blank == 0;
     if (err != ERR_OK && why[0] == '\0')
         why_set(why, "cannot read the directory %.400s: %s", dirs->metadata_path, err_text(err));
     if (err == ERR_OK && (blank > 0 || !has_metadata))

@@ -240,9 +240,7 @@ static void come_online(struct partition *partition, struct shard_data_apply *ap
     }
     partition->_shard.is_missing = err == ERR_NOT_FOUND && partition->_dir < 0;
     if (err == ERR_NOT_FOUND) {
-        DIAG(partition->_context->io, DIAG_ERROR,
-             "a replica is offline because its directory is missing; restore the directory and restart the broker",
-             "topic=%s partition=%d", partition->topic, partition->index);
+        missing_logs_report(partition);
         partition->state = PARTITION_OFFLINE;
         apply->failed_count++;
         return;

@@ -71,3 +71,18 @@ bool missing_logs_may_create(const struct partition *partition, const struct ima
 {
     return missing_logs_comes_from_leader(partition) || missing_logs_is_given_up(partition, before);
 }
+
+void missing_logs_report(const struct partition *partition)
+{
+    const struct partition_context *context = partition->_context;
+    if (partition->_shard.is_missing && partition->replica_count > 1 && log_dirs_are_complete(context->dirs))
+        DIAG(context->io, DIAG_WARN,
+             "a replica is offline because its directory is missing; it is fetched again once another replica leads. "
+             "If none can, see docs/operating.md",
+             "topic=%s partition=%d", partition->topic, partition->index);
+    else
+        DIAG(context->io, DIAG_ERROR,
+             "a replica is offline because its directory is missing; put it or its log directory back and restart the "
+             "broker. If it is lost, see docs/operating.md",
+             "topic=%s partition=%d", partition->topic, partition->index);
+}

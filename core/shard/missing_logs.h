@@ -8,5 +8,7 @@
 enum err missing_logs_find_place(struct partition *partition, struct log_dirs_place *place) MUST_CHECK;
 /* Whether a missing log may be created after the partition has changed from `before` to partition->image. */
 bool missing_logs_may_create(const struct partition *partition, const struct image_partition *before);
+/* Logs that the replica is offline, and what ends that. */
+void missing_logs_report(const struct partition *partition);
 
 #endif

@@ -298,7 +298,7 @@ static enum err admit_dirs(struct boot *boot, struct io *io, char why[WHY_SIZE])
     if (err == ERR_OK)
         say_dirs(boot->broker.dirs, io);
     if (err == ERR_OK && !boot->is_joining) /* the image of any other node may be outdated */
-        missing_dirs_warn(boot->broker.dirs, io);
+        missing_dirs_warn(boot->broker.dirs, image, io);
     return err;
 }
 

@@ -281,7 +281,7 @@ static void join_moved(struct lifecycle *lifecycle)
         break;
     case LIFECYCLE_LOADING:
         missing_dirs_review(boot->broker.dirs, metadata_latest(boot->control.metadata), boot->join.has_new_disk);
-        missing_dirs_warn(boot->broker.dirs, io);
+        missing_dirs_warn(boot->broker.dirs, metadata_latest(boot->control.metadata), io);
         boot_advance(boot);
         break;
     case LIFECYCLE_SERVING:

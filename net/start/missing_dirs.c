@@ -37,20 +37,24 @@ static bool missing_dirs_may_hold(const struct log_dirs *dirs, const struct imag
     return (is_assigned && !log_dirs_has_id(dirs, id)) || missing_dirs_may_be_elected(partition, node_id);
 }
 
-void missing_dirs_review(struct log_dirs *dirs, const struct image *current, bool were_replaced)
+static bool missing_dirs_may_hold_any(const struct log_dirs *dirs, const struct image *current)
 {
-    if (uuid_is_zero(log_dirs_missing(dirs)))
-        return;
-    /* A replica of a replaced directory stays offline anyway for as long as its partition has no leader. */
-    for (int32_t t = 0; t < current->topic_count && !were_replaced; t++) {
+    for (int32_t t = 0; t < current->topic_count; t++) {
         const struct image_topic *topic = current->topics[t];
         for (int32_t p = 0; p < topic->partition_count; p++)
             if (image_partition_has_replica(&topic->partitions[p], current->node_id) &&
                 !log_dirs_has(dirs, slice_of(topic->name, topic->name_length), p, topic->id) &&
                 missing_dirs_may_hold(dirs, &topic->partitions[p], current->node_id))
-                return;
+                return true;
     }
-    log_dirs_clear_missing(dirs);
+    return false;
+}
+
+void missing_dirs_review(struct log_dirs *dirs, const struct image *current, bool were_replaced)
+{
+    /* A replica of a replaced directory stays offline anyway for as long as its partition has no leader. */
+    if (!uuid_is_zero(log_dirs_missing(dirs)) && (were_replaced || !missing_dirs_may_hold_any(dirs, current)))
+        log_dirs_clear_missing(dirs);
 }
 
 /* A directory whose meta.properties could not be read may be the missing one. Its error has been logged. */
@@ -59,11 +63,12 @@ static bool missing_dirs_has_unidentified(const struct log_dirs *dirs)
     return log_dirs_has_id(dirs, UUID_ZERO);
 }
 
-void missing_dirs_warn(const struct log_dirs *dirs, struct io *io)
+void missing_dirs_warn(const struct log_dirs *dirs, const struct image *current, struct io *io)
 {
     char id[UUID_TEXT_SIZE];
     uuid_format(log_dirs_missing(dirs), id);
-    if (!uuid_is_zero(log_dirs_missing(dirs)) && !missing_dirs_has_unidentified(dirs))
+    if (!uuid_is_zero(log_dirs_missing(dirs)) && !missing_dirs_has_unidentified(dirs) &&
+        missing_dirs_may_hold_any(dirs, current))
         DIAG(io, DIAG_WARN, "a log directory of this node is not in log.dirs: its partitions are offline",
              "directory_id=%s", id);
 }

@@ -17,6 +17,7 @@
 bool missing_dirs_were_replaced(const struct log_dirs *dirs, const struct image *local);
 /* No directory counts as missing any more, unless `current` has a replica that may be in one that was not replaced. */
 void missing_dirs_review(struct log_dirs *dirs, const struct image *current, bool were_replaced);
-void missing_dirs_warn(const struct log_dirs *dirs, struct io *io); /* if one is missing */
+/* If one is missing that may have a replica. */
+void missing_dirs_warn(const struct log_dirs *dirs, const struct image *current, struct io *io);
 
 #endif

@@ -92,7 +92,8 @@ static enum err read_file(struct fs *fs, const char *file, struct arena *arena, 
     if (err == ERR_OK && settings->count == 0) /* as a full disk or a failed export leaves it */
         return config_problem_add(
             problems, arena, true, 0,
-            "the configuration file %s has no settings, so this node would not find its topics; restore the file",
+            "the configuration file %s has no settings, so this node would not find its topics; restore the file, "
+            "or write the settings of a new node into it",
             file);
     if (err == ERR_OK && !has_broker_key(settings)) /* a consumer's, or log4j's */
         return config_problem_add(problems, arena, true, 0,

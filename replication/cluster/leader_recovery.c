@@ -103,8 +103,8 @@ static void recovery_log_waiting(struct leader_recovery *recovery, const struct 
         if (now_ms - partition->offline_ms < RECOVERY_FIRST_WARNING_MS || count++ >= RECOVERY_LINES_MAX)
             continue;
         DIAG(recovery->_node->io, DIAG_WARN,
-             "a partition is offline and waits for replicas that may have acknowledged records; start their brokers, "
-             "or accept the loss with `ringmain cluster elect --unclean`",
+             "a partition is offline and waits for replicas that may have acknowledged records; start their brokers "
+             "or bring back their log directories, or accept the loss with `ringmain cluster elect --unclean`",
              "topic=%s partition=%d waiting_for=%s logs=%s", image_topic_by_id(image, partition->topic_id)->name,
              (int)partition->index, recovery_format(partition, false, missing), recovery_format(partition, true, logs));
     }

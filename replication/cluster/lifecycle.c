@@ -280,7 +280,7 @@ static void lifecycle_note_stale(struct lifecycle *lifecycle)
     if (!lifecycle->_has_logged_stale)
         DIAG(lifecycle_io(lifecycle), DIAG_ERROR,
              "the broker epoch is stale: this broker was unregistered, or another process registered with its "
-             "node.id; restart it to register again",
+             "node.id; stop such a process, and restart this broker to register again",
              "epoch=%lld", (long long)lifecycle->epoch);
     lifecycle->_has_logged_stale = true;
     if (lifecycle->state == LIFECYCLE_LEAVING) /* it leads nothing that it could hand over */

@@ -216,6 +216,13 @@ static enum err open_core(struct quorum *quorum, struct fs *fs, char why[WHY_SIZ
     return quorum->raft.todo.store_election ? quorum_write_election(quorum, fs) : ERR_OK;
 }
 
+/* Unlike quorum_is_only_voter, this does not need the state machine. */
+static bool quorum_votes_alone(struct quorum *quorum)
+{
+    const struct raft_voters *voters = &quorum_voters(quorum)->keys;
+    return voters->count == 1 && voters->keys[0].id == quorum->node_id;
+}
+
 static void init(struct quorum *quorum, struct io *io, const struct quorum_options *options)
 {
     quorum->io = io;
@@ -283,14 +290,18 @@ static enum err open_once(struct io *io, struct fs *fs, const struct quorum_opti
     if (err == ERR_CORRUPT && options->may_fetch_log && !quorum->repair.has_files &&
         quorum_mark_damaged(quorum, fs, why) == ERR_OK)
         err = ERR_AGAIN;
-    if (err == ERR_OK && !options->is_offline)
+    bool has_log = err == ERR_OK;
+    if (has_log && !options->is_offline)
         err = open_core(quorum, fs, why);
     if (err != ERR_OK) {
         if (why[0] == '\0')
             why_set(why, "the metadata log in %.400s: %s", options->directory, err_text(err));
         if (err == ERR_UNSUPPORTED)
             why_set(why, "%s; run the release that wrote it", why);
-        else if (err == ERR_CORRUPT && !options->may_fetch_log && !options->is_offline)
+        else if (err == ERR_CORRUPT && has_log && quorum_votes_alone(quorum))
+            why_set(why, "%s; it is the only voter, so write a new one with `ringmain recover-quorum '%.300s' --force-voter`",
+                    why, options->directory);
+        else if (err == ERR_CORRUPT && !options->is_offline)
             quorum_advise_on_damage(options, why);
         free_quorum(quorum);
         return err;

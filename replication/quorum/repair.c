@@ -67,7 +67,12 @@ enum err quorum_check_other_logs(struct quorum *quorum, struct fs *fs, char why[
 
 void quorum_advise_on_damage(const struct quorum_options *options, char why[WHY_SIZE])
 {
-    if (options->voters.count > 1)
+    if (options->may_fetch_log)
+        why_set(why,
+                "%s; while all other voters are up and have an active controller, fetch it with `ringmain "
+                "recover-quorum '%.300s' --discard-log`",
+                why, options->directory);
+    else if (options->voters.count > 1)
         why_set(why,
                 "%s; if the other voter has the log, fetch it with `ringmain recover-quorum '%.300s' --discard-log`",
                 why, options->directory);

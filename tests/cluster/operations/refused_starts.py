@@ -191,7 +191,7 @@ def wrong_directories(node: Node, first: Path, second: Path) -> list[tuple[Calla
         (lambda: shutil.copytree(first / "orders-0", second / "orders-0"), "move one of the copies", lambda _: (second / "orders-0").rename(aside)),
         (damage_topic_id, '"(.*) is not readable; remove the file', lambda path: Path(path).unlink()),
         (lambda: overwrite(first / "recovery-point-offset-checkpoint", 0, b"7"), "unknown version 7.*restore the file", restore),
-        (lambda: overwrite(log / "quorum-state", 0, b"?"), "restore a backup", restore),
+        (lambda: overwrite(log / "quorum-state", 0, b"?"), "`ringmain (.*?--force-voter)`", lambda command: run_as_printed(node, command)),
         (lambda: overwrite(log / f"{0:020}.log", 30, b"????"), "restore a backup", restore),
     ]
 
@@ -253,6 +253,42 @@ def discard_as_printed(node: Node) -> None:
             run_as_printed(node, command.removeprefix("ringmain "))
         else:
             subprocess.run(["sh", "-c", command], check=True)
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def a_voter_with_a_corrupt_quorum_state_starts_after_the_printed_command(cluster: Cluster) -> list[str]:
+    node = cluster.node(3)
+    for each in cluster.nodes:
+        each.format()
+    start(cluster.nodes)
+    fill(cluster, 1, 2, 3)
+    node.stop()
+    (node.data / "__cluster_metadata-0/quorum-state").write_text("?")
+    discard_as_printed(node)
+    expect_start(node)
+    return []
+
+
+@scenario(Tier.ALL, nodes="Rbc", settings=SETTINGS, start=False)
+def only_a_removed_directory_with_replicas_is_reported(cluster: Cluster) -> list[str]:
+    node, warning = cluster.node(1), "its partitions are offline"
+    first, second = node.data / "first", node.data / "second"
+
+    def start_with(*directories: Path) -> bool:
+        node.stop()
+        node.use_options("--override", f"listeners=PLAINTEXT://{node.address}", "--override", f"log.dirs={','.join(map(str, directories))}")
+        start([node])
+        return warning in node.log()
+
+    start_with(first)
+    fill(cluster, 1)
+    start_with(first, second)
+    require(not start_with(first), "an empty directory is not missed")
+    start_with(first, second)
+    cluster.assign("spread", [1], partitions=4)
+    wait_until(lambda: any(second.glob("spread-*")), "the second directory has a replica")
+    require(start_with(first), "a directory with replicas is missed")
+    return []
 
 
 def corrupt_metadata(node: Node) -> None:

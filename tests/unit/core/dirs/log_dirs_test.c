@@ -342,6 +342,7 @@ static void an_unusable_directory_goes_offline_alone(void **state)
     assert_int_equal(log_dirs_find(dirs, EVENTS, 0, topic_id(), false, &place), ERR_NOT_FOUND);
     log_dirs_close(dirs, tree->fs, false);
     assert_int_equal(open_dirs(tree, one, 1, 1, &dirs, why), ERR_IO);
+    assert_non_null(strstr(why, "no log directory is usable"));
 }
 
 static void write_at(struct tree *tree, const char *name, const char *text, time_t seconds)
