@@ -220,7 +220,7 @@ static int64_t network_pending_age_ms(const struct network_pending *pending)
 }
 
 /* A single broker has two addresses: the bootstrap address and its own. */
-static bool network_may_ask_another(const struct network_link *connection, const struct network_pending *pending)
+static bool network_may_resend(const struct network_link *connection, const struct network_pending *pending)
 {
     const struct network *network = pending->network;
     int16_t key = pending->api_key;
@@ -241,7 +241,7 @@ static void network_exchange_done(struct peer_call *exchange)
         network_pending_free(pending);
         return;
     }
-    if (err == ERR_TIMEOUT && network_may_ask_another(link, pending)) {
+    if (err == ERR_TIMEOUT && network_may_resend(link, pending)) {
         list_push_back(&link->opener->waiting, &pending->link); /* network_link_down connects again */
         return;
     }
@@ -264,7 +264,7 @@ static void network_link_send(struct network_link *link, struct network_pending 
     const struct network_call *call = pending->call;
     int version = peer_version(&link->peer, pending->api_key);
     int64_t timeout_ms = (int64_t)network_call_timeout_ms(link->network, call) + call->wait_ms;
-    if (network_may_ask_another(link, pending)) /* each try gets longer, in case all brokers are slow */
+    if (network_may_resend(link, pending)) /* each try gets longer, in case all brokers are slow */
         timeout_ms = MIN(timeout_ms, NETWORK_SILENCE_MS + network_pending_age_ms(pending));
     if (call->version_max > 0 && version > call->version_max)
         version = call->version_max;

@@ -216,11 +216,11 @@ static enum err open_core(struct quorum *quorum, struct fs *fs, char why[WHY_SIZ
     return quorum->raft.todo.store_election ? quorum_write_election(quorum, fs) : ERR_OK;
 }
 
-/* Unlike quorum_is_only_voter, this does not need the state machine. */
+/* Unlike quorum_is_only_voter, this does not need the state machine. An empty log does not show who the voters are. */
 static bool quorum_votes_alone(struct quorum *quorum)
 {
     const struct raft_voters *voters = &quorum_voters(quorum)->keys;
-    return voters->count == 1 && voters->keys[0].id == quorum->node_id;
+    return voters->count == 1 && voters->keys[0].id == quorum->node_id && log_end_offset(quorum->log) > 0;
 }
 
 static void init(struct quorum *quorum, struct io *io, const struct quorum_options *options)
@@ -299,7 +299,7 @@ static enum err open_once(struct io *io, struct fs *fs, const struct quorum_opti
         if (err == ERR_UNSUPPORTED)
             why_set(why, "%s; run the release that wrote it", why);
         else if (err == ERR_CORRUPT && has_log && quorum_votes_alone(quorum))
-            why_set(why, "%s; it is the only voter, so write a new one with `ringmain recover-quorum '%.300s' --force-voter`",
+            why_set(why, "%s; as it is the only voter, run `ringmain recover-quorum '%.300s' --force-voter`",
                     why, options->directory);
         else if (err == ERR_CORRUPT && !options->is_offline)
             quorum_advise_on_damage(options, why);

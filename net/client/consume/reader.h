@@ -140,7 +140,7 @@ void reader_seek_time(struct reader *reader, struct reader_range *range, int64_t
 /* After reader_add or reader_seek: the leader epoch that was committed with the offset, or -1. */
 void reader_set_leader_epoch(struct reader_range *range, int32_t leader_epoch);
 void reader_set_paused(struct reader *reader, struct reader_range *range, bool is_paused);
-/* Moves the ranges for which the sorted response has a later leader epoch, and forgets their ends. True: there was one. */
+/* Moves the ranges that have a later leader epoch in the sorted response, and forgets their ends. False: none has. */
 bool reader_follow_elections(struct reader *reader, const struct metadata_response *metadata);
 
 /* Of the topic that the position is in. Zero: not known yet, or the broker has no topic ids. */

@@ -276,10 +276,11 @@ def only_a_removed_directory_with_replicas_is_reported(cluster: Cluster) -> list
 
     def start_with(*directories: Path) -> bool:
         node.stop()
-        node.use_options("--override", f"listeners=PLAINTEXT://{node.address}", "--override", f"log.dirs={','.join(map(str, directories))}")
+        node.settings = {"listeners": f"PLAINTEXT://{node.address}", "log.dirs": ",".join(map(str, directories))}
         start([node])
         return warning in node.log()
 
+    node.use_options()
     start_with(first)
     fill(cluster, 1)
     start_with(first, second)

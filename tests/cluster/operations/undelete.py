@@ -62,6 +62,7 @@ def a_topic_is_undeleted_from_the_only_replica_that_was_in_sync_and_has_its_file
     settings = {"retention.ms": "-1", "unclean.leader.election.enable": "true"}
     require_equal("the settings", cluster.query("topic", "describe", "orders")[0]["settings"], settings)
     require_equal("the group's lag", [row["lag"] for row in cluster.query("group", "lag")], [60])
+    require("restart the broker" not in emptied.log(), "the broker without the files does not ask for a restart")
     require_equal("strays", list(stale.data.glob("*-stray")), [])
     return []
 

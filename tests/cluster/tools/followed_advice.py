@@ -43,6 +43,7 @@ def advice_adds_and_removes_a_broker(cluster: Cluster) -> list[str]:
     follow(cluster, refusal(cluster, "cluster", "remove", "2"), "cluster drain")
     wait_until(lambda: "stop it first" in refusal(cluster, "cluster", "remove", "2"), "the broker is empty")
     second.stop()
+    wait_until(lambda: "Start it" in refusal(cluster, *add), "a registered broker is not taken for a new one")
     wait_until(lambda: cluster.alive() == [1], "the broker is fenced")
     must(cluster, "cluster", "remove", "2")
     wait_until_healthy(cluster)

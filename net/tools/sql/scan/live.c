@@ -280,7 +280,7 @@ bool sql_position_has_unread(const struct sql_position *position)
 }
 
 /* NULL: there is none. */
-static struct metadata_response *sql_live_ask_broker(struct sql_live *live, struct network_call *call, int32_t node)
+static struct metadata_response *sql_live_fetch_metadata(struct sql_live *live, struct network_call *call, int32_t node)
 {
     struct sql_query *query = live->query;
     struct slice name = slice_from_string(live->source->topic->name);
@@ -320,15 +320,15 @@ static bool sql_live_is_witness(const struct sql_live *live, const struct metada
 bool sql_live_confirm_leaders(struct sql_live *live)
 {
     struct network_call listing = {0}, call = {0};
-    const struct metadata_response *metadata = sql_live_ask_broker(live, &listing, NETWORK_ANY_BROKER);
+    const struct metadata_response *metadata = sql_live_fetch_metadata(live, &listing, NETWORK_ANY_BROKER);
     bool is_current = metadata != NULL && !reader_follow_elections(&live->source->reader, metadata);
-    int asked_count = 0, response_count = 0;
+    int request_count = 0, response_count = 0;
     for (int32_t i = 0; is_current && live->query->outcome == SQL_DONE && i < metadata->brokers.count; i++) {
         int32_t node = metadata->brokers.items[i].node_id;
         if (!sql_live_is_witness(live, metadata, node))
             continue;
-        const struct metadata_response *response = sql_live_ask_broker(live, &call, node);
-        asked_count++;
+        const struct metadata_response *response = sql_live_fetch_metadata(live, &call, node);
+        request_count++;
         response_count += response != NULL;
         is_current = response == NULL || !reader_follow_elections(&live->source->reader, response);
         if (!is_current)
@@ -336,7 +336,7 @@ bool sql_live_confirm_leaders(struct sql_live *live)
     }
     network_release(&call);
     network_release(&listing);
-    return is_current && live->query->outcome == SQL_DONE && response_count >= MIN(asked_count, 2);
+    return is_current && live->query->outcome == SQL_DONE && response_count >= MIN(request_count, 2);
 }
 
 /* Positions only grow, so their sum tells whether one has moved. */
