@@ -182,11 +182,17 @@ groups:
           runbook: docs/monitoring.md#clients
       # The series is 0 for an empty partition. It is absent while a failing member is restarted or the coordinator moves.
       # Kubernetes waits up to five minutes before a restart, so the window is longer than that.
+      # A consumer that starts at the end of a quiet partition fetches no records, and so has nothing to commit. One that
+      # hangs fetches only once, so an alert that fires stays.
       - alert: RingmainGroupNotCommitting
         expr: >-
           sum by (job, group, topic) (
           max by (job, group, topic, partition) (max_over_time(ringmain_group_records_without_offset[7m])) > 0
-          unless on (job, group, topic, partition) last_over_time(ringmain_group_committed_offset[7m]))
+          unless on (job, group, topic, partition) last_over_time(ringmain_group_committed_offset[7m])
+          unless on (job, group, topic, partition) (
+          max by (job, group, topic, partition) (delta(ringmain_group_records_without_offset[20m])) <= 0
+          and on (job, topic, partition) sum by (job, topic, partition) (increase(ringmain_partition_fetched_bytes_total[20m])) == 0
+          unless on (job, group, topic) ALERTS{alertname="RingmainGroupNotCommitting", alertstate="firing"}))
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -348,6 +348,22 @@ tests:
           - {labels: '{job="restarting"}', value: 1}
           - {labels: '{job="backing-off"}', value: 1}
           - {labels: '{job="moved"}', value: 1}
+  - name: A group without an offset does not alert if it has started at the end of a quiet partition.
+    interval: 1m
+    input_series:
+      - {series: 'ringmain_group_records_without_offset{job="at-the-end",instance="n1",group="g",topic="t",partition="0"}', values: '_x5 5000+0x55'}
+      - {series: 'ringmain_partition_fetched_bytes_total{job="at-the-end",instance="n2",topic="t",partition="0"}', values: '900+0x60'}
+      - {series: 'ringmain_partition_fetched_bytes_total{job="at-the-end",instance="n2",topic="t",partition="1"}', values: '900+9x60'}
+      - {series: 'ringmain_group_records_without_offset{job="hangs",instance="n1",group="g",topic="t",partition="0"}', values: '_x5 5000+0x55'}
+      - {series: 'ringmain_partition_fetched_bytes_total{job="hangs",instance="n2",topic="t",partition="0"}', values: '0+0x4 900+0x55'}
+      - {series: 'ringmain_group_records_without_offset{job="never-fetches",instance="n1",group="g",topic="t",partition="0"}', values: '_x5 5000+1x55'}
+      - {series: 'ringmain_partition_fetched_bytes_total{job="never-fetches",instance="n2",topic="t",partition="0"}', values: '0+0x60'}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertstate="firing",alertname="RingmainGroupNotCommitting"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{job="hangs"}', value: 1}
+          - {labels: '{job="never-fetches"}', value: 1}
   - name: A node that keeps crashing alerts, also if it never becomes ready. Two restarts do not.
     interval: 1m
     input_series:
