@@ -56,15 +56,6 @@ bool produce_codec_decode(int16_t version, struct slice in, struct arena *arena,
     return r.good;
 }
 
-bool produce_codec_has_acks_0(int16_t version, struct slice in)
-{
-    if (version < LOWEST || version > HIGHEST || in.length == 0)
-        return false;
-    struct usual r = usual_of(in, version >= FLEXIBLE_FROM);
-    (void)usual_nullable(&r);
-    return get_i16(usual_take(&r, 2)) == 0 && r.good;
-}
-
 /* ---- writing ----------------------------------------------------------------------------------------------------- */
 
 typedef struct produce_response_partition_produce_response partition_answer;

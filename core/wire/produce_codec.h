@@ -13,8 +13,6 @@
 
 bool produce_codec_decode(int16_t version, struct slice in, struct arena *arena, struct produce_request *message,
                           size_t *consumed) MUST_CHECK;
-/* Reads only as far as acks. */
-bool produce_codec_has_acks_0(int16_t version, struct slice in);
 /* False leaves the writer as it was, apart from its capacity. */
 bool produce_codec_encode(int16_t version, const struct produce_response *message,
                           struct wire_writer *writer) MUST_CHECK;

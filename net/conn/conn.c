@@ -1,5 +1,4 @@
 #include "net/conn/conn.h"
-#include "core/wire/produce_codec.h"
 
 #include "core/config/listener_keys.h"
 #include "io/base/hash.h"
@@ -146,6 +145,13 @@ void request_add_conn_watcher(const struct request *request, struct conn_watcher
     request->_conn->watchers = watcher;
 }
 
+static void conn_abandon_requests(struct conn *conn)
+{
+    LIST_EACH_ENTRY (struct request, request, &conn->requests, _link)
+        request_abandon(request);
+    conn_stop_reading(conn);
+}
+
 void conn_close(struct conn *conn)
 {
     if (!conn->closing) {
@@ -153,9 +159,7 @@ void conn_close(struct conn *conn)
         pending_remove(conn);
         list_remove(&conn->unsent.waiting);
         stream_shutdown(&conn->stream);
-        LIST_EACH(link, &conn->requests)
-        request_abandon(CONTAINER_OF(link, struct request, _link));
-        conn_stop_reading(conn);
+        conn_abandon_requests(conn);
     }
     free_if_idle(conn);
 }
@@ -442,25 +446,16 @@ void conn_read_on(struct conn *conn)
     stream_receive_start(&conn->stream, &conn->receiver);
 }
 
-/* With acks=0 a producer counts records as delivered once it has sent them, and may close at once. Kafka reads a
- * request only when it can handle it, and so finds the end of the connection after the last one. */
-static bool conn_must_drain(const struct conn *conn)
-{
-    LIST_EACH_ENTRY (const struct request, request, &conn->requests, _link)
-        if (request->_state == REQUEST_WAITING && request->header.api_key == API_PRODUCE &&
-            produce_codec_has_acks_0(request->header.version, request->body))
-            return true;
-    return conn->stash_size > 0;
-}
-
-/* The peer has finished, or the connection is broken. */
+/* The peer has finished, or the connection is broken. As in Kafka, what has arrived is still handled: the client may
+ * have closed only its sending side, and with acks=0 it counts records as delivered once it has sent them. Only a
+ * failed send shows that nobody reads, so handlers are told not to wait. */
 static void conn_end(struct conn *conn, enum err err)
 {
     if (err == ERR_TLS && !conn->closing)
         conn_complain(conn, CONN_BROKEN_TLS, "TLS failed: %s", stream_failure(&conn->stream));
-    conn->is_draining = !conn->closing && conn_must_drain(conn);
+    conn->is_draining = !conn->closing && (conn->request_count > 0 || conn->stash_size > 0);
     if (conn->is_draining)
-        conn_stop_reading(conn);
+        conn_abandon_requests(conn);
     else
         conn_close(conn);
 }

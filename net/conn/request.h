@@ -52,10 +52,10 @@ struct request {
     struct response_filter *filter; /* set by authorization; NULL: the response stays as the handler wrote it */
     /* Set by a handler whose response refers to files: runs on this shard when it has been sent or discarded. */
     void (*released)(struct request *request);
-    /* Set by a handler that waits: the client has gone, so nobody needs the response. Must not finish the request
+    /* Set by a handler that waits: the client has closed, perhaps only its sending side. Must not finish the request
      * inside the call, but soon. NULL: the handler continues as if nothing had happened. */
     void (*abandoned)(struct request *request);
-    bool is_abandoned;         /* the client has gone */
+    bool is_abandoned;         /* the client has closed, perhaps before the handler began */
     bool gives_way;            /* `abandoned` is also called when the connection's next request has to wait */
     bool is_in_the_way;        /* that has happened */
     bool is_last;              /* set by a handler: no later request starts, and the response ends the connection */

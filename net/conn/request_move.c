@@ -25,6 +25,7 @@ struct move {
     int home, target; /* the indexes of the two shards */
     void (*handle)(struct request *request);
     struct request_copy *copy; /* written on the handler's shard; NULL: it had no memory for one */
+    bool was_abandoned;        /* before it moved */
     bool has_returned, is_cancel_in_flight;
 };
 
@@ -45,7 +46,8 @@ void request_move(struct request *request, struct shard *shard, int shard_index,
                           .shard = shard,
                           .home = io_shard(request->io),
                           .target = shard_index,
-                          .handle = handle};
+                          .handle = handle,
+                          .was_abandoned = request->is_abandoned};
     request->handler_state = move;
     request->abandoned = move_abandoned;
     io_post(request->io, shard_index, &move->msg);
@@ -84,6 +86,7 @@ static void move_arrived(struct io_msg *msg, struct io *io)
                              .header = original->header,
                              .body = original->body,
                              .received_ns = original->received_ns,
+                             .is_abandoned = move->was_abandoned,
                              ._completed = move_copy_completed,
                              ._is_copy = true};
     arena_init(&copy->arena, io_mem(io), REQUEST_ARENA_LIMIT);

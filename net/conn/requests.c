@@ -76,6 +76,7 @@ bool conn_add_request(struct conn *conn)
     request->received_ns = io_now_ns(server->io);
     request->session = &conn->session;
     request->hooks = server->hooks;
+    request->is_abandoned = conn->is_draining;
     request->_conn = conn;
     request->_block = block;
     request->_frame_size = conn->frame_size;

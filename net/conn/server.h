@@ -4,7 +4,7 @@
  *
  * Order: requests of a connection are handled one after the other, as Kafka does, but for Produce requests and those
  * for the share coordinator, which may overlap and take effect in the order of arrival. Responses leave in that order.
- * Requests that have not started when their client closes are dropped, unless one is a Produce with acks=0.
+ * Requests that precede the end of the stream are handled as abandoned ones (request.h), until a send fails.
  *
  * Bounds: a frame above socket.request.max.bytes or with a negative size closes the connection. A frame's memory is
  * taken from the node's frame budget before it is read; frames above 1 MiB grow as their bytes arrive. When the budget

@@ -303,11 +303,7 @@ void handle_metadata(struct request *request)
     bool all = asked->topics.count < 0 || (request->header.version == 0 && asked->topics.count == 0);
     if (!all && wants_creation(request, asked)) {
         waiting->create.names = missing_topics(request, asked, &waiting->create.count);
-        if (waiting->create.count > 0 && request_client_has_gone(request)) {
-            request_discard(request);
-            return;
-        }
-        if (waiting->create.count > 0) {
+        if (waiting->create.count > 0 && !request_client_has_gone(request)) {
             request->handler_state = waiting;
             request->abandoned = on_abandoned;
             waiting->request = request;

@@ -138,7 +138,7 @@ static bool fetch_may_wait(const struct fetch *fetch)
         return false;
     if (fetch->count == 0 && !fetch->incremental)
         return false;
-    if (fetch->replica_id >= 0 && fetch->request->is_in_the_way)
+    if (fetch->request->is_abandoned || (fetch->replica_id >= 0 && fetch->request->is_in_the_way))
         return false;
     for (int32_t i = 0; i < fetch->count; i++)
         if (fetch_part_is_urgent(&fetch->parts[i]))

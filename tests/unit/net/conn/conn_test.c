@@ -388,7 +388,32 @@ static void records_with_acks_0_are_handled_although_their_client_has_closed(voi
 {
     assert_int_equal(produce_and_hang_up(0, 10), 4);
     assert_int_equal(produce_and_hang_up(0, 50000), 4);
-    assert_int_equal(produce_and_hang_up(1, 10), 1);
+}
+
+/* A simulated socket that is shut down receives nothing more, so the server's count shows the responses. */
+static void requests_before_the_end_of_the_stream_are_handled_without_waiting(void **state)
+{
+    static struct metrics metrics;
+    open_server(1, NULL, 0);
+    metrics_init(&metrics, test_mem());
+    server.metrics = &metrics;
+    struct client *client = connect_client(0);
+    size_t total = 0;
+    for (int i = 0; i < 3; i++)
+        total += make_frame(bytes + total, API_FETCH, i, 10);
+    send_bytes(client, bytes, total - 1);
+    io_shutdown(own(), client->socket);
+    for (int i = 0; i < 2; i++) {
+        run_ms(20);
+        assert_int_equal(taken_count, 1);
+        assert_true(taken[0]->is_abandoned);
+        answer(0);
+    }
+    run_ms(20);
+    assert_int_equal(metrics.apis[API_FETCH]->stages[METRIC_STAGE_TOTAL].count, 2);
+    assert_int_equal(server.conn_count, 0);
+    close_server();
+    metrics_fini(&metrics);
 }
 
 static void an_answer_that_there_is_no_memory_to_send_ends_its_connection(void **state)
@@ -535,6 +560,7 @@ int main(void)
         cmocka_unit_test(idle_connections_are_closed_and_waiting_ones_are_not),
         cmocka_unit_test(a_connection_that_breaks_tells_its_handlers_and_gives_everything_back),
         cmocka_unit_test(records_with_acks_0_are_handled_although_their_client_has_closed),
+        cmocka_unit_test(requests_before_the_end_of_the_stream_are_handled_without_waiting),
         cmocka_unit_test(an_answer_that_there_is_no_memory_to_send_ends_its_connection),
         cmocka_unit_test(a_stop_finishes_what_is_in_flight),
         cmocka_unit_test(a_client_that_does_not_read_delays_a_stop_by_a_second),
