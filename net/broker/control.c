@@ -84,11 +84,8 @@ static void say_changes(struct control *control, const struct image *image)
     if (before == NULL || before == image)
         return;
     image_diff(before, image, &say.differ);
-    if (control_is_elsewhere(control)) { /* the active controller logs them with their client */
-        char cause[64];
-        snprintf(cause, sizeof cause, "cause=metadata offset=%lld", (long long)image->offset);
-        change_log_write(say.io, before, image, cause);
-    }
+    if (control_is_elsewhere(control)) /* the active controller logs them with their client */
+        change_log_write_fetched(say.io, before, image);
 }
 
 /* ---- an image for every shard ------------------------------------------------------------------------------------ */

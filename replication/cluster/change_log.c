@@ -4,6 +4,7 @@
 #include "core/meta/quotas.h"
 #include "io/base/page.h"
 #include "io/reactor/diag_change.h"
+#include "replication/cluster/balancer/move.h"
 
 #include <stdio.h>
 
@@ -17,6 +18,7 @@ struct change_log {
     struct io *io;
     const struct image *after;
     const char *cause;
+    bool omits_balancer;
 };
 
 /* Each has its own limit, so that a client that may change only its topics cannot hide a change of the cluster. */
@@ -31,14 +33,27 @@ static void change_log_resources(const struct change_log *log, const struct imag
 static void change_log_quotas(const struct change_log *log, const struct quota_rules *before,
                               const struct quota_rules *after);
 
-void change_log_write(struct io *io, const struct image *before, const struct image *after, const char *cause)
+static void change_log_images(struct change_log log, const struct image *before, const struct image *after)
 {
-    struct change_log log = {.differ.topic = change_log_topic, .io = io, .after = after, .cause = cause};
+    log.differ.topic = change_log_topic;
+    log.after = after;
     image_diff(before, after, &log.differ);
     if (before->resources != after->resources)
         change_log_resources(&log, before, after);
     if (image_quotas(before) != image_quotas(after))
         change_log_quotas(&log, image_quotas(before), image_quotas(after));
+}
+
+void change_log_write(struct io *io, const struct image *before, const struct image *after, const char *cause)
+{
+    change_log_images((struct change_log){.io = io, .cause = cause}, before, after);
+}
+
+void change_log_write_fetched(struct io *io, const struct image *before, const struct image *after)
+{
+    char cause[64];
+    snprintf(cause, sizeof cause, "cause=metadata offset=%lld", (long long)after->offset);
+    change_log_images((struct change_log){.io = io, .cause = cause, .omits_balancer = true}, before, after);
 }
 
 bool change_log_covers(const struct meta_record *records, int count)
@@ -94,6 +109,8 @@ static void change_log_setting(const struct change_log *log, const struct image_
 {
     char name[LOG_NAME_SIZE], key_text[CHANGE_LOG_KEY_SIZE], old_text[LOG_VALUE_SIZE], new_text[LOG_VALUE_SIZE];
     const struct diag_change_site *site = &change_log_cluster_site;
+    if (log->omits_balancer && throttles_is_own_change(key, old, new))
+        return;
     if (resource->type == CONFIG_RESOURCE_TOPIC)
         site = &change_log_topic_site;
     else if (resource->type == CONFIG_RESOURCE_GROUP)

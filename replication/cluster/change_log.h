@@ -18,6 +18,8 @@
 
 /* `cause` is the end of each line: a formatted client_name, or a field cause=... */
 void change_log_write(struct io *io, const struct image *before, const struct image *after, const char *cause);
+/* On the other nodes. It omits the balancer's own settings, which the active controller logs only for a client. */
+void change_log_write_fetched(struct io *io, const struct image *before, const struct image *after);
 bool change_log_covers(const struct meta_record *records, int count); /* false: they give no line */
 
 /* A value as those lines show it: `default` for NULL, and `hidden` if it may be a secret. `type`: enum config_resource.

@@ -105,6 +105,8 @@ void move_forget(struct controller *controller, const struct balancer_move *move
 /* Makes the balancer's throttles those of exactly these moves. It looks at every topic. While an old replica of a
  * moving partition catches up, only the receiver is throttled. */
 void throttles_update(struct controller *controller, const struct balancer_moves *moves);
+/* Whether the two values of a setting, which may be NULL, differ only in the balancer's moves and throttles. */
+bool throttles_is_own_change(const char *key, const char *before, const char *after);
 /* The lowest of the rates that apply to a move, which may be an operator's. */
 struct throttles_limit {
     int64_t rate; /* bytes per second; INT64_MAX: no limit */

@@ -4,6 +4,7 @@
 #include "core/partition/throttle.h"
 #include "io/base/array.h"
 #include "io/base/prefix.h"
+#include "io/base/words.h"
 #include "replication/cluster/balancer/move.h"
 
 #include <stdio.h>
@@ -136,6 +137,38 @@ void throttles_update(struct controller *controller, const struct balancer_moves
         first = end;
     }
     ASSERT(first == count);
+}
+
+/* Empty at the end of the list. */
+static struct slice throttles_next_of_operator(const char **rest)
+{
+    static const char mark[] = ":" THROTTLES_MARK;
+    struct slice entry;
+    while (words_next_item(rest, &entry) && memmem(entry.data, entry.length, mark, strlen(mark)) != NULL)
+        continue;
+    return entry;
+}
+
+static bool throttles_keeps_operator_entries(const char *before, const char *after)
+{
+    struct slice entry;
+    do {
+        entry = throttles_next_of_operator(&before);
+        if (!slice_equal(entry, throttles_next_of_operator(&after)))
+            return false;
+    } while (entry.length > 0);
+    return true;
+}
+
+bool throttles_is_own_change(const char *key, const char *before, const char *after)
+{
+    if (strcmp(key, throttle_keys[THROTTLE_LEADER]) == 0 || strcmp(key, throttle_keys[THROTTLE_FOLLOWER]) == 0)
+        return throttles_keeps_operator_entries(before != NULL ? before : "", after != NULL ? after : "");
+    if (strcmp(key, THROTTLES_LEADER_RATE) == 0 || strcmp(key, THROTTLES_FOLLOWER_RATE) == 0 ||
+        strcmp(key, THROTTLES_DIR_RATE) == 0)
+        return (before == NULL || string_starts_with(before, THROTTLES_MARK)) &&
+               (after == NULL || string_starts_with(after, THROTTLES_MARK));
+    return string_starts_with(key, MOVE_KEY_PREFIX);
 }
 
 static struct throttles_limit throttles_broker_limit(const struct image *image, int32_t broker_id, const char *key)

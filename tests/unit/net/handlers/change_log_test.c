@@ -3,6 +3,8 @@
 #include "core/wire/log_value.h"
 #include "io/reactor/diag_change.h"
 #include "net/client/coordinator.h"
+#include "net/broker/shard.h"
+#include "replication/cluster/change_log.h"
 #include "tests/support/handler_test.h"
 
 #include <stdio.h>
@@ -85,6 +87,33 @@ static void each_setting_is_logged_with_both_values_and_the_client(void **state)
     assert_one_line("resource=group name=\"g\\\" user=\\\"x?\\\\\" key=consumer.session.timeout.ms", CLIENT);
     assert_int_equal(count_lines("a setting was changed", ""), 6);
     assert_null(strstr(lines, "swordfish"));
+}
+
+/* How many lines a node that fetches this change would log. The active controller logs it with its client. */
+static int count_lines_of_follower(int8_t type, const char *name, const char *key, const char *value)
+{
+    struct shard *control = broker_control(handler.host.broker);
+    const struct image *before = image_retain(control->image);
+    forget_lines();
+    assert_int_equal(alter(type, name, key, value), 0);
+    assert_one_line(key, CLIENT);
+    change_log_write_fetched(control->io, before, control->image);
+    image_release(io_mem(control->io), before);
+    client_pause(&handler.client, 100);
+    return count_lines(key, "cause=metadata");
+}
+
+static void other_nodes_log_the_throttles_of_an_operator_but_not_those_of_the_balancer(void **state)
+{
+    static const char list[] = "leader.replication.throttled.replicas", rate[] = "leader.replication.throttled.rate";
+    handler_topic("t", 2, NULL);
+    assert_int_equal(count_lines_of_follower(CONFIG_RESOURCE_TOPIC, "t", list, "0:00001"), 0);
+    assert_int_equal(count_lines_of_follower(CONFIG_RESOURCE_TOPIC, "t", list, "0:00001,1:1"), 1);
+    assert_int_equal(count_lines_of_follower(CONFIG_RESOURCE_TOPIC, "t", list, "1:1"), 0);
+    assert_int_equal(count_lines_of_follower(CONFIG_RESOURCE_TOPIC, "t", list, NULL), 1);
+    assert_int_equal(count_lines_of_follower(CONFIG_RESOURCE_BROKER, "", rate, "00005000"), 0);
+    assert_int_equal(count_lines_of_follower(CONFIG_RESOURCE_BROKER, "", rate, "5000"), 1);
+    assert_int_equal(count_lines_of_follower(CONFIG_RESOURCE_BROKER, "", "ringmain.balancer.owned.x.0", "x"), 0);
 }
 
 static void an_undelete_is_logged_with_the_client_and_the_settings_that_it_changes(void **state)
@@ -306,6 +335,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         HANDLER_TEST(each_setting_is_logged_with_both_values_and_the_client),
+        HANDLER_TEST(other_nodes_log_the_throttles_of_an_operator_but_not_those_of_the_balancer),
         HANDLER_TEST(an_undelete_is_logged_with_the_client_and_the_settings_that_it_changes),
         cmocka_unit_test(long_text_is_truncated_inside_its_quotes),
         HANDLER_TEST(a_quota_is_logged_with_both_values),
