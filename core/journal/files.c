@@ -71,7 +71,7 @@ static enum err files_write_cleared(struct fs *fs, const char *path, struct uuid
     uint8_t page[JOURNAL_PAGE];
     io_file file;
     journal_put_head(page, &(struct journal_head){.directory_id = directory_id});
-    enum err err = fs_open(fs, path, FS_WRITE | FS_CREATE, &file);
+    enum err err = fs_open(fs, path, FS_WRITE | FS_CREATE | FS_IN_PLACE, &file);
     if (err != ERR_OK)
         return err;
     err = fs_write(fs, file, page, sizeof(page), 0);

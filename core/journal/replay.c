@@ -65,6 +65,7 @@ struct reader {
     io_file written[WRITTEN_MAX]; /* segments that are to be flushed together, still open */
     int written_count;
     bool one_by_one; /* syncfs has failed, so each file is fsynced */
+    bool compares;   /* the disk is full, and on a copy-on-write file system an overwrite needs space too */
     uint64_t needed, complete;
     int64_t corrupt_blocks;
     size_t entry_count; /* read so far, in this range or not */
@@ -321,7 +322,7 @@ static enum err end_segment(struct reader *reader, const struct output *output)
  * durable yet. */
 static enum err open_or_create(struct fs *fs, struct output *output, const char *path)
 {
-    enum err err = fs_open(fs, path, FS_WRITE, &output->file);
+    enum err err = fs_open(fs, path, FS_READ | FS_WRITE, &output->file);
     if (err != ERR_NOT_FOUND)
         return err;
     if (output->lowest < 0) {
@@ -333,7 +334,7 @@ static enum err open_or_create(struct fs *fs, struct output *output, const char 
         }
     }
     bool is_retained = output->segment_offset > output->lowest || output->lowest == INT64_MAX;
-    return is_retained ? fs_open(fs, path, FS_WRITE | FS_CREATE, &output->file) : ERR_NOT_FOUND;
+    return is_retained ? fs_open(fs, path, FS_READ | FS_WRITE | FS_CREATE, &output->file) : ERR_NOT_FOUND;
 }
 
 static enum err open_segment(struct reader *reader, struct output *output, int64_t segment_offset)
@@ -354,10 +355,27 @@ static enum err open_segment(struct reader *reader, struct output *output, int64
         return ERR_INVALID;
     output->segment_offset = segment_offset;
     err = open_or_create(replay->fs, output, path);
-    if (err != ERR_NO_DESCRIPTOR || reader->written_count == 0)
+    if (err == ERR_NO_DESCRIPTOR && reader->written_count > 0) {
+        err = flush_written(reader);
+        err = err == ERR_OK ? open_or_create(replay->fs, output, path) : err;
+    }
+    if (err != ERR_OK || !reader->compares)
         return err;
-    err = flush_written(reader);
-    return err == ERR_OK ? open_or_create(replay->fs, output, path) : err;
+    /* After a failed fsync the page cache shows what the device lacks. */
+    err = fs_sync(replay->fs, output->file);
+    return err == ERR_OK ? fs_drop_cache(replay->fs, output->file, 0) : err;
+}
+
+static bool segment_has_item(const struct reader *reader, io_file file, const struct journal_item *item)
+{
+    uint8_t stored[4 * JOURNAL_PAGE];
+    for (size_t at = 0, got; at < item->length; at += got) {
+        size_t length = MIN(sizeof stored, item->length - at);
+        if (fs_read(reader->replay->fs, file, stored, length, item->entry.pos + (int64_t)at, &got) != ERR_OK ||
+            got < length || memcmp(stored, reader->bytes + at, length) != 0)
+            return false;
+    }
+    return true;
 }
 
 static enum err check_ref(struct reader *reader, const struct output *output, const struct ref *ref, bool *is_obsolete)
@@ -384,8 +402,7 @@ static enum err write_ref(struct reader *reader, struct output *output, const st
     err = open_segment(reader, output, ref->item.entry.segment_offset);
     if (err == ERR_NOT_FOUND)
         return ERR_OK;
-    /* Also if the file seems to have these bytes: after a failed fsync the page cache shows what the device lacks. */
-    if (err == ERR_OK)
+    if (err == ERR_OK && !(reader->compares && segment_has_item(reader, output->file, &ref->item)))
         err = fs_write(replay->fs, output->file, reader->bytes, ref->item.length, ref->item.entry.pos);
     if (err == ERR_OK) {
         /* A batch begins with its offset. */
@@ -493,16 +510,19 @@ static enum err write_ranges(struct reader *reader)
 }
 
 /* syncfs also reports the errors of unrelated files, so after a failure the replay is repeated with one fsync per file.
- * */
+ * Without space it is repeated for what the segments lack. */
 static enum err write_with_fallback(struct reader *reader)
 {
     struct journal_replay *replay = reader->replay, before = *replay;
-    enum err err = write_ranges(reader);
-    if (err != ERR_IO)
-        return err;
-    *replay = before;
-    reader->one_by_one = true;
-    return write_ranges(reader);
+    for (reader->compares = replay->shrink;; *replay = before) {
+        enum err err = write_ranges(reader);
+        if (err == ERR_IO && !reader->one_by_one)
+            reader->one_by_one = true;
+        else if (err == ERR_NO_SPACE && !reader->compares)
+            reader->compares = true;
+        else
+            return err;
+    }
 }
 
 /* ---- files ------------------------------------------------------------------------------------------------------- */

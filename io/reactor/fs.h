@@ -20,6 +20,7 @@ enum {
     FS_EXCLUSIVE = 8, /* with FS_CREATE: fail with ERR_EXISTS if it is there */
     FS_TRUNCATE = 16,
     FS_DIRECT = 32, /* O_DIRECT; ERR_UNSUPPORTED where the file system has none */
+    FS_IN_PLACE = 64, /* a hint for an empty file: overwrites shall need no new space (NOCOW on btrfs) */
 };
 
 /* That holds a file. The major number is 0 if its file system has no block device of its own. */

@@ -3,11 +3,15 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
@@ -108,6 +112,19 @@ static int open_without_atime(const char *path, int flags)
     }
 }
 
+/* Like chattr +C, which has no effect on a file with data. */
+static void posix_disable_copy_on_write(int fd)
+{
+    struct statfs system;
+    int attributes;
+    if (fstatfs(fd, &system) != 0 || system.f_type != BTRFS_SUPER_MAGIC || lseek(fd, 0, SEEK_END) != 0 ||
+        ioctl(fd, FS_IOC_GETFLAGS, &attributes) != 0)
+        return;
+    attributes = (attributes & ~FS_COMPR_FL) | FS_NOCOW_FL;
+    int ignored = ioctl(fd, FS_IOC_SETFLAGS, &attributes);
+    MAYBE(ignored == 0); /* without it, only a start on a full disk fails */
+}
+
 static enum err posix_open(struct fs *fs, const char *path, int flags, io_file *file)
 {
     /* A refused O_NOATIME may already have created the file, so an exclusive creation could not be repeated. */
@@ -117,6 +134,8 @@ static enum err posix_open(struct fs *fs, const char *path, int flags, io_file *
         return ERR_UNSUPPORTED;
     if (fd < 0)
         return last_error();
+    if ((flags & FS_IN_PLACE) != 0)
+        posix_disable_copy_on_write(fd);
     *file = fd;
     return ERR_OK;
 }

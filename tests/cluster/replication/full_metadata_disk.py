@@ -1,14 +1,19 @@
-"""Another program keeps filling the disk of one node's metadata log."""
+"""Another program keeps filling the disk of one node's metadata log, or of its journal."""
 
 from __future__ import annotations
 
 import contextlib
+import os
+import shutil
 import subprocess
 import uuid
 from pathlib import Path
 
+from tests.harness.checks import difference, require, wait_until
 from tests.harness.nodes import Cluster, wait_for
+from tests.harness.results import Skip
 from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.topics import produce, records
 from tests.packaging.support import enter_private_mounts, mount, run
 
 
@@ -54,3 +59,38 @@ def a_node_with_a_full_metadata_disk_leaves_the_work_to_the_others(cluster: Clus
             node.settings["metadata.log.dir"] = str(drive / "metadata")
         cluster.start()
         return keep_filling(cluster, is_active=True) or keep_filling(cluster, is_active=False)
+
+
+def fill_every_block(path: Path) -> None:
+    fill(path)
+    with contextlib.suppress(OSError), path.open("ab", buffering=0) as file:
+        os.fsync(file.fileno())
+        while True:
+            file.write(bytes(4096))
+
+
+@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="Rbc", start=False, settings={"ringmain.shards": "1", "ringmain.journal.bytes": str(32 << 20)})
+def a_broker_starts_on_a_full_btrfs(cluster: Cluster) -> list[str]:
+    node, image, drive = cluster.node(1), cluster.folder / "image", cluster.folder / "drive"
+    if shutil.which("mkfs.btrfs") is None or os.geteuid() != 0:
+        raise Skip("needs root and btrfs-progs")
+    enter_private_mounts()
+    drive.mkdir()
+    run("truncate", "--size", "300M", image)
+    run("mkfs.btrfs", "--quiet", image)
+    with contextlib.ExitStack() as stack:
+        mount("-o", "loop", image, drive)
+        stack.callback(run, "umount", "--lazy", drive)
+        node.settings["log.dirs"] = str(drive / "data")
+        cluster.start()
+        cluster.create("orders", replicas=1)
+        wait_until(lambda: (drive / "data/ringmain-journal.0").stat().st_size >= 1 << 20, "the journal has been created")
+        lines = [str(number) for number in range(100)]
+        require(produce(cluster, "orders", "\n".join(lines) + "\n"), "the records are acknowledged")
+        fill(drive / "other")
+        wait_until(lambda: "no space, inodes or quota left" in node.log(), "the broker has released its reserved files")
+        node.kill()
+        fill_every_block(drive / "other")
+        node.start()
+        cluster.wait_for_leader("orders")
+        return difference("the records", records(cluster, "orders"), lines)

@@ -2,6 +2,7 @@
  * flushed, rolled, compacted and deleted meanwhile; a ring without space makes nobody wait; damage is told from a torn
  * end. Method: logs that are only files with offsets of one byte, on a simulated disk that is cut again and again. */
 #include "io/reactor/backend.h"
+#include "io/sim/sim_disk.h"
 #include "tests/unit/core/journal/fixture.h"
 
 static void commit_and_run(struct world *world, int64_t duration_ns)
@@ -112,6 +113,49 @@ static void what_a_replay_has_written_survives_a_power_cut_behind_it(void **stat
                 check_log(sim_disk_fs(after), &world.logs[i], i);
             sim_disk_free(after);
         }
+        sim_node_crash(world.node, SIM_KILL);
+        sim_close(world.sim);
+    }
+}
+
+static const struct fs_backend *usual_backend;
+
+/* Only the journal's header can be written. */
+static enum err write_without_space(struct fs *fs, io_file file, const void *buffer, size_t length, int64_t pos)
+{
+    return length == JOURNAL_PAGE && pos == 0 ? usual_backend->write(fs, file, buffer, length, pos) : ERR_NO_SPACE;
+}
+
+static enum err replay_without_space(struct world *world)
+{
+    struct fs *fs = sim_disk_fs(sim_node_disk(world->node));
+    usual_backend = fs->backend;
+    struct fs_backend full = *usual_backend;
+    full.write = write_without_space;
+    fs->backend = &full;
+    world->replay = (struct journal_replay){
+        .find = find, .fs = fs, .mem = test_mem(), .directory = "/d", .directory_id = directory_id};
+    enum err err = journal_replay(&world->replay);
+    fs->backend = usual_backend;
+    return err;
+}
+
+static void a_replay_needs_no_space_for_what_the_device_has(void **state)
+{
+    for (int is_lost = 0; is_lost <= 1; is_lost++) {
+        struct world world;
+        struct sim_inode *segment;
+        char path[FS_PATH_MAX];
+        open_world(&world, 1, 1 << 20);
+        struct fake *log = &world.logs[0];
+        append(&world, log, 1000);
+        commit_and_run(&world, 3000000);
+        segment_name(log, last_part(log), path);
+        assert_int_equal(sim_disk_find(sim_node_disk(world.node), path, &segment), ERR_OK);
+        if (is_lost) /* as after a failed fsync: the page cache has the bytes, and calls them clean */
+            segment->dirty[0] = 0;
+        assert_int_equal(replay_without_space(&world), is_lost ? ERR_NO_SPACE : ERR_OK);
+        cut_and_check(&world);
         sim_node_crash(world.node, SIM_KILL);
         sim_close(world.sim);
     }
@@ -453,6 +497,7 @@ int main(void)
         cmocka_unit_test(what_was_called_durable_is_there_after_a_power_cut),
         cmocka_unit_test(so_it_is_with_1_to_500_logs),
         cmocka_unit_test(what_a_replay_has_written_survives_a_power_cut_behind_it),
+        cmocka_unit_test(a_replay_needs_no_space_for_what_the_device_has),
         cmocka_unit_test(a_replay_needs_few_descriptors),
         cmocka_unit_test(many_logs_get_more_room_before_they_have_to_be_flushed),
         cmocka_unit_test(a_full_ring_refuses_and_takes_again_when_logs_were_flushed),
