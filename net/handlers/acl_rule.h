@@ -10,6 +10,7 @@
 
 #include "core/wire/api.h"
 #include "net/conn/request_hooks.h"
+#include "net/handlers/message_fields.h"
 
 enum acl_scope {
     ACL_END, /* terminates an API's rules */
@@ -31,6 +32,7 @@ struct acl_condition {
     const char *text; /* for docs/protocol.md */
     const char *field;
     uint64_t values; /* bit n: the value n. A string counts as 0 when it is null, otherwise as 1 */
+    bool (*holds)(const struct request *request, struct message_node element); /* instead of `field`; may be NULL */
 };
 
 struct acl_rule {
@@ -39,6 +41,8 @@ struct acl_rule {
     enum acl_operation operation;
     enum acl_operation or_cluster; /* this operation on the cluster allows it too */
     const char *name, *in, *out;
+    const char *fixed_name;           /* ACL_EACH: the resource, in place of the element's own */
+    const char *message;              /* ACL_EACH: of a denial, in place of the error's own text */
     const struct acl_condition *when; /* NULL: always */
     int16_t error;                    /* 0: the resource type's *_AUTHORIZATION_FAILED */
     bool is_atomic;                   /* ACL_EACH: after one denial the other elements are not attempted */

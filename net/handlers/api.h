@@ -109,6 +109,8 @@ void handle_create_partitions(struct request *request);
 void handle_describe_configs(struct request *request);
 void handle_alter_configs(struct request *request);
 void handle_incremental_alter_configs(struct request *request);
+/* For a topic of CreateTopics, or a resource of one of these two. */
+bool schema_validation_is_turned_on(const struct request *request, struct message_node element);
 void handle_list_config_resources(struct request *request);
 void handle_describe_client_quotas(struct request *request);
 void handle_alter_client_quotas(struct request *request);

@@ -122,10 +122,13 @@ static bool authorize_applies(const struct request *request, const struct acl_ru
 }
 
 /* A field that this version lacks has its default, 0. */
-static bool authorize_holds(const struct acl_condition *when, struct message_node element, struct message_node message)
+static bool authorize_holds(const struct request *request, const struct acl_condition *when,
+                            struct message_node element, struct message_node message)
 {
     if (when == NULL)
         return true;
+    if (when->holds != NULL)
+        return when->holds(request, element);
     struct message_node node = message_field(element, when->field) != NULL ? element : message;
     const struct wire_field *field = message_field(node, when->field);
     uint8_t value = 0;
@@ -142,7 +145,7 @@ static int16_t authorize_element(struct request *request, const struct acl_rule 
                                  struct slice *shown)
 {
     const struct image *image = request->shard->image;
-    struct slice name = message_name(element);
+    struct slice name = rule->fixed_name != NULL ? slice_from_string(rule->fixed_name) : message_name(element);
     if (slice_is_null(name) && rule->resource == ACL_TOPIC) {
         const struct image_topic *topic = image_topic_by_id(image, message_topic_id(element));
         if (topic == NULL)
@@ -203,7 +206,7 @@ static void authorize_list(struct authorization *authorization, const struct acl
     }
     for (int32_t i = 0; i < list->count; i++) {
         struct denial denial = {.rule = rule, .parent = index, .element = message_element(parent, path.field, i)};
-        if (authorize_holds(rule->when, denial.element, authorization->message))
+        if (authorize_holds(request, rule->when, denial.element, authorization->message))
             denial.error = authorize_element(request, rule, denial.element, &denial.name);
         if (denial.error != KAFKA_ERROR_NONE)
             authorize_deny(authorization, denial);
@@ -221,7 +224,7 @@ static int16_t authorize_rule(struct authorization *authorization, const struct 
     if (rule->scope == ACL_REQUEST) {
         const struct slice *name =
             rule->name == NULL ? &SLICE_NULL : message_value(message, message_field(message, rule->name));
-        if (!authorize_holds(rule->when, message, message) || authorize_rule_allows(request, rule, *name))
+        if (!authorize_holds(request, rule->when, message, message) || authorize_rule_allows(request, rule, *name))
             return KAFKA_ERROR_NONE;
         return authorize_error(request, acl_rule_error(rule));
     }
@@ -341,10 +344,15 @@ static bool authorize_append(struct arena *arena, struct message_node response, 
     if (before > 0)
         memcpy(items, list->items, before * size);
     *list = (struct wire_array){.items = items, .count = (int32_t)before};
-    for (const struct denial *denial = first; denial != end; denial = denial->next)
-        if (!message_mirror_error(arena, denial->element, message_element(parent, path.field, list->count++),
-                                  denial->name, denial->error))
+    for (const struct denial *denial = first; denial != end; denial = denial->next) {
+        struct message_node result = message_element(parent, path.field, list->count++);
+        if (!message_mirror_error(arena, denial->element, result, denial->name, denial->error))
             return false;
+        const struct acl_rule *rule = denial->rule;
+        const struct wire_field *text = rule->message == NULL ? NULL : message_field(result, "error_message");
+        if (text != NULL && denial->error == acl_rule_error(rule))
+            *(struct slice *)message_value(result, text) = slice_from_string(rule->message);
+    }
     return true;
 }
 

@@ -2,6 +2,7 @@
  * read this table; api.h explains its columns and acl_rule.h the rules. */
 #include "net/handlers/api.h"
 
+#include "core/registry/store/store.h"
 #include "core/wire/error.h"
 #include "net/broker/forward.h"
 #include "replication/cluster/broker_apis.h"
@@ -25,9 +26,11 @@ static void handle_at_controller(struct request *request)
 #define LISTS(in_, out_)                          .in = in_, .out = out_
 #define OF_NODES                                  ACLS(CLUSTER(CLUSTER_ACTION))
 #define SHARE_STATE                               ACLS(CLUSTER(CLUSTER_ACTION, LISTS("topics", "results")))
-#define CONFIGS(operation, out_) ACLS(EACH(operation, TOPIC, "resources", out_, .when = &topic_configs), \
-                                      EACH(operation, GROUP, "resources", out_, .when = &group_configs), \
-                                      EACH(operation, CLUSTER, "resources", out_, .when = &other_configs))
+#define CONFIGS(operation, out_) EACH(operation, TOPIC, "resources", out_, .when = &topic_configs), \
+                                 EACH(operation, GROUP, "resources", out_, .when = &group_configs), \
+                                 EACH(operation, CLUSTER, "resources", out_, .when = &other_configs)
+#define VALIDATION(in_, out_)    EACH(READ, TOPIC, in_, out_, .fixed_name = REGISTRY_TOPIC, .when = &validation, \
+                                      .message = "Turning on schema validation needs Read on the topic _schemas.")
 #define BIT(n) ((uint64_t)1 << (n))
 
 static const struct acl_condition
@@ -39,14 +42,15 @@ static const struct acl_condition
     other_owner = {.text = "for another owner"},
     other_token = {.text = "for a token of others; either of the two is enough"},
     missing_internal = {.text = "to have a missing internal topic created; a denial is reported in the status"},
-    group_key = {"for key type GROUP", "key_type", BIT(0)},
-    transaction_key = {"for key type TRANSACTION", "key_type", BIT(1)},
-    share_key = {"for key type SHARE", "key_type", BIT(2)},
-    transactional = {"with a transactional id", "transactional_id", BIT(1)},
-    idempotent = {"without a transactional id", "transactional_id", BIT(0)},
-    topic_configs = {"for a topic's settings", "resource_type", BIT(2)},
-    group_configs = {"for a group's settings", "resource_type", BIT(32)},
-    other_configs = {"for all other settings", "resource_type", ~(BIT(2) | BIT(32))};
+    validation = {.text = "on `_schemas`, to turn on schema validation", .holds = schema_validation_is_turned_on},
+    group_key = {"for key type GROUP", "key_type", .values = BIT(0)},
+    transaction_key = {"for key type TRANSACTION", "key_type", .values = BIT(1)},
+    share_key = {"for key type SHARE", "key_type", .values = BIT(2)},
+    transactional = {"with a transactional id", "transactional_id", .values = BIT(1)},
+    idempotent = {"without a transactional id", "transactional_id", .values = BIT(0)},
+    topic_configs = {"for a topic's settings", "resource_type", .values = BIT(2)},
+    group_configs = {"for a group's settings", "resource_type", .values = BIT(32)},
+    other_configs = {"for all other settings", "resource_type", .values = ~(BIT(2) | BIT(32))};
 
 enum { ADMIN = ON_CONTROL | FORWARDABLE };
 
@@ -87,7 +91,7 @@ static const struct handler table[] = {
     {API_VERSIONS, AT_BOTH, 0, handle_api_versions, OPEN},
     {API_CREATE_TOPICS, AT_BOTH, ADMIN, handle_create_topics,
      ACLS(EACH(CREATE, TOPIC, "topics", "topics", .or_cluster = ACL_CREATE),
-          AT_LOOKUP(ALTER, CLUSTER, .when = &undelete),
+          VALIDATION("topics", "topics"), AT_LOOKUP(ALTER, CLUSTER, .when = &undelete),
           LISTED(DESCRIBE_CONFIGS, TOPIC, "topics", .redact = create_topics_redact)),
      &create_topics_api},
     {API_DELETE_TOPICS, AT_BOTH, ADMIN, handle_delete_topics,
@@ -120,8 +124,9 @@ static const struct handler table[] = {
      &create_acls_api},
     {API_DELETE_ACLS, AT_BOTH, ADMIN, handle_controller_api, ACLS(CLUSTER(ALTER, LISTS("filters", "filter_results"))),
      &delete_acls_api},
-    {API_DESCRIBE_CONFIGS, AT_BOTH, 0, handle_describe_configs, CONFIGS(DESCRIBE_CONFIGS, "results")},
-    {API_ALTER_CONFIGS, AT_BOTH, ADMIN, handle_alter_configs, CONFIGS(ALTER_CONFIGS, "responses")},
+    {API_DESCRIBE_CONFIGS, AT_BOTH, 0, handle_describe_configs, ACLS(CONFIGS(DESCRIBE_CONFIGS, "results"))},
+    {API_ALTER_CONFIGS, AT_BOTH, ADMIN, handle_alter_configs,
+     ACLS(CONFIGS(ALTER_CONFIGS, "responses"), VALIDATION("resources", "responses"))},
     {API_ALTER_REPLICA_LOG_DIRS, AT_BROKERS, 0, handle_alter_replica_log_dirs,
      ACLS(CLUSTER(ALTER, LISTS("dirs.topics", "results")))},
     {API_DESCRIBE_LOG_DIRS, AT_BROKERS, 0, handle_describe_log_dirs, ACLS(CLUSTER(DESCRIBE))},
@@ -139,7 +144,7 @@ static const struct handler table[] = {
     {API_ELECT_LEADERS, AT_BOTH, ADMIN, handle_elect_leaders,
      ACLS(CLUSTER(ALTER, LISTS("topic_partitions", "replica_election_results")))},
     {API_INCREMENTAL_ALTER_CONFIGS, AT_BOTH, ADMIN, handle_incremental_alter_configs,
-     CONFIGS(ALTER_CONFIGS, "responses")},
+     ACLS(CONFIGS(ALTER_CONFIGS, "responses"), VALIDATION("resources", "responses"))},
     {API_ALTER_PARTITION_REASSIGNMENTS, AT_BOTH, ADMIN, handle_alter_partition_reassignments, ACLS(CLUSTER(ALTER))},
     {API_LIST_PARTITION_REASSIGNMENTS, AT_BROKERS, ADMIN, handle_at_controller, ACLS(CLUSTER(DESCRIBE))},
     {API_LIST_PARTITION_REASSIGNMENTS, AT_CONTROLLERS, ADMIN, handle_list_partition_reassignments,

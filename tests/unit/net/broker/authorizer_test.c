@@ -99,8 +99,8 @@ static void without_the_listener_the_registry_creates_its_topic_only_for_who_may
 static void a_validated_topic_opens_the_registry_only_with_an_acl_for_a_subject(void **state)
 {
     assert_int_equal(registry_status("POST", "/subjects/pay/versions"), 200);
-    add_topic_acl("_schemas", ACL_READ, "User:registry", ACL_ALLOW);
     handler_topic("mine", 1, "confluent.value.schema.validation=true");
+    add_topic_acl("_schemas", ACL_READ, "User:registry", ACL_ALLOW);
     assert_int_equal(registry_status("GET", "/schemas/ids/1"), 403);
     add_topic_acl("_schemas:other", ACL_READ, "User:other", ACL_DENY);
     assert_int_equal(registry_status("GET", "/schemas/ids/1"), 403);

@@ -401,6 +401,55 @@ static void settings_are_authorized_by_their_resource_type(void **state)
                          response->results.items[i].resource_type == 32 ? GROUP_DENIED : CLUSTER_DENIED);
 }
 
+#define VALIDATION_KEY SLICE_LITERAL("confluent.value.schema.validation")
+
+static bool deny_schemas(const struct request *request, const struct acl_action *action)
+{
+    return action->operation != ACL_READ || !slice_equal_string(action->name, "_schemas");
+}
+
+/* Both APIs must give the same error. */
+static int16_t set_validation(const char *value)
+{
+    struct alter_configs_request_alterable_config config = {.name = VALIDATION_KEY, .value = slice_from_string(value)};
+    struct alter_configs_request_alter_configs_resource whole = {
+        .resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = topics[0].name, .configs = {&config, 1}};
+    struct alter_configs_response *first =
+        fixture_call(API_ALTER_CONFIGS, 2, &(struct alter_configs_request){.resources = {&whole, 1}});
+    int16_t error = first->responses.items[0].error_code;
+    struct incremental_alter_configs_request_alterable_config change = {.name = config.name, .value = config.value};
+    struct incremental_alter_configs_request_alter_configs_resource part = {
+        .resource_type = CONFIG_RESOURCE_TOPIC, .resource_name = topics[0].name, .configs = {&change, 1}};
+    struct incremental_alter_configs_response *second = fixture_call(
+        API_INCREMENTAL_ALTER_CONFIGS, 1, &(struct incremental_alter_configs_request){.resources = {&part, 1}});
+    assert_int_equal(second->responses.items[0].error_code, error);
+    return error;
+}
+
+static void turning_on_schema_validation_needs_read_on_the_schemas(void **state)
+{
+    struct create_topics_request_creatable_topic_config config = {.name = VALIDATION_KEY,
+                                                                  .value = SLICE_LITERAL("true")};
+    struct create_topics_request_creatable_topic asked[] = {
+        {.name = SLICE_LITERAL("plain"), .num_partitions = 1, .replication_factor = 1},
+        {.name = SLICE_LITERAL("validated"), .num_partitions = 1, .replication_factor = 1, .configs = {&config, 1}}};
+    plug(deny_schemas, 0);
+    struct create_topics_response *response =
+        fixture_call(API_CREATE_TOPICS, 7, &(struct create_topics_request){.topics = {asked, 2}, .timeout_ms = 1000});
+    struct slice message = response->topics.items[1].error_message;
+    assert_int_equal(response->topics.items[0].error_code, NONE);
+    assert_int_equal(response->topics.items[1].error_code, TOPIC_DENIED);
+    assert_non_null(memmem(message.data, message.length, "_schemas", 8));
+    assert_null(image_topic_by_name(fixture_image(), asked[1].name));
+    assert_int_equal(set_validation(" TRUE"), TOPIC_DENIED);
+    plug(allow_all, 0);
+    assert_int_equal(set_validation("true"), NONE);
+    plug(deny_schemas, 0);
+    assert_int_equal(set_validation("true"), NONE);
+    assert_int_equal(set_validation("false"), NONE);
+    assert_int_equal(set_validation("true"), TOPIC_DENIED);
+}
+
 static void a_forwarded_request_is_authorized_as_its_client(void **state)
 {
     struct wire_writer inner;
@@ -443,6 +492,7 @@ int main(void)
         PIPELINE_TEST(a_fetch_session_loses_a_topic_when_the_right_is_withdrawn),
         PIPELINE_TEST(followers_and_producers_need_their_own_rights),
         PIPELINE_TEST(settings_are_authorized_by_their_resource_type),
+        PIPELINE_TEST(turning_on_schema_validation_needs_read_on_the_schemas),
         PIPELINE_TEST(a_forwarded_request_is_authorized_as_its_client),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
