@@ -2,6 +2,7 @@
 #include "core/config/group_bounds.h"
 #include "core/config/internal.h"
 #include "core/config/listener_keys.h"
+#include "core/config/value_warnings.h"
 
 /* Dynamic values count only for keys that may change at run time. */
 const char *config_effective(const struct config_layers *layers, const struct config_key *key,
@@ -125,6 +126,16 @@ static enum err check_variables(const struct broker_config *config, struct arena
     return err;
 }
 
+static enum err check_effects(struct arena *arena, struct config_problems *problems, const struct config_settings *node)
+{
+    char why[WHY_SIZE];
+    enum err err = ERR_OK;
+    for (int i = 0; err == ERR_OK && i < node->count; i++)
+        if (!config_value_has_full_effect(node->items[i].name, node->items[i].value, why))
+            err = config_problem_add(problems, arena, false, node->items[i].line, "%s", why);
+    return err;
+}
+
 /* Rules between keys, as KafkaConfig.validateValues has them. */
 static enum err check_together(struct broker_config *config, struct arena *arena, struct config_problems *problems,
                                const struct config_settings *node)
@@ -216,6 +227,8 @@ enum err config_load(const struct config_layers *given, struct arena *arena, str
         err = load_keys(layers, true, config, arena, problems);
     if (err == ERR_OK)
         err = config_name_idle_keys(layers->node, arena, problems);
+    if (err == ERR_OK)
+        err = check_effects(arena, problems, layers->node);
     if (err == ERR_OK)
         err = check_together(config, arena, problems, layers->node);
     if (err == ERR_OK)

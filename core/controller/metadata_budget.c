@@ -1,5 +1,6 @@
 #include "core/controller/metadata_budget.h"
 
+#include "core/config/value_warnings.h"
 #include "core/controller/sessions.h"
 #include "core/meta/deleted_topics.h"
 #include "core/meta/table.h"
@@ -140,9 +141,9 @@ int64_t metadata_limit_bytes(const struct broker_config *config, int64_t memory_
 
 int64_t metadata_replica_limit(const struct broker_config *config, int64_t memory_bytes)
 {
-    if (config->ringmain_broker_max_replicas > 0)
-        return config->ringmain_broker_max_replicas;
-    return MIN(memory_bytes / BUDGET_REPLICA_BYTES, METADATA_PARTITION_CHANGES_MAX);
+    _Static_assert((int)CONFIG_BROKER_REPLICAS_MAX <= METADATA_PARTITION_CHANGES_MAX, "fencing must fit into a batch");
+    int64_t wanted = config->ringmain_broker_max_replicas;
+    return MIN(wanted > 0 ? wanted : memory_bytes / BUDGET_REPLICA_BYTES, CONFIG_BROKER_REPLICAS_MAX);
 }
 
 static int64_t budget_memory_of(const struct metadata_budget *budget, int32_t broker_id)
@@ -251,8 +252,9 @@ const char *metadata_excess_message(const struct metadata_excess *excess, struct
     if (excess->broker_id >= 0)
         return arena_printf(arena,
                             "Broker %d would have more than %lld replicas (%s, which by default follows from "
-                            "ringmain.memory.bytes). Delete topics, move replicas to other brokers or raise the limit.",
-                            (int)excess->broker_id, (long long)excess->limit, excess->setting);
+                            "ringmain.memory.bytes). Delete topics, move replicas to other brokers or %s.",
+                            (int)excess->broker_id, (long long)excess->limit, excess->setting,
+                            excess->limit < CONFIG_BROKER_REPLICAS_MAX ? "raise the limit" : "add a broker");
     return arena_printf(arena,
                         "The %s would exceed their share of the %lld bytes of metadata (%s, which by default follows "
                         "from ringmain.memory.bytes). Delete what is not needed or raise the limit.",

@@ -1,5 +1,6 @@
 #include "replication/quorum/metadata.h"
 
+#include "core/config/value_warnings.h"
 #include "core/controller/metadata_budget.h"
 #include "core/wire/text.h"
 #include "io/reactor/diag.h"
@@ -238,6 +239,22 @@ static void warn_of_skipped_settings(const struct metadata *metadata, const stru
     }
 }
 
+static void metadata_warn_of_values(const struct metadata *metadata, const struct image *image)
+{
+    char why[WHY_SIZE], reason[WHY_SIZE];
+    const struct config_settings *now = image->layers.cluster;
+    const struct config_settings *before = metadata->current == NULL ? NULL : metadata->current->layers.cluster;
+    for (int i = 0; now != NULL && now != before && i < now->count; i++) {
+        const struct config_setting *setting = &now->items[i];
+        if (config_value_has_full_effect(setting->name, setting->value, why))
+            continue;
+        const char *old = config_setting(before, setting->name);
+        if (old == NULL || strcmp(old, setting->value) != 0)
+            DIAG(metadata->io, DIAG_WARN, "a dynamic setting does not have its full effect", "reason=\"%s\"",
+                 text_quotable(slice_from_string(why), reason, sizeof reason));
+    }
+}
+
 /* The first controller stores its own value for the whole cluster (KIP-966), which no later file can change. */
 static void metadata_warn_of_min_isr(const struct metadata *metadata, const struct image *image)
 {
@@ -258,6 +275,7 @@ void metadata_published(struct metadata *metadata, const struct image *image)
 {
     ASSERT(metadata->publishing == image);
     warn_of_skipped_settings(metadata, image);
+    metadata_warn_of_values(metadata, image);
     metadata_warn_of_min_isr(metadata, image);
     replace(metadata, &metadata->current, metadata->publishing);
     replace(metadata, &metadata->opened, NULL);

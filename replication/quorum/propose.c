@@ -135,7 +135,7 @@ enum err quorum_propose(struct quorum *quorum, struct quorum_proposal *proposal)
     if (err == ERR_LIMIT)
         DIAG(quorum->io, DIAG_WARN,
              "a metadata change does not fit into one batch; if a broker cannot be fenced or cannot register, reduce "
-             "its replicas and ringmain.broker.max.replicas to 100000",
+             "its replicas to 100000",
              "type=%d count=%d", proposal->records[0].type, proposal->count);
     if (err != ERR_OK)
         return err;

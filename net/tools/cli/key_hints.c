@@ -2,6 +2,7 @@
 
 #include "core/config/config.h"
 #include "core/config/typos.h"
+#include "core/config/value_warnings.h"
 #include "net/tools/cli/cli.h"
 
 struct key_table {
@@ -13,11 +14,14 @@ struct key_table {
 static void key_hints_print(const struct key_table *table, const char *const *settings, int count)
 {
     for (int i = 0; i < count; i++) {
-        char key[256];
+        char key[256], why[WHY_SIZE];
+        const char *equals = strchr(settings[i], '=');
         snprintf(key, sizeof key, "%.*s", (int)strcspn(settings[i], "="), settings[i]);
         const char *meant = table->find(slice_from_string(key)) == NULL ? table->suggest(key) : NULL;
         if (meant != NULL)
             cli_error("%s is not a %s key. Did you mean %s?", key, table->name, meant);
+        if (equals != NULL && !config_value_has_full_effect(key, equals + 1, why))
+            cli_error("Warning: %s.", why);
     }
 }
 

@@ -49,6 +49,20 @@ def forwarded_changes_name_their_user(cluster: Cluster) -> list[str]:
     return problems + security.leaks() + difference("the password is logged", "swordfish" in other.log(), False)
 
 
+@scenario(Tier.CI, nodes="Rbc", settings=SMALL, start=False)
+def values_without_their_full_effect_are_accepted_with_a_warning(cluster: Cluster) -> list[str]:
+    node, problems = cluster.node(1), []
+    open_metrics_ports(cluster)
+    cluster.start()
+    for setting, warning in (("ringmain.balancer.exclude.topic.prefixes=logs.*", "matches no topic"),
+                             ("ringmain.broker.max.replicas=200000", "the limit is 100000")):
+        done = cluster.run("config", "alter", "broker", "", "--set", setting)
+        problems += difference(f"the exit code and the warning for {setting}", (done.returncode, warning in done.stderr), (0, True))
+        problems += missing(node, "level=warn", warning)
+    problems += difference("the warnings about the pattern", node.log().count("matches no topic"), 1)
+    return problems + difference("the limit", metrics(node)["ringmain_replica_limit"], 100000)
+
+
 @scenario(Tier.ALL, needs=[Need.KAFKA], nodes="Rc,Rb,Rb")
 def kafka_configs_sets_the_root_logger(cluster: Cluster) -> list[str]:
     def configs(node: int, *words: str) -> str:

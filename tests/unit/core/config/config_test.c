@@ -644,9 +644,23 @@ static void the_documentation_in_the_tree_is_that_of_the_tables(void **state)
     end(&f);
 }
 
+static void values_without_their_full_effect_are_warned_of(void **state)
+{
+    struct fixture f = begin();
+    assert_int_equal(load(&f, "ringmain.broker.max.replicas=100001\n"
+                              "ringmain.balancer.exclude.topic.names=orders, logs.*\n"
+                              "ringmain.balancer.exclude.topic.prefixes=logs., a-B_1\n"),
+                     ERR_OK);
+    assert_true(has_problem(&f, false, 1, "the limit is 100000"));
+    assert_true(has_problem(&f, false, 2, "'logs.*' matches no topic"));
+    assert_int_equal(f.problems.count, 2);
+    end(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(values_without_their_full_effect_are_warned_of),
         cmocka_unit_test(group_keys_that_contradict_each_other_are_warned_of),
         cmocka_unit_test(no_file_at_all_gives_a_broker_on_loopback),
         cmocka_unit_test(properties_are_read_as_java_reads_them),

@@ -700,7 +700,7 @@ static void a_change_that_exceeds_a_metadata_batch_is_logged(void **state)
     struct quorum *quorum = metadata_quorum(broker_control(handler.host.broker)->control->metadata);
     assert_int_equal(quorum_propose(quorum, &(struct quorum_proposal){.records = records, .count = COUNT}), ERR_LIMIT);
     client_pause(&handler.client, 100);
-    assert_non_null(strstr(limit_line, "ringmain.broker.max.replicas"));
+    assert_non_null(strstr(limit_line, "reduce its replicas to 100000"));
 }
 
 int main(void)
