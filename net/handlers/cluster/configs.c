@@ -4,6 +4,7 @@
 #include "core/controller/broker_settings.h"
 #include "net/broker/control.h"
 #include "net/handlers/api.h"
+#include "net/handlers/cluster/config_results.h"
 #include "net/handlers/cluster/loggers.h"
 #include "net/handlers/cluster/security_change.h"
 #include "net/broker/shard.h"
@@ -30,6 +31,16 @@ static bool is_of_another_broker(const struct image *image, int8_t type, struct 
     return type == CONFIG_RESOURCE_BROKER && name.length > 0 && !slice_equal_string(name, own);
 }
 
+/* The controller cannot check cordoned.log.dirs against this broker's directories. */
+static bool configs_check_cordons(const struct image *image, struct slice value, char why[WHY_SIZE])
+{
+    enum { VALUE_MAX = 8192 };
+    char text[VALUE_MAX];
+    snprintf(text, sizeof text, "%.*s", SLICE_ARG(value));
+    const char *problem = value.length == 0 ? NULL : cordons_problem(text, image->config);
+    return problem == NULL || why_set(why, "%s", problem);
+}
+
 /* A broker checks a new setting before it forwards it, because the controller may be Apache Kafka's. */
 static bool configs_check_setting(const struct request *request, int8_t type, struct slice resource, struct slice name,
                                   struct slice value, char why[WHY_SIZE])
@@ -49,22 +60,35 @@ static bool configs_check_setting(const struct request *request, int8_t type, st
             return true;
     if (will_forward && !broker_settings_check(resource, name, value, why))
         return false;
+    if (resource.length > 0 && slice_equal_string(name, "cordoned.log.dirs"))
+        return configs_check_cordons(image, value, why);
     if (resource.length == 0)
         layers.broker = NULL;
     return broker_settings_check_threads(&layers, name, value, why);
 }
 
-static bool alter_configs_check(const struct request *request, const struct alter_configs_request *decoded,
-                                char why[WHY_SIZE])
+static bool configs_check_resource(const struct config_resource_check *check, int8_t type, struct message_node resource,
+                                   char why[WHY_SIZE])
 {
-    for (int32_t i = 0; i < decoded->resources.count; i++) {
-        const struct alter_configs_request_alter_configs_resource *resource = &decoded->resources.items[i];
-        for (int32_t k = 0; k < MIN(resource->configs.count, CONTROLLER_SETTINGS_MAX); k++)
-            if (!configs_check_setting(request, resource->resource_type, resource->resource_name,
-                                       resource->configs.items[k].name, resource->configs.items[k].value, why))
-                return false;
+    const struct wire_field *list = message_field(resource, "configs");
+    int32_t count = ((const struct wire_array *)message_value(resource, list))->count;
+    for (int32_t i = 0; i < MIN(count, CONTROLLER_SETTINGS_MAX); i++) {
+        struct message_node config = message_element(resource, list, i);
+        const struct wire_field *field = message_field(config, "config_operation");
+        int8_t operation = field == NULL ? OPERATION_SET : *(const int8_t *)message_value(config, field);
+        const struct slice *name = message_value(config, message_field(config, "name"));
+        const struct slice *value = message_value(config, message_field(config, "value"));
+        if ((operation == OPERATION_SET || operation == OPERATION_APPEND) &&
+            !configs_check_setting(check->request, type, message_name(resource), *name, *value, why))
+            return false;
     }
     return true;
+}
+
+static void configs_alter(struct request *request, const struct controller_api *api)
+{
+    if (config_results_check(&(struct config_resource_check){configs_check_resource, request, api}))
+        security_change_handle(request, api);
 }
 
 static bool alter_configs_is_misplaced(const struct image *image, const void *asked)
@@ -88,34 +112,7 @@ void handle_alter_configs(struct request *request)
     static const struct controller_api api = {.decide = alter_configs_decide,
                                              .refuse = wire_fail_items,
                                              .is_misplaced = alter_configs_is_misplaced};
-    struct alter_configs_request decoded;
-    char why[WHY_SIZE];
-    if (!request_decode(request, &decoded))
-        return;
-    if (alter_configs_check(request, &decoded, why))
-        security_change_handle(request, &api);
-    else
-        control_change_reject(request, &api, slice_from_string(why));
-}
-
-/* The controller cannot check cordoned.log.dirs against this broker's directories, so an invalid value is not
- * forwarded either. */
-static bool has_invalid_cordons(const struct image *image,
-                                const struct incremental_alter_configs_request_alter_configs_resource *resource)
-{
-    enum { VALUE_MAX = 8192 };
-    for (int32_t i = 0; resource->resource_type == CONFIG_RESOURCE_BROKER && i < resource->configs.count; i++) {
-        struct slice name = resource->configs.items[i].name, value = resource->configs.items[i].value;
-        int8_t operation = resource->configs.items[i].config_operation;
-        char text[VALUE_MAX];
-        if (!slice_equal_string(name, "cordoned.log.dirs") || value.length == 0 ||
-            (operation != OPERATION_SET && operation != OPERATION_APPEND))
-            continue;
-        snprintf(text, sizeof text, "%.*s", SLICE_ARG(value));
-        if (cordons_problem(text, image->config) != NULL)
-            return true;
-    }
-    return false;
+    configs_alter(request, &api);
 }
 
 /* cordoned.log.dirs=* is valid for every broker, so another one may accept it for a broker that is down. */
@@ -135,26 +132,9 @@ static bool incremental_alter_is_misplaced(const struct image *image, const void
         return false;
     for (int32_t i = 0; i < request->resources.count; i++)
         if (is_of_another_broker(image, request->resources.items[i].resource_type,
-                                 request->resources.items[i].resource_name) ||
-            has_invalid_cordons(image, &request->resources.items[i]))
+                                 request->resources.items[i].resource_name))
             return true;
     return false;
-}
-
-static bool incremental_alter_check(const struct request *request,
-                                    const struct incremental_alter_configs_request *decoded, char why[WHY_SIZE])
-{
-    for (int32_t i = 0; i < decoded->resources.count; i++) {
-        const struct incremental_alter_configs_request_alter_configs_resource *resource = &decoded->resources.items[i];
-        for (int32_t k = 0; k < MIN(resource->configs.count, CONTROLLER_SETTINGS_MAX); k++) {
-            const struct incremental_alter_configs_request_alterable_config *config = &resource->configs.items[k];
-            bool sets = config->config_operation == OPERATION_SET || config->config_operation == OPERATION_APPEND;
-            if (sets && !configs_check_setting(request, resource->resource_type, resource->resource_name, config->name,
-                                               config->value, why))
-                return false;
-        }
-    }
-    return true;
 }
 
 static enum err incremental_alter_decide(struct controller_call *call, struct controller *controller, const void *asked,
@@ -169,12 +149,6 @@ void handle_incremental_alter_configs(struct request *request)
     static const struct controller_api api = {.decide = incremental_alter_decide,
                                              .refuse = wire_fail_items,
                                              .is_misplaced = incremental_alter_is_misplaced};
-    struct incremental_alter_configs_request decoded;
-    char why[WHY_SIZE];
-    if (!loggers_alter(request) || !request_decode(request, &decoded))
-        return;
-    if (incremental_alter_check(request, &decoded, why))
-        security_change_handle(request, &api);
-    else
-        control_change_reject(request, &api, slice_from_string(why));
+    if (loggers_alter(request))
+        configs_alter(request, &api);
 }

@@ -4,6 +4,7 @@
 #include "io/reactor/diag_change.h"
 #include "net/broker/control.h"
 #include "net/conn/request_client.h"
+#include "net/handlers/cluster/config_results.h"
 
 #include <stdio.h>
 
@@ -23,13 +24,6 @@ static const struct {
     enum diag_level level;
 } loggers_levels[] = {{"DEBUG", DIAG_DEBUG}, {"INFO", DIAG_INFO},   {"WARN", DIAG_WARN},
                       {"ERROR", DIAG_ERROR}, {"TRACE", DIAG_DEBUG}, {"FATAL", DIAG_ERROR}};
-
-struct loggers_results {
-    struct response_filter filter, *next;
-    struct arena *arena;
-    struct alter_configs_result *items;
-    int32_t count;
-};
 
 static bool loggers_are_own(const struct request *request, struct slice name)
 {
@@ -135,25 +129,9 @@ static struct alter_configs_result loggers_alter_one(struct request *request, co
     return result;
 }
 
-static bool loggers_add_results(struct response_filter *filter, void *message)
-{
-    struct loggers_results *results = CONTAINER_OF(filter, struct loggers_results, filter);
-    struct incremental_alter_configs_response *response = message;
-    int32_t count = MAX(response->responses.count, 0);
-    struct alter_configs_result *all =
-        ARENA_ARRAY(results->arena, struct alter_configs_result, (size_t)count + (size_t)results->count);
-    if (all == NULL)
-        return false;
-    for (int32_t i = 0; i < count + results->count; i++)
-        all[i] = i < count ? response->responses.items[i] : results->items[i - count];
-    response->responses.items = all;
-    response->responses.count = count + results->count;
-    return results->next == NULL || results->next->apply(results->next, message);
-}
-
 /* Leaves the other resources in `decoded`. */
 static void loggers_alter_all(struct request *request, struct incremental_alter_configs_request *decoded,
-                              struct loggers_results *results)
+                              struct alter_configs_result *results)
 {
     int32_t own_count = 0, kept = 0;
     for (int32_t i = 0; i < decoded->resources.count; i++)
@@ -165,7 +143,7 @@ static void loggers_alter_all(struct request *request, struct incremental_alter_
             decoded->resources.items[kept++] = resource;
             continue;
         }
-        struct alter_configs_result *result = &results->items[results->count++];
+        struct alter_configs_result *result = &results[i - kept];
         *result = own_count > 1 ? loggers_error(KAFKA_ERROR_INVALID_REQUEST, "Each resource must appear at most once.")
                                 : loggers_alter_one(request, &resource, decoded->validate_only);
         result->resource_type = resource.resource_type;
@@ -184,20 +162,15 @@ bool loggers_alter(struct request *request)
         count += decoded.resources.items[i].resource_type == CONFIG_RESOURCE_BROKER_LOGGER;
     if (count == 0)
         return true;
-    struct loggers_results *results = ARENA_NEW(&request->arena, struct loggers_results);
     struct alter_configs_result *items = ARENA_ARRAY(&request->arena, struct alter_configs_result, count);
-    if (results == NULL || items == NULL) {
+    if (items == NULL) {
         request_close(request);
         return false;
     }
-    *results = (struct loggers_results){
-        .filter.apply = loggers_add_results, .next = request->filter, .arena = &request->arena, .items = items};
-    loggers_alter_all(request, &decoded, results);
-    struct incremental_alter_configs_response response = {.responses = {items, results->count}};
-    if (decoded.resources.count == 0 || request->arena.failed || !request_rewrite_body(request, &decoded)) {
-        request_respond_or_close(request, &response, decoded.resources.count == 0 && !request->arena.failed);
-        return false;
-    }
-    request->filter = &results->filter;
-    return true;
+    loggers_alter_all(request, &decoded, items);
+    if (decoded.resources.count > 0)
+        return config_results_add(request, &decoded, items, (int32_t)count);
+    struct incremental_alter_configs_response response = {.responses = {items, (int32_t)count}};
+    request_respond_or_close(request, &response, !request->arena.failed);
+    return false;
 }

@@ -7,6 +7,7 @@
 #include "net/broker/shard.h"
 #include "net/auth/authenticator.h"
 #include "io/base/prefix.h"
+#include "net/handlers/cluster/config_results.h"
 
 #include <stdio.h>
 
@@ -152,6 +153,27 @@ static void security_change_edit(struct security_change *change,
     }
 }
 
+struct security_failure {
+    struct config_resource_check check;
+    const struct security_change *change;
+    const char *why;
+};
+
+static bool security_change_spares(const struct config_resource_check *check, int8_t type, struct message_node resource,
+                                   char why[WHY_SIZE])
+{
+    const struct security_failure *failure = CONTAINER_OF(check, const struct security_failure, check);
+    return !security_change_is_own(failure->change, type, message_name(resource)) || why_set(why, "%s", failure->why);
+}
+
+/* The request's other resources go on. */
+static void security_change_fail(const struct security_change *change, const char *why)
+{
+    struct security_failure failure = {{security_change_spares, change->request, change->api}, change, why};
+    if (config_results_check(&failure.check))
+        control_change_handle(change->request, change->api);
+}
+
 /* A client that chooses what a config provider reads could make the reason quote any file, so that is only logged. */
 static void security_change_reject(struct security_change *change, const char *why)
 {
@@ -164,7 +186,7 @@ static void security_change_reject(struct security_change *change, const char *w
              text_quotable(slice_from_string(why), shown, sizeof shown));
         why = "A ${...} variable has no value, or the settings do not work with it. The broker's log has the reason.";
     }
-    control_change_reject(change->request, change->api, slice_from_string(why));
+    security_change_fail(change, why);
 }
 
 static void security_change_sasl_work(struct verifier_task *task, struct fs *fs, struct mem *mem)
@@ -232,7 +254,7 @@ void security_change_handle(struct request *request, const struct controller_api
         return;
     change->layers = (struct config_layers){.node = request->shard->image->layers.node, .broker = &change->settings};
     if (!request->arena.failed && change->problem != NULL)
-        control_change_reject(request, api, slice_from_string(change->problem));
+        security_change_fail(change, change->problem);
     else if (!request->arena.failed && (tls == NULL || !change->affects_tls))
         security_change_tls_done(&change->trial);
     else if (request->arena.failed || node_tls_try(tls, &change->layers, &change->trial) != ERR_OK)

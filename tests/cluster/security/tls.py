@@ -423,3 +423,19 @@ def tls_consumers_that_pause_are_served_by_a_small_broker(cluster: Cluster) -> l
         for consumer in reversed(consumers):  # the last one does not have to wait for the others
             site.check("a response lacks records", len(frames.receive(consumer)) > batch_count * len(batch))
     return site.problems
+
+
+@scenario(Tier.CI, nodes="")
+def a_key_store_that_cannot_be_read_fails_only_its_resource(cluster: Cluster) -> list[str]:
+    def resource(kind: int, name: str, key: str, value: str) -> bytes:
+        return bytes([kind]) + frames.string(name) + struct.pack(">i", 1) + frames.string(key) + b"\0" + frames.string(value)
+
+    incremental_alter_configs, site = 44, Site(cluster)
+    with site.broker("node.id=1", secure=[]), site.connect("secure") as connection:
+        frames.create_topic(connection, "t", 1)
+        body = struct.pack(">i", 2) + resource(4, "1", "listener.name.secure.ssl.keystore.location", str(site.folder / "missing"))
+        body += resource(2, "t", "retention.ms", "1000") + b"\0"
+        response = frames.call(connection, incremental_alter_configs, 0, body)
+    site.check("the topic is changed", response[12:14] == b"\0\0" and b"\2\0\1t\0\x2a" in response)
+    site.check("the broker's error names the file", b"missing" in response and response.endswith(b"\4\0\0011"))
+    return site.problems

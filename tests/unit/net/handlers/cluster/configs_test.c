@@ -68,6 +68,38 @@ static void settings_that_cannot_be_are_refused(void **state)
     assert_int_equal(set(OF_BROKER, self, "log.dirs", "/elsewhere"), KAFKA_ERROR_INVALID_REQUEST); /* at a start only */
 }
 
+static void an_invalid_broker_setting_fails_only_its_resource(void **state)
+{
+    static const char *const settings[][2] = {{"num.io.threads", "1000"}, {"cordoned.log.dirs", "/elsewhere"}};
+    struct topic topic = handler_topic("t", 1, NULL);
+    for (size_t i = 0; i < COUNT_OF(settings); i++) {
+        struct incremental_alter_configs_request_alterable_config configs[] = {
+            {.name = slice_from_string(settings[i][0]), .value = slice_from_string(settings[i][1])},
+            {.name = SLICE_LITERAL("retention.ms"), .value = slice_from_string(i == 0 ? "1000" : "2000")}};
+        struct incremental_alter_configs_request_alter_configs_resource resources[] = {
+            {.resource_type = OF_BROKER, .resource_name = SLICE_LITERAL("1"), .configs = {&configs[0], 1}},
+            {.resource_type = OF_TOPIC, .resource_name = topic.name, .configs = {&configs[1], 1}}};
+        struct incremental_alter_configs_response response;
+        handler_ask(API_INCREMENTAL_ALTER_CONFIGS,
+                    &(struct incremental_alter_configs_request){.resources = {resources, 2}}, &response);
+        assert_int_equal(response.responses.count, 2);
+        assert_int_equal(response.responses.items[0].error_code, KAFKA_ERROR_NONE);
+        assert_int_equal(response.responses.items[1].error_code, KAFKA_ERROR_INVALID_REQUEST);
+        assert_true(slice_equal_string(response.responses.items[1].resource_name, "1"));
+        assert_true(slice_equal(get(topic.name, "retention.ms"), configs[1].value));
+    }
+    struct alter_configs_request_alterable_config configs[] = {
+        {.name = SLICE_LITERAL("retention.ms"), .value = SLICE_LITERAL("3000")},
+        {.name = SLICE_LITERAL("num.io.threads"), .value = SLICE_LITERAL("1000")}};
+    struct alter_configs_request_alter_configs_resource resources[] = {
+        {.resource_type = OF_TOPIC, .resource_name = topic.name, .configs = {&configs[0], 1}},
+        {.resource_type = OF_BROKER, .resource_name = SLICE_LITERAL(""), .configs = {&configs[1], 1}}};
+    struct alter_configs_response response;
+    handler_ask(API_ALTER_CONFIGS, &(struct alter_configs_request){.resources = {resources, 2}}, &response);
+    assert_int_equal(response.responses.items[1].error_code, KAFKA_ERROR_INVALID_REQUEST);
+    assert_true(slice_equal_string(get(topic.name, "retention.ms"), "3000"));
+}
+
 /* Which of them would be changed, if any, would depend on who is the controller. */
 static void nothing_is_changed_where_a_part_is_another_brokers(void **state)
 {
@@ -131,6 +163,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         HANDLER_TEST(a_changed_setting_is_described_and_holds),
         HANDLER_TEST(settings_that_cannot_be_are_refused),
+        HANDLER_TEST(an_invalid_broker_setting_fails_only_its_resource),
         HANDLER_TEST(nothing_is_changed_where_a_part_is_another_brokers),
         HANDLER_TEST(settings_that_cannot_be_written_are_refused),
         HANDLER_TEST(a_feature_that_nobody_knows_is_refused),
