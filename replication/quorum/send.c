@@ -406,6 +406,11 @@ static void outbound_send_done(struct node_call *call)
         outbound->route == outbound->node->route)
         quorum_route_failed(quorum, outbound->node);
     struct quorum_address address;
+    /* Only the leader serves a Fetch. It reports no address if its listener has no host and it is the only voter. */
+    if (outbound->api == RAFT_FETCH && reply.error == KAFKA_ERROR_NONE &&
+        !quorum_address_of(quorum, reply.leader, &address))
+        quorum_hear_leader(quorum, &(struct quorum_address){reply.leader, slice_from_string(outbound->node->host),
+                                                            outbound->node->port});
     reply.leader_is_reachable = quorum_address_of(quorum, reply.leader, &address);
     raft_now(&quorum->raft, quorum_now_ms(quorum));
     enum raft_verdict verdict = raft_handle_response(&quorum->raft, outbound->ticket, &reply);

@@ -206,6 +206,30 @@ def identity_controller_without_initial_voters_does_not_vote(cluster: Cluster) -
     return []
 
 
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS | {"controller.quorum.voters": ""}, start=False)
+def identity_single_node_of_the_image_elects_itself_and_is_joined_by_its_bootstrap_address(cluster: Cluster) -> list[str]:
+    """Its controller listener advertises no host."""
+    first, second = cluster.nodes
+    first.use_options("--env")
+    first.environment = {"CLUSTER_ID": cluster.id}
+    first.settings = {
+        "process.roles": "broker,controller",
+        "controller.listener.names": "CONTROLLER",
+        "listeners": f"PLAINTEXT://{first.address},CONTROLLER://{first.host}:9093",
+        "advertised.listeners": f"PLAINTEXT://{first.address},CONTROLLER://:9093",
+    }
+    cluster.settings["controller.quorum.bootstrap.servers"] = f"{first.host}:9093"
+    start([first])
+    second.format()
+    start([second])
+    fill(cluster, [2, 1])
+    for node in (second, first):
+        node.stop()
+    start(cluster.nodes)
+    expect_records(cluster, 2)
+    return []
+
+
 # ---- the ways back ----------------------------------------------------------------------------------------------------
 
 
