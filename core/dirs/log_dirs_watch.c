@@ -280,6 +280,13 @@ static void measure(struct log_dirs *dirs, struct fs *fs, struct log_dir *dir)
                           memory_order_relaxed);
 }
 
+const char *log_dirs_metadata_space(const struct log_dirs *dirs, int64_t *total_bytes, int64_t *free_bytes)
+{
+    *total_bytes = atomic_load_explicit(&dirs->metadata.total_bytes, memory_order_acquire);
+    *free_bytes = atomic_load_explicit(&dirs->metadata.free_bytes, memory_order_relaxed);
+    return *total_bytes > 0 ? dirs->metadata.path : NULL;
+}
+
 struct fs_device log_dirs_device(const struct log_dirs *dirs, int dir)
 {
     return dirs->dirs[dir].device;

@@ -16,6 +16,9 @@ int64_t log_dirs_reserve_bytes(const struct log_dirs *dirs, int dir);
 void log_dirs_count_copied(struct log_dirs *dirs, int dir, int64_t bytes);
 int64_t log_dirs_copied_bytes(const struct log_dirs *dirs, int dir); /* since the start */
 
+/* The path of a metadata.log.dir that is no log directory. NULL: there is none, or it has not been measured yet. */
+const char *log_dirs_metadata_space(const struct log_dirs *dirs, int64_t *total_bytes, int64_t *free_bytes);
+
 struct fs_device log_dirs_device(const struct log_dirs *dirs, int dir); /* zero if it is not known */
 
 /* A replica in it is offline until a restart, because its active segment was deleted. */

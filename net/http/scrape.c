@@ -1,6 +1,7 @@
 #include "net/http/scrape.h"
 
 #include "core/coordinator/groups.h"
+#include "core/dirs/log_dirs_watch.h"
 #include "core/log/log_scrub.h"
 #include "core/wire/api.h"
 #include "core/wire/error.h"
@@ -71,7 +72,7 @@ struct scrape {
     struct partition_place *places;
     struct arena totals_arena;
     struct scrape_totals *totals; /* in it; they outlast the scrape */
-    struct metrics_directory directories[LOG_DIRS_MAX];
+    struct metrics_directory directories[LOG_DIRS_MAX + 1]; /* and metadata.log.dir */
     struct metrics_base bases[2]; /* the newer one first */
     int64_t base_ns;
     int64_t idle_ns; /* of the last look at the loops, and what they had worked by then */
@@ -664,6 +665,12 @@ static void describe_node(struct scrape *scrape, const struct image *image)
         view->directory_count += history_directory(scrape->sources.history, i, directory);
         directory->is_stalled = (scrape->stalled_dirs & log_dirs_bit(i)) != 0;
     }
+    struct metrics_directory metadata = {
+        .reserve_bytes = -1, .full_seconds = -1, .is_stalled = -1, .drive = {-1, -1, -1, -1}};
+    metadata.path =
+        log_dirs_metadata_space(scrape->control->shard->broker->dirs, &metadata.total_bytes, &metadata.free_bytes);
+    if (metadata.path != NULL)
+        scrape->directories[view->directory_count++] = metadata;
 }
 
 static void home(struct io_msg *msg, struct io *io)

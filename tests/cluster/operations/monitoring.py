@@ -246,6 +246,20 @@ def the_gauges_of_the_alerts_follow_the_cluster(cluster: Cluster) -> list[str]:
         "kafka_cluster_partition_atminisr": 1, "ringmain_partitions_with_hanging_transactions": 1})
 
 
+@scenario(Tier.CI, nodes="Rbc", start=False, settings=SMALL)
+def the_space_of_a_separate_metadata_directory_is_reported(cluster: Cluster) -> list[str]:
+    node = cluster.node(1)
+    directory = node.settings["metadata.log.dir"] = str(node.folder / "metadata")
+    open_metrics_ports(cluster)
+    cluster.start()
+
+    def is_reported() -> bool:
+        free, total = (metrics(node).get(f'ringmain_directory_{name}_bytes{{directory="{directory}"}}', 0) for name in ("free", "total"))
+        return 0 < free <= total
+
+    return [] if wait_for(is_reported, PATIENCE_S) else ["RingmainDirectoryLowOnSpace cannot fire for metadata.log.dir"]
+
+
 @scenario(Tier.CI, needs=[Need.PROMTOOL], nodes="")
 def every_alert_rule_is_tested_and_in_the_runbook(_cluster: Cluster) -> list[str]:
     folder = TOP / "tuning/monitoring"

@@ -57,7 +57,7 @@ static void add_directories(struct page *page)
 {
     page_add(page,
              "\n## Per log directory\n\nThese have the label `directory`. A directory that is offline has "
-             "none.\n\n| name | meaning |\n|---|---|\n"
+             "none. A separate `metadata.log.dir` has the first two.\n\n| name | meaning |\n|---|---|\n"
              "| `ringmain_directory_total_bytes` | Size of the file system. |\n"
              "| `ringmain_directory_free_bytes` | Free space. |\n"
              "| `ringmain_directory_stalled` | 1 while the drive hangs, or an fsync has run for 10 seconds. |\n"
