@@ -333,6 +333,14 @@ int64_t coordinator_longest_load_ms(const struct coordinator *coordinator)
     return coordinator->longest_load_ns / 1000000;
 }
 
+int32_t coordinator_loading_count(const struct coordinator *coordinator)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < coordinator->partition_count; i++)
+        count += coordinator->partitions[i]->led && coordinator->partitions[i]->phase != PHASE_ACTIVE;
+    return count;
+}
+
 uint64_t coordinator_skipped_count(const struct coordinator *coordinator)
 {
     return coordinator->skipped_count;

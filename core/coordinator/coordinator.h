@@ -111,6 +111,8 @@ int16_t coordinator_enter_at(struct coordinator *coordinator, int32_t partition,
 void coordinator_leave(struct coordinator_machine *machine);
 /* Partitions of the topic as last applied: for each of them coordinator_enter_at. */
 int32_t coordinator_partition_count(const struct coordinator *coordinator);
+/* Those that are led here and do not serve, because their load is running or has failed. */
+int32_t coordinator_loading_count(const struct coordinator *coordinator);
 /* How many records were skipped while loading since start: for metrics and diag. */
 uint64_t coordinator_skipped_count(const struct coordinator *coordinator);
 int64_t coordinator_longest_load_ms(const struct coordinator *coordinator); /* of a partition, since start */

@@ -330,6 +330,11 @@ void shares_apply(struct shares *shares, const struct image *image)
     image_release(io_mem(shares->io), before);
 }
 
+struct coordinator *shares_coordinator(const struct shares *shares)
+{
+    return shares->coordinator;
+}
+
 void shares_stop(struct shares *shares)
 {
     shares->is_stopping = true;

@@ -35,6 +35,7 @@ struct shares_options {
 };
 
 enum err shares_open(struct io *io, const struct shares_options *options, struct shares **shares) MUST_CHECK;
+struct coordinator *shares_coordinator(const struct shares *shares);
 /* A new image that every shard has applied; held until the next. */
 void shares_apply(struct shares *shares, const struct image *image);
 /* Every request fails soon, also those that come later. */

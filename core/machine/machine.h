@@ -91,9 +91,14 @@ static inline bool machine_may_grow(const struct mem *mem)
 }
 
 /* A new group or transactional id is refused a little earlier, so that existing groups can still take new members. */
+static inline size_t machine_id_limit_bytes(const struct mem *mem)
+{
+    return mem->limit / 2 - mem->limit / 32;
+}
+
 static inline bool machine_may_add_id(const struct mem *mem)
 {
-    return machine_used_bytes(mem) <= mem->limit / 2 - mem->limit / 32;
+    return machine_used_bytes(mem) <= machine_id_limit_bytes(mem);
 }
 
 /* A client that has recently added much is refused earlier still, so that others can go on: first its new ids, and

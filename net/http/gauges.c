@@ -2,6 +2,7 @@
 
 #include "core/controller/metadata_budget.h"
 #include "core/coordinator/groups.h"
+#include "core/coordinator/shares.h"
 #include "core/coordinator/txns.h"
 #include "core/log/log_scrub.h"
 #include "core/shard/scrub.h"
@@ -293,6 +294,16 @@ static void of_txns(struct txns *txns, uint64_t *values)
     }
 }
 
+static void gauges_of_coordinators(const struct control *control, uint64_t *values)
+{
+    const struct mem *mem = io_mem(control->shard->io);
+    values[METRIC_COORDINATOR_MEMORY] = machine_used_bytes(mem);
+    values[METRIC_COORDINATOR_MEMORY_LIMIT] = machine_id_limit_bytes(mem);
+    values[METRIC_COORDINATOR_LOADING] = (uint64_t)coordinator_loading_count(groups_coordinator(control->groups)) +
+                                         (uint64_t)coordinator_loading_count(txns_coordinator(control->txns)) +
+                                         (uint64_t)coordinator_loading_count(shares_coordinator(control->shares));
+}
+
 static void gauges_of_balancer(const struct balancer *balancer, uint64_t *values)
 {
     struct balancer_status status;
@@ -333,6 +344,7 @@ void gauges_of_node(struct control *control)
     values[METRIC_GROUP_LOAD] = (uint64_t)coordinator_longest_load_ms(groups_coordinator(control->groups));
     values[METRIC_TXN_LOAD] = (uint64_t)coordinator_longest_load_ms(txns_coordinator(control->txns));
     of_txns(control->txns, values);
+    gauges_of_coordinators(control, values);
     values[METRIC_BALANCER_ENABLED] = metadata_current(control->metadata)->config->ringmain_balancer_enable;
     gauges_of_balancer(&control->member.balancer, values);
 }

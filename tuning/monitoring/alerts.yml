@@ -42,6 +42,13 @@ groups:
         annotations:
           summary: '{{ $labels.job }} has {{ $value }} partitions without a leader.'
           runbook: docs/monitoring.md#availability
+      - alert: RingmainCoordinatorNotLoaded
+        expr: ringmain_coordinator_loading_partitions > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} cannot load {{ $value }} partitions of its coordinators.'
+          runbook: docs/monitoring.md#availability
       - alert: RingmainUnderMinIsr
         expr: sum without (shard) (ringmain_under_min_isr_partitions) > 0
         for: 30s
@@ -380,6 +387,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} has {{ $value | humanizePercentage }} of the metadata or replicas that it may have.'
+          runbook: docs/monitoring.md#resources
+      - alert: RingmainTooManyGroups
+        expr: ringmain_coordinator_memory_bytes / ringmain_coordinator_memory_limit_bytes > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for groups and transactional ids.'
           runbook: docs/monitoring.md#resources
       # Connections are refused when they use three quarters of the descriptors.
       - alert: RingmainDescriptorsRunningOut

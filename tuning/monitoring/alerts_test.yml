@@ -91,6 +91,12 @@ tests:
       - {series: 'ringmain_metadata_limit_bytes{job="bad",instance="n1"}', values: '100+0x60'}
       - {series: 'ringmain_partitions{job="good",instance="n1",shard="0"}', values: '79+0x60'}
       - {series: 'ringmain_replica_limit{job="good",instance="n1"}', values: '100+0x60'}
+      - {series: 'ringmain_coordinator_memory_bytes{job="good",instance="n1"}', values: '79+0x60'}
+      - {series: 'ringmain_coordinator_memory_bytes{job="bad",instance="n1"}', values: '81+0x60'}
+      - {series: 'ringmain_coordinator_memory_limit_bytes{job="good",instance="n1"}', values: '100+0x60'}
+      - {series: 'ringmain_coordinator_memory_limit_bytes{job="bad",instance="n1"}', values: '100+0x60'}
+      - {series: 'ringmain_coordinator_loading_partitions{job="good",instance="n1"}', values: '0+0x42 9+0x3 0+0x13'}
+      - {series: 'ringmain_coordinator_loading_partitions{job="bad",instance="n1"}', values: '1+0x60'}
       - {series: 'ringmain_descriptors_open{job="good",instance="n1"}', values: '69+0x60'}
       - {series: 'ringmain_descriptors_open{job="bad",instance="n1"}', values: '73+0x60'}
       - {series: 'ringmain_descriptors_limit{job="good",instance="n1"}', values: '100+0x60'}
@@ -172,6 +178,8 @@ tests:
           - {labels: '{job="bad",alertname="RingmainSlowFsync"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainMemoryRunningOut"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainTooManyTopics"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainTooManyGroups"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainCoordinatorNotLoaded"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainDescriptorsRunningOut"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainTuningDrift"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainVoterOffline"}', value: 1}

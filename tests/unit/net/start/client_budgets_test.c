@@ -2,6 +2,7 @@
  * Method: a simulated broker with little memory is filled until it refuses (docs/decisions/budgets.md). */
 #include "core/meta/acl.h"
 #include "net/broker/control.h"
+#include "net/http/gauges.h"
 #include "net/http/scrape.h"
 #include "tests/support/share_test.h"
 
@@ -433,11 +434,20 @@ static void abandoned_groups_take_neither_the_metrics_nor_the_members_of_others(
 }
 
 /* The ballast stands for the groups of other partitions, as on a broker that has taken over from two others. */
+static uint64_t gauge(enum metric metric)
+{
+    struct shard *shard = broker_control(handler.host.broker);
+    gauges_of_node(shard->control);
+    return shard->metrics.values[metric];
+}
+
 static void a_coordinator_that_does_not_fit_leaves_memory_for_metadata(void **state)
 {
     struct topic orders = handler_topic("orders", 1, NULL);
     start_group("readers", &orders);
+    assert_true(gauge(METRIC_COORDINATOR_MEMORY) < gauge(METRIC_COORDINATOR_MEMORY_LIMIT) / 2);
     assert_true(fill_with_groups(0, &orders) > 100);
+    assert_true(gauge(METRIC_COORDINATOR_MEMORY) > gauge(METRIC_COORDINATOR_MEMORY_LIMIT) / 10 * 8);
     size_t loaded_bytes = io_mem(broker_control(handler.host.broker)->io)->used;
     client_close(&handler.client);
     sim_broker_stop(&handler.host);
@@ -452,8 +462,10 @@ static void a_coordinator_that_does_not_fit_leaves_memory_for_metadata(void **st
     client_pause(&handler.client, 1500);
     assert_int_equal(create_topics(0, 1, 1000, false), KAFKA_ERROR_NONE);
     assert_int_not_equal(commit(SLICE_LITERAL("readers"), &orders), KAFKA_ERROR_NONE);
+    assert_int_equal(gauge(METRIC_COORDINATOR_LOADING), 1);
     mem_free(mem, ballast, ballast_bytes);
     start_group("readers", &orders);
+    assert_int_equal(gauge(METRIC_COORDINATOR_LOADING), 0);
 }
 
 /* This broker goes on leading the coordinator's partition. */
