@@ -108,6 +108,7 @@ static void credentials_file_done(struct io_job *job)
         file->credentials->_file = NULL;
         struct slice text = slice_of(file->text, file->length);
         const char *problem = text_file_problem(text);
+        text_file_convert_line_ends((char *)file->text, file->length);
         if (problem != NULL)
             credentials_fail(file->credentials, "%s: %s", file->path, problem);
         else
@@ -252,14 +253,18 @@ static void credentials_instance_token_done(struct io_http *http)
                                credentials_instance_role_done);
 }
 
-static void credentials_from_instance(struct s3_credentials *credentials)
+#define CREDENTIALS_KEYLESS_FILE                                                                                       \
+    "(the shared credentials file lacks aws_access_key_id or aws_secret_access_key under [default])"
+
+static void credentials_from_instance(struct s3_credentials *credentials, bool has_file)
 {
     if (credentials->_settings->environment == NULL || credentials_is_set(credentials, "AWS_EC2_METADATA_DISABLED")) {
-        credentials->_candidate = "any source";
+        credentials->_candidate = has_file ? "any source " CREDENTIALS_KEYLESS_FILE : "any source";
         credentials_fail(credentials, "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or see docs/tiered-storage.md");
         return;
     }
-    credentials->_candidate = "the instance metadata service (no keys are set)";
+    credentials->_candidate = has_file ? "the instance metadata service " CREDENTIALS_KEYLESS_FILE
+                                       : "the instance metadata service (no keys are set)";
     credentials_query_instance(credentials, IO_HTTP_PUT, "api/token", credentials_instance_token_done);
 }
 
@@ -307,11 +312,11 @@ static void credentials_query_container(struct s3_credentials *credentials, enum
     arena_fini(&arena);
 }
 
-static void credentials_from_container(struct s3_credentials *credentials)
+static void credentials_from_container(struct s3_credentials *credentials, bool has_file)
 {
     if (credentials_variable(credentials, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") == NULL &&
         credentials_variable(credentials, "AWS_CONTAINER_CREDENTIALS_FULL_URI") == NULL) {
-        credentials_from_instance(credentials);
+        credentials_from_instance(credentials, has_file);
         return;
     }
     credentials->_candidate = "the container's credentials endpoint";
@@ -332,7 +337,7 @@ static void credentials_profile_done(struct s3_credentials *credentials, enum er
     if (err == ERR_OK && s3_parse_profile_keys(text, profile != NULL ? profile : "default", &keys))
         credentials_accept(credentials, &keys);
     else if (profile == NULL)
-        credentials_from_container(credentials);
+        credentials_from_container(credentials, err == ERR_OK && text.length > 0);
     else /* another identity must not stand in for the one that was asked for */
         credentials_fail(credentials, "%s", err == ERR_OK ? "the profile of AWS_PROFILE has no keys" : err_text(err));
 }

@@ -3,6 +3,7 @@
 #include "core/json/json_scan.h"
 #include "core/wire/text.h"
 #include "io/base/array.h"
+#include "io/base/words.h"
 
 #include <expat.h>
 #include <stdio.h>
@@ -261,7 +262,8 @@ bool s3_parse_metadata_keys(struct slice json, struct s3_keys *keys)
     return true;
 }
 
-/* The last value of `name = value` in the section. "" is what precedes the first section. */
+/* The last value of `name = value` or `name: value` in the section. "" is what precedes the first section. As in AWS's
+ * command line, the case of the name does not matter. */
 static struct slice s3_ini_value(struct slice text, const char *section, const char *name)
 {
     struct slice value = SLICE_NULL;
@@ -270,13 +272,15 @@ static struct slice s3_ini_value(struct slice text, const char *section, const c
         const uint8_t *newline = memchr(text.data + pos, '\n', text.length - pos);
         size_t end = newline == NULL ? text.length : (size_t)(newline - text.data);
         struct slice line = slice_trim(slice_of(text.data + pos, end - pos));
-        const uint8_t *equals = memchr(line.data, '=', line.length), *bracket = memchr(line.data, ']', line.length);
-        size_t left = equals == NULL ? 0 : (size_t)(equals - line.data);
+        const uint8_t *bracket = memchr(line.data, ']', line.length);
+        size_t left = 0;
+        while (left < line.length && line.data[left] != '=' && line.data[left] != ':')
+            left++;
         if (bracket != NULL && line.data[0] == '[')
             is_inside =
                 slice_equal_string(slice_trim(slice_of(line.data + 1, (size_t)(bracket - line.data) - 1)), section);
-        else if (is_inside && left > 0 && slice_equal_string(slice_trim(slice_of(line.data, left)), name))
-            value = slice_trim(slice_of(equals + 1, line.length - left - 1));
+        else if (is_inside && left < line.length && words_equal(slice_trim(slice_of(line.data, left)), name))
+            value = slice_trim(slice_of(line.data + left + 1, line.length - left - 1));
         pos = end + 1;
     }
     return value;

@@ -217,6 +217,39 @@ static void a_credentials_file_may_be_saved_by_windows(void **state)
     fixture_close(&f);
 }
 
+static char *environment_with_shared_file(const char *name)
+{
+    if (strcmp(name, "AWS_EC2_METADATA_DISABLED") == 0)
+        return (char *)"true";
+    return strcmp(name, "AWS_SHARED_CREDENTIALS_FILE") == 0 ? (char *)"/keys" : NULL;
+}
+
+static enum err put_with_shared_file(const char *text, struct call *call)
+{
+    struct fixture f;
+    fixture_open(&f, 1);
+    f.settings.access_key_id = f.settings.secret_access_key = NULL;
+    f.settings.environment = environment_with_shared_file;
+    assert_int_equal(fs_write_file(io_fs(f.io), "/keys", text, strlen(text)), ERR_OK);
+    call_init(call);
+    enum err err = fixture_put(&f, call, "k", "v");
+    fixture_close(&f);
+    return err;
+}
+
+static void a_shared_file_is_read_as_people_write_it_or_named_as_the_cause(void **state)
+{
+    static const char *const texts[] = {
+        "[default]\nAWS_ACCESS_KEY_ID = " SIM_STORE_ACCESS_KEY "\nAWS_SECRET_ACCESS_KEY = hush\n",
+        "[default]\naws_access_key_id: " SIM_STORE_ACCESS_KEY "\naws_secret_access_key:hush",
+        "# keys\r[default]\raws_access_key_id=" SIM_STORE_ACCESS_KEY "\raws_secret_access_key=hush\r"};
+    struct call call;
+    for (size_t i = 0; i < COUNT_OF(texts); i++)
+        assert_int_equal(put_with_shared_file(texts[i], &call), ERR_OK);
+    assert_int_not_equal(put_with_shared_file("[default]\naws_access_key=a\naws_secret_access_key=b\n", &call), ERR_OK);
+    assert_non_null(strstr(call.why, "the shared credentials file lacks aws_access_key_id"));
+}
+
 static void a_listing_has_every_key_of_its_prefix_once(void **state)
 {
     struct fixture f;
@@ -401,6 +434,7 @@ int main(void)
         cmocka_unit_test(a_wrong_clock_is_corrected_and_wrong_settings_are_named),
         cmocka_unit_test(a_credentials_file_is_read_every_minute_and_its_keys_outlast_it),
         cmocka_unit_test(a_credentials_file_may_be_saved_by_windows),
+        cmocka_unit_test(a_shared_file_is_read_as_people_write_it_or_named_as_the_cause),
         cmocka_unit_test(a_listing_has_every_key_of_its_prefix_once),
         cmocka_unit_test(a_file_is_stored_only_with_its_checksum),
         cmocka_unit_test(paced_uploads_do_not_delay_a_read),
