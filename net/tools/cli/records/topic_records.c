@@ -10,7 +10,6 @@ typedef struct delete_records_request_delete_records_partition records_partition
 typedef struct delete_records_response_delete_records_partition_result records_result;
 
 enum { RECORDS_LATEST = -1, RECORDS_EARLIEST = -2, RECORDS_WINDOW_GROWTH = 8 };
-#define RECORDS_IMPLAUSIBLE_MS INT64_C(10000000000000) /* the year 2286; microseconds and YYYYMMDDhhmmss are above */
 
 struct records_deletion {
     struct group_view view; /* `chosen` of a partition is its new log start offset */
@@ -89,12 +88,26 @@ static bool records_read_partitions(struct records_deletion *deletion, const cha
            (group_ask_offsets(view, deletion->timestamp, true) && records_keep_untimed(deletion));
 }
 
+/* YYYYMMDDhhmmss with any fraction, or a time from 2010 to 2099 in microseconds or nanoseconds. A script may mean all
+ * records with another large number, such as a row of nines. */
+static bool records_is_date_in_other_form(int64_t number)
+{
+    const int64_t first_s = 1262304000, end_s = 4102444800;
+    char digits[24];
+    int year, month, day, length = snprintf(digits, sizeof digits, "%lld", (long long)number);
+    int64_t seconds = number / (length == 16 ? 1000000 : 1000000000);
+    if ((length == 16 || length == 19) && seconds >= first_s && seconds < end_s)
+        return true;
+    return length >= 14 && sscanf(digits, "%4d%2d%2d", &year, &month, &day) == 3 && year >= 1970 && year <= 2099 &&
+           month >= 1 && month <= 12 && day >= 1 && day <= 31;
+}
+
 /* Nothing is deleted unless every partition has a valid target. */
 static bool records_choose(struct records_deletion *deletion)
 {
     for (int32_t i = 0; i < deletion->view.count; i++) {
         struct group_position *one = &deletion->view.items[i];
-        if (deletion->timestamp >= RECORDS_IMPLAUSIBLE_MS && records_are_all_older(deletion, i))
+        if (records_is_date_in_other_form(deletion->timestamp) && records_are_all_older(deletion, i))
             return cli_error("--before-timestamp takes milliseconds, and %lld would delete all records of %.*s-%d. "
                              "Use --all for that. Nothing was deleted.",
                              (long long)deletion->timestamp, SLICE_ARG(one->topic), one->partition);

@@ -151,6 +151,26 @@ static void a_deletion_by_time_only_warns_a_user_who_may_not_read(void **state)
     assert_non_null(strstr(printed, "\"new_start\": 2"));
 }
 
+static void a_large_time_deletes_all_records_unless_it_reads_as_a_date(void **state)
+{
+    static const char *const dates[] = {"20260131093000", "20260131093000123", "1767225600000000",
+                                        "1767225600000000000"};
+    static const char *const limits[] = {"99999999999999",  "999999999999999",    "1000000000000000",
+                                         "253402300799000", "999999999999999999", "9223372036854775807"};
+    struct topic topic = handler_topic("t", 1, "retention.ms=-1");
+    char line[128], start[32];
+    for (size_t i = 0; i < COUNT_OF(limits); i++) {
+        produce_times(&topic, 0, "o", 1);
+        snprintf(line, sizeof line, "topic delete-records t --before-timestamp %s", dates[i % COUNT_OF(dates)]);
+        assert_int_equal(run(topic_command, line), CLI_FAILED);
+        assert_non_null(strstr(printed, "Nothing was deleted"));
+        snprintf(line, sizeof line, "topic delete-records t --before-timestamp %s --json", limits[i]);
+        snprintf(start, sizeof start, "\"new_start\": %zu", i + 1);
+        assert_int_equal(run(topic_command, line), CLI_OK);
+        assert_non_null(strstr(printed, start));
+    }
+}
+
 static void the_options_for_deleted_topics_do_not_empty_an_existing_one(void **state)
 {
     assert_int_equal(run(topic_command, "topic delete-records open --all --deleted"), CLI_USAGE);
@@ -208,6 +228,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_deletion_by_time_keeps_new_records_that_the_index_lacks, open_broker,
                                         handler_close),
         cmocka_unit_test_setup_teardown(a_deletion_by_time_only_warns_a_user_who_may_not_read, open_broker,
+                                        handler_close),
+        cmocka_unit_test_setup_teardown(a_large_time_deletes_all_records_unless_it_reads_as_a_date, open_broker,
                                         handler_close),
         cmocka_unit_test_setup_teardown(the_options_for_deleted_topics_do_not_empty_an_existing_one, open_broker,
                                         handler_close),
