@@ -116,7 +116,7 @@ static void config_print_change(struct cli *cli, const struct config_change *cha
         json_set(document, "deleted_records", cli_json_known(loss->unknown ? -1 : loss->deleted_count));
         json_set(document, "compacted_records", cli_json_known(loss->unknown ? -1 : loss->compacted_count));
     }
-    cli_print_json(document);
+    cli_print_json_if(!change->omits_json, document);
 }
 
 static bool config_changes_sasl(const alterable *changes, int count)

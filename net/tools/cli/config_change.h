@@ -13,6 +13,7 @@ struct config_change {
     const char *sets[CLI_REPEAT_MAX], *deletes[CLI_REPEAT_MAX]; /* KEY=VALUE, and KEY */
     int set_count, delete_count;
     bool is_dry_run, is_confirmed;
+    bool omits_json; /* another step of the command prints the document */
 };
 
 /* config.c. Returns the exit code. */

@@ -272,7 +272,8 @@ static int alter_replication_factor(struct cli *cli, const struct topic_options 
                                          .factor = (int32_t)factor,
                                          .throttle = options->throttle,
                                          .execute = !options->validate,
-                                         .force = options->force};
+                                         .force = options->force,
+                                         .omits_json = options->partitions != NULL};
     return cluster_replicate(cli, &plan);
 }
 
@@ -282,6 +283,7 @@ static int alter_settings(struct cli *cli, const struct topic_options *options)
     change.type = CONFIG_RESOURCE_TOPIC;
     change.name = cli->words[1];
     change.is_dry_run = options->validate;
+    change.omits_json = options->partitions != NULL || options->replication != NULL;
     return config_alter(cli, &change);
 }
 
@@ -311,20 +313,27 @@ static int topic_assign_added(struct cli *cli, const char *text, grown_topic *to
     return CLI_OK;
 }
 
+static bool topic_send_growth(struct cli *cli, struct create_partitions_request request)
+{
+    struct create_partitions_response response;
+    request.timeout_ms = cli->client.timeout_ms;
+    if (!cli_call(cli, CLIENT_ANY_BROKER, API_CREATE_PARTITIONS, &request, &response) ||
+        (response.results.count != 1 && !cli_unfit("CreatePartitions")))
+        return false;
+    const struct create_partitions_response_create_partitions_topic_result *result = &response.results.items[0];
+    return cli_accepted("Cannot alter topic", result->name, result->error_code, result->error_message);
+}
+
+/* The replication factor comes first, because new partitions inherit it. The partitions are validated first and added
+ * last, so that a command that has failed can be repeated. */
 static int alter(struct cli *cli, const struct topic_options *options)
 {
-    int64_t partitions;
+    int64_t partitions = 0;
     bool has_settings = options->configs.set_count + options->configs.delete_count > 0;
+    bool has_other_steps = has_settings || options->replication != NULL;
     if (options->replicas != NULL && options->partitions == NULL)
         return cli_exit_with(CLI_USAGE, "--replica-assignment places only new partitions, so it needs --partitions.");
-    if (has_settings && options->partitions == NULL && options->replication == NULL && cli->word_count == 2)
-        return alter_settings(cli, options);
-    if (has_settings && cli->word_count == 2)
-        cli_error("Warning: settings are ignored with --partitions and --replication-factor. Change them in a second "
-                  "command.");
-    if (options->partitions == NULL && options->replication != NULL && cli->word_count == 2)
-        return alter_replication_factor(cli, options);
-    if (options->partitions == NULL || cli->word_count != 2) {
+    if ((options->partitions == NULL && !has_other_steps) || cli->word_count != 2) {
         fprintf(stderr, "usage: ringmain topic alter NAME --partitions N\n"
                         "       ringmain topic alter NAME --replication-factor N\n"
                         "       ringmain topic alter NAME --config KEY=VALUE --delete-config KEY\n");
@@ -332,21 +341,20 @@ static int alter(struct cli *cli, const struct topic_options *options)
     }
     if (!cli_number_in("--partitions", options->partitions, 1, INT32_MAX, &partitions))
         return CLI_USAGE;
-    if (options->replication != NULL)
-        cli_error("Warning: --replication-factor is ignored with --partitions. Change it in a second command.");
-    struct create_partitions_response response;
     grown_topic topic = {
         .name = slice_from_string(cli->words[1]), .count = (int32_t)partitions, .assignments.count = -1};
-    int code = options->replicas == NULL ? CLI_OK : topic_assign_added(cli, options->replicas, &topic);
-    if (code != CLI_OK)
-        return code;
-    struct create_partitions_request request = {
-        .topics = {&topic, 1}, .timeout_ms = cli->client.timeout_ms, .validate_only = options->validate};
-    if (!cli_call(cli, CLIENT_ANY_BROKER, API_CREATE_PARTITIONS, &request, &response) ||
-        (response.results.count != 1 && !cli_unfit("CreatePartitions")))
+    struct create_partitions_request request = {.topics = {&topic, 1}, .validate_only = true};
+    if (partitions > 0 && has_other_steps && !topic_send_growth(cli, request))
         return CLI_FAILED;
-    const struct create_partitions_response_create_partitions_topic_result *result = &response.results.items[0];
-    if (!cli_accepted("Cannot alter topic", result->name, result->error_code, result->error_message))
+    int code = options->replicas == NULL ? CLI_OK : topic_assign_added(cli, options->replicas, &topic);
+    if (code == CLI_OK && options->replication != NULL)
+        code = alter_replication_factor(cli, options);
+    if (code == CLI_OK && has_settings)
+        code = alter_settings(cli, options);
+    if (code != CLI_OK || partitions == 0)
+        return code;
+    request.validate_only = options->validate;
+    if (!topic_send_growth(cli, request))
         return CLI_FAILED;
     cli_report(cli,
                CLI_JSON_OBJECT({"name", cli_json_word(cli->words[1])}, {"partitions", cli_json_int((int)partitions)}),

@@ -72,6 +72,21 @@ def check_replication_factor(commands: Commands) -> None:
         commands.expect(f"replication factor {factor}", wait_for(has_factor, 60), True)
 
 
+def check_combined_alter(commands: Commands) -> None:
+    def described() -> tuple[list[int], dict[str, str]]:
+        topic = commands.run("topic describe grown")[0]
+        return [len(p["replicas"]) for p in topic["partitions"]], topic["settings"]
+
+    commands.cluster.assign("grown", [1])
+    commands.shows("topic alter grown --partitions 1 --config retention.ms=5", "INVALID_PARTITIONS", 1)
+    commands.shows("topic alter grown --partitions 9 --config retention.ms=soon", "INVALID_CONFIG", 1)
+    commands.shows("topic alter grown --partitions 9 --replication-factor 3", "too few brokers", 1)
+    commands.expect("after refusals", described(), ([1], {}))
+    result = commands.run("topic alter grown --partitions 3 --replication-factor 2 --config retention.ms=-1")
+    commands.expect("one document", result, {"name": "grown", "partitions": 3})
+    commands.expect("all three changes", wait_for(lambda: described() == ([2, 2, 2], {"retention.ms": "-1"}), 60), True)
+
+
 def check_log_dirs(commands: Commands) -> None:
     def places() -> dict[str, int]:
         return {d["path"]: len(d["replicas"]) for d in commands.run("log-dirs describe orders --broker 1")}
@@ -111,7 +126,7 @@ def administration_needs_no_kafka_scripts(cluster: Cluster) -> list[str]:
     commands = Commands(cluster)
     cluster.assign("orders", [1], partitions=2)
     commands.run("produce orders --partition 0", text="record\n" * 10)
-    for check in (check_log_dirs, check_replication_factor, check_records_and_lag, check_features):
+    for check in (check_log_dirs, check_replication_factor, check_records_and_lag, check_combined_alter, check_features):
         check(commands)
     for node in cluster.nodes:  # their metrics ports are random, so these arrive through their Kafka ports
         address = f"{node.host}:{node.controller_port if node.is_controller else node.port}"

@@ -15,6 +15,7 @@ struct cluster_options {
     bool execute, force;
     const char *topic; /* of cluster_replicate, and its new replication factor */
     int32_t factor;
+    bool omits_json; /* another step of the command prints the document */
 };
 
 int cluster_describe(struct cli *cli, const struct cluster_options *options);

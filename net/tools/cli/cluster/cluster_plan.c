@@ -520,10 +520,10 @@ static int plan_run(struct cli *cli, enum plan_goal goal, const struct cluster_o
         cluster_voters_warn_of_retiring(&plan.view, options->node);
     if (!cluster_traffic_measure(&plan.view) || !plan_build(&plan))
         return CLI_FAILED;
-    if (cli->json)
-        plan_print_json(&plan);
-    else
+    if (!cli->json)
         plan_print_table(&plan);
+    else if (!options->omits_json)
+        plan_print_json(&plan);
     plan_warn_of_throttle(&plan);
     if (goal == PLAN_DRAIN)
         plan_warn_of_racks(&plan);
