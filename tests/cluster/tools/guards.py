@@ -131,6 +131,15 @@ def check_groups(commands: Commands) -> None:
     commands.expect("by name", selected("test-1"), ["test-1"])
     commands.shows("group delete-offsets test-1 --topic orders --dry-run", "would delete the offsets of 2")
     commands.expect("offsets after a dry run", len(commands.run("group describe test-1")[0]["offsets"]), 2)
+    commands.expect("with a member", selected("--pattern test-.*"), idle)
+    busy.wait_for_holdings(2)
+    cluster.create("unread", replicas=1)
+    for line, is_refused in (("delete test-busy", True), ("delete test-1", False),
+                             ("reset-offsets test-busy --topic orders --to-latest", True),
+                             ("reset-offsets test-new --topic orders --to-latest", False),
+                             ("delete-offsets test-busy --topic orders", True), ("delete-offsets test-busy --topic unread", False)):
+        done = cluster.run("group", *line.split(), "--dry-run")
+        commands.expect(f"the dry run of {line}", (done.returncode, "would be refused" in done.stderr), (0, is_refused))
     commands.shows("group delete", "usage", 2)
     commands.shows("group delete --older-than 7", "needs a positive number with the unit", 1)
     commands.shows("group delete --pattern (", "not a regular expression", 1)

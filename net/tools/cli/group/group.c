@@ -436,6 +436,18 @@ static bool choose_partitions(struct group_view *view, const struct group_option
     return true;
 }
 
+/* A dry run only warns, because it is also used to preview a change before the consumers are stopped. */
+static bool group_predict_reset(struct group_view view)
+{
+    struct group_overview overview;
+    if (!group_look_up(&view, &overview))
+        return false;
+    if (overview.described.members.count > 0)
+        cli_error("Warning: the reset would be refused, because group %.*s has members. Stop the consumers first.",
+                  SLICE_ARG(view.id));
+    return true;
+}
+
 static bool reset_offsets(struct cli *cli, const struct group_options *options)
 {
     struct group_view view;
@@ -449,7 +461,9 @@ static bool reset_offsets(struct cli *cli, const struct group_options *options)
         if (view.items[i].chosen < 0)
             return cli_refused("Cannot list the offsets of topic", view.items[i].topic,
                                KAFKA_ERROR_LEADER_NOT_AVAILABLE, SLICE_NULL);
-    bool ok = options->dry_run || (view.type == GROUP_TYPE_SHARE ? group_alter_share_offsets(&view) : commit(&view));
+    bool ok = options->dry_run                ? group_predict_reset(view)
+              : view.type == GROUP_TYPE_SHARE ? group_alter_share_offsets(&view)
+                                              : commit(&view);
     int32_t refused_count = 0;
     for (int32_t i = 0; i < view.count; i++)
         refused_count += view.items[i].chosen < 0;
@@ -541,6 +555,27 @@ static bool delete_committed(struct group_view *view)
     return ok;
 }
 
+/* Consumers keep only the offsets of their own topics (KIP-496). Other members keep all. */
+static bool group_predict_offset_deletion(const struct group_view *view)
+{
+    struct group_view active = *view;
+    struct group_overview overview;
+    active.items = NULL;
+    active.count = 0;
+    if (!group_look_up(&active, &overview) || !group_read_assignments(&active, &overview))
+        return false;
+    bool has_consumers = slice_equal_string(overview.described.protocol_type, "consumer");
+    bool is_refused = active.type == GROUP_TYPE_SHARE || (active.type == GROUP_TYPE_CLASSIC && !has_consumers);
+    for (int32_t i = 0; i < view->count && !is_refused; i++)
+        for (int32_t k = 0; k < active.count; k++)
+            is_refused |= slice_equal(view->items[i].topic, active.items[k].topic);
+    if (is_refused && overview.described.members.count > 0)
+        cli_error("Warning: the deletion would be refused, because members of group %.*s use these offsets. Stop the "
+                  "consumers first.",
+                  SLICE_ARG(view->id));
+    return true;
+}
+
 static bool delete_offsets(struct cli *cli, const struct group_options *options)
 {
     struct group_view view;
@@ -552,8 +587,10 @@ static bool delete_offsets(struct cli *cli, const struct group_options *options)
     if (view.type == GROUP_TYPE_SHARE && has_partitions)
         return cli_error("The offsets of a share group can be deleted only for whole topics. Select no partition.");
     group_sort(&view);
-    if (!options->dry_run &&
-        !(view.type == GROUP_TYPE_SHARE ? group_delete_share_offsets(&view) : delete_committed(&view)))
+    bool ok = options->dry_run                ? group_predict_offset_deletion(&view)
+              : view.type == GROUP_TYPE_SHARE ? group_delete_share_offsets(&view)
+                                              : delete_committed(&view);
+    if (!ok)
         return false;
     cli_report(cli, CLI_JSON_OBJECT({"group", cli_json_word(cli->words[1])}, {"partitions", cli_json_int(view.count)}),
                "%s the offsets of %d partitions\n", options->dry_run ? "would delete" : "deleted", view.count);

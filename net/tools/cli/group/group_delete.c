@@ -17,6 +17,7 @@ enum { GROUP_DELETE_AT_ONCE = 500 };
 struct group_choice {
     struct slice id;
     int32_t coordinator;
+    bool has_members;
 };
 
 struct group_choices {
@@ -73,7 +74,10 @@ static bool group_consider(struct group_choices *choices, const listed_group *gr
         choices->ageless_count += group->ringmain_idle_ms <= 0 && words_equal(group->group_state, "Empty");
         return true;
     }
-    ARRAY_APPEND(arena, choices->items, choices->count, &((struct group_choice){group->group_id, coordinator}));
+    struct slice state = group->group_state; /* a broker before Kafka 2.6 reports none */
+    bool has_members = state.length > 0 && !words_equal(state, "Empty") && !words_equal(state, "Dead");
+    struct group_choice choice = {group->group_id, coordinator, has_members};
+    ARRAY_APPEND(arena, choices->items, choices->count, &choice);
     return !arena->failed || cli_out_of_memory();
 }
 
@@ -172,7 +176,11 @@ bool group_delete_selected(struct cli *cli, const struct group_selection *select
     struct json *reported = cli_json_array();
     bool ok = selection->is_dry_run || group_delete_all(&choices, reported);
     for (int32_t i = 0; selection->is_dry_run && i < choices.count; i++)
-        group_report(cli, "would delete", choices.items[i].id, reported);
+        if (choices.items[i].has_members)
+            cli_error("Warning: the deletion of group %.*s would be refused, because it has members.",
+                      SLICE_ARG(choices.items[i].id));
+        else
+            group_report(cli, "would delete", choices.items[i].id, reported);
     for (int i = 1; i < cli->word_count; i++)
         if (!choices.is_listed[i])
             ok = cli_refused("Cannot delete group", slice_from_string(cli->words[i]), KAFKA_ERROR_GROUP_ID_NOT_FOUND,

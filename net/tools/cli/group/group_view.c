@@ -55,7 +55,7 @@ static bool describe_classic(struct group_view *view, group_described *described
     return true;
 }
 
-bool group_describe_one(struct group_view *view, struct group_overview *overview)
+bool group_look_up(struct group_view *view, struct group_overview *overview)
 {
     const group_described *described = &overview->described;
     *overview = (struct group_overview){.type = GROUP_TYPE_CLASSIC};
@@ -69,7 +69,14 @@ bool group_describe_one(struct group_view *view, struct group_overview *overview
         if (other.described.error_code != KAFKA_ERROR_GROUP_ID_NOT_FOUND)
             *overview = other;
     }
-    return cli_accepted("Cannot describe group", view->id, described->error_code, described->error_message);
+    return true;
+}
+
+bool group_describe_one(struct group_view *view, struct group_overview *overview)
+{
+    const group_described *described = &overview->described;
+    return group_look_up(view, overview) &&
+           cli_accepted("Cannot describe group", view->id, described->error_code, described->error_message);
 }
 
 /* ---- partitions ---------------------------------------------------------------------------------------------------

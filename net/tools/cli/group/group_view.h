@@ -41,6 +41,8 @@ bool group_list_at(struct cli *cli, int32_t node, const struct list_groups_reque
 bool group_open(struct group_view *view, struct cli *cli, const char *id);
 /* Of whatever type the group is. */
 bool group_describe_one(struct group_view *view, struct group_overview *overview);
+/* The same, but an error such as GROUP_ID_NOT_FOUND is left in the overview. */
+bool group_look_up(struct group_view *view, struct group_overview *overview);
 /* All committed offsets become items. */
 bool group_read_offsets(struct group_view *view);
 /* Partitions that members are assigned become items, too, and get their member. What cannot be read is left out. */
