@@ -236,6 +236,16 @@ def a_drain_warns_if_partitions_lose_a_rack(cluster: Cluster) -> list[str]:
     return []
 
 
+@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS | {"default.replication.factor": "2", "offsets.topic.replication.factor": "2",
+                                                         "transaction.state.log.replication.factor": "1"})
+def a_drain_warns_of_topics_that_can_no_longer_be_created(cluster: Cluster) -> list[str]:
+    said = cluster.run("cluster", "drain", "2", "--execute").stderr
+    require("default.replication.factor is 2" in said and "__consumer_offsets cannot be created" in said, said)
+    require("__transaction_state" not in said, f"one broker is enough for that topic: {said}")
+    says(cluster, "topic create orders", 1, "INVALID_REPLICATION_FACTOR")
+    return []
+
+
 @scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", start=False, settings=SETTINGS)
 def upgrade_voters_names_the_voter_that_is_down(cluster: Cluster) -> list[str]:
     cluster.start()

@@ -365,6 +365,32 @@ static void plan_warn_of_racks(const struct plan *plan)
                   count, count == 1 ? "" : "s", SLICE_ARG(first->topic), first->index);
 }
 
+/* Fenced brokers count, because the controller places new partitions on them if it has to. */
+static void plan_warn_of_new_topics(const struct plan *plan)
+{
+    const struct cluster_view *view = &plan->view;
+    struct {
+        const char *topic, *key;
+        int32_t factor;
+    } needs[] = {{"a topic without a replication factor", "default.replication.factor", 0},
+                 {"__consumer_offsets", "offsets.topic.replication.factor", 0},
+                 {"__transaction_state", "transaction.state.log.replication.factor", 0},
+                 {"__share_group_state", "share.coordinator.state.topic.replication.factor", 0}};
+    int32_t left = 0;
+    for (const struct cluster_broker *it = view->brokers; it < view->brokers + view->broker_count; it++) {
+        const int32_t factors[] = {it->default_factor, it->offsets_factor, it->transactions_factor, it->share_factor};
+        if (it == plan->target || it->state == CLUSTER_GONE)
+            continue;
+        left += !it->is_cordoned;
+        for (size_t i = 0; i < COUNT_OF(needs); i++)
+            needs[i].factor = MAX(needs[i].factor, factors[i]);
+    }
+    for (size_t i = 0; i < COUNT_OF(needs); i++)
+        if (left < needs[i].factor && cluster_find_partition(view, slice_from_string(needs[i].topic), 0) == NULL)
+            cli_error("Warning: with only %d uncordoned broker%s left, %s cannot be created, because %s is %d.", left,
+                      left == 1 ? "" : "s", needs[i].topic, needs[i].key, needs[i].factor);
+}
+
 /* ---- executing --------------------------------------------------------------------------------------------------- */
 
 static bool plan_read_cluster(struct plan *plan, int32_t node)
@@ -527,6 +553,8 @@ static int plan_run(struct cli *cli, enum plan_goal goal, const struct cluster_o
     plan_warn_of_throttle(&plan);
     if (goal == PLAN_DRAIN)
         plan_warn_of_racks(&plan);
+    if (goal == PLAN_DRAIN && plan.stuck == 0 && plan.target->state != CLUSTER_GONE)
+        plan_warn_of_new_topics(&plan);
     if (options->execute && !plan_execute(&plan, options->node))
         return CLI_FAILED;
     if (!cli->json && !options->execute && plan.moves.count > 0)

@@ -86,6 +86,8 @@ static void survey_query_broker(struct survey *survey, const struct cluster_brok
                                         SLICE_LITERAL("ringmain.disk.reserve.bytes"),
                                         SLICE_LITERAL("offsets.topic.replication.factor"),
                                         SLICE_LITERAL("transaction.state.log.replication.factor"),
+                                        SLICE_LITERAL("share.coordinator.state.topic.replication.factor"),
+                                        SLICE_LITERAL("default.replication.factor"),
                                         SLICE_LITERAL("process.roles"),
                                         SLICE_LITERAL("controller.quorum.voters"),
                                         SLICE_LITERAL("controller.quorum.bootstrap.servers"),
@@ -165,6 +167,10 @@ static void survey_take_configs(struct cluster_broker *broker, const struct desc
             broker->offsets_factor = (int32_t)decimal_parse(value, INT32_MAX);
         else if (slice_equal_string(name, "transaction.state.log.replication.factor"))
             broker->transactions_factor = (int32_t)decimal_parse(value, INT32_MAX);
+        else if (slice_equal_string(name, "share.coordinator.state.topic.replication.factor"))
+            broker->share_factor = (int32_t)decimal_parse(value, INT32_MAX);
+        else if (slice_equal_string(name, "default.replication.factor"))
+            broker->default_factor = (int32_t)decimal_parse(value, INT32_MAX);
         else if (slice_equal_string(name, "process.roles"))
             broker->lacks_controller_role = slice_equal_string(value, "broker");
         else if (slice_equal_string(name, "controller.quorum.voters"))

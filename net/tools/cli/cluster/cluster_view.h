@@ -31,7 +31,7 @@ struct cluster_broker {
     const cluster_dir *dirs;
     int32_t dir_count, offline_dirs;
     bool has_configs; /* the following fields were read from its configuration */
-    int32_t offsets_factor, transactions_factor;
+    int32_t default_factor, offsets_factor, transactions_factor, share_factor;
     int32_t disk_limit_percent; /* 0: it has no such setting */
     int64_t reserve_bytes;      /* the setting, for log_dirs_reserve_of */
     struct slice quorum_voters, quorum_servers;
