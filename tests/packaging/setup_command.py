@@ -283,6 +283,23 @@ def other_keys_survive_any_line_ends(checks: Results, binary: str, work: Path) -
         checks.check(f"with {end!r}", done.returncode == 0 and CONFIG.read_text() == expected, (done.stderr, CONFIG.read_text()))
 
 
+@test(Tier.ALL)
+def configuration_that_is_a_symbolic_link_stays_one(checks: Results, binary: str, work: Path) -> None:
+    enter_new_installation(binary, work)
+    target = Path("/srv/managed/broker.properties")
+    target.parent.mkdir()
+    shutil.move(CONFIG, target)
+    CONFIG.symlink_to(target)
+    done = setup("--user", "nobody", "--log-dirs", "/srv/a")
+    checks.check("the target is edited", done.returncode == 0 and CONFIG.is_symlink() and values("log.dirs") == ["/srv/a"], done)
+    checks.check("it is private", target.stat().st_mode & 0o777 == 0o640 and target.group() == "nogroup")
+    checks.check("no staged file is left", not [*target.parent.glob("*.new"), *CONFIG.parent.glob("*.new")])
+    shutil.chown(target.parent, "nobody")
+    done = setup("--log-dirs", "/srv/b")
+    checks.check("root does not write to another user's folder", "/srv/b" not in target.read_text())
+    checks.check("it says so", "is replaced with a file" in done.stderr and values("log.dirs") == ["/srv/b"], done)
+
+
 @test(Tier.CI)
 def invalid_answers_change_nothing(checks: Results, binary: str, work: Path) -> None:
     def refuses(words: list[str], reason: str) -> None:

@@ -373,6 +373,40 @@ static bool setup_write_drop_in(struct fs *fs, const char *folder, const char *t
     return err == ERR_OK || cli_error("Cannot write %s: %s.", path, err_text(err));
 }
 
+static bool setup_replace(struct fs *fs, const char *staged, const char *path, const char *folder)
+{
+    enum err err = fs_rename(fs, staged, path);
+    if (err == ERR_OK)
+        err = fs_sync_directory(fs, folder);
+    return err == ERR_OK || cli_error("Cannot replace %s: %s.", path, err_text(err));
+}
+
+/* A symbolic link stays, and its target is replaced. But in a folder of another user, that user could redirect what
+ * root writes. */
+static bool setup_commit_config(const struct setup *setup)
+{
+    struct fs *fs = io_fs(setup->io);
+    struct sysfs sysfs = {.root = "", .arena = setup->arena};
+    const char *target = sysfs_resolve(&sysfs, SETUP_CONFIG), *name = strrchr(target, '/'), *text;
+    const char *folder = name == NULL ? NULL : arena_string(setup->arena, target, MAX((size_t)(name - target), 1));
+    const char *staged = arena_printf(setup->arena, "%s.new", target);
+    if (folder == NULL || staged == NULL)
+        return cli_out_of_memory();
+    if (strcmp(staged, sysfs_resolve(&sysfs, SETUP_STAGED)) == 0)
+        return setup_replace(fs, SETUP_STAGED, SETUP_CONFIG, SETUP_CONFIG_FOLDER);
+    if (!ownership_belongs_to(folder, (struct owner){0}) || !ownership_create(staged, (struct owner){0}, 0600)) {
+        cli_error(
+            "Warning: %s is read-only or does not belong to root, so the link %s is replaced with a file. Changes "
+            "of %s no longer have an effect.",
+            folder, SETUP_CONFIG, target);
+        return setup_replace(fs, SETUP_STAGED, SETUP_CONFIG, SETUP_CONFIG_FOLDER);
+    }
+    bool ok = setup_read_text(setup, SETUP_STAGED, &text) && setup_write_private(setup, staged, text) &&
+              setup_replace(fs, staged, target, folder);
+    setup_discard_config(setup);
+    return ok;
+}
+
 bool setup_commit_files(const struct setup *setup, const struct broker_config *config)
 {
     struct fs *fs = io_fs(setup->io);
@@ -383,8 +417,5 @@ bool setup_commit_files(const struct setup *setup, const struct broker_config *c
         return false;
     if (!setup_write_drop_in(fs, SETUP_TUNER_FOLDER, tuner) || !setup_write_drop_in(fs, SETUP_DROP_IN_FOLDER, drop_in))
         return false;
-    enum err err = fs_rename(fs, SETUP_STAGED, SETUP_CONFIG);
-    if (err == ERR_OK)
-        err = fs_sync_directory(fs, SETUP_CONFIG_FOLDER);
-    return err == ERR_OK || cli_error("Cannot replace %s: %s.", SETUP_CONFIG, err_text(err));
+    return setup_commit_config(setup);
 }
