@@ -1,11 +1,11 @@
 /* The one binary: `ringmain COMMAND`. */
+#include "core/config/suggestion.h"
 #include "io/real/build_info.h"
 #include "io/real/private_files.h"
 #include "io/real/terminal.h"
 #include "net/tools/cli/security/access.h"
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/cli.h"
-#include "net/tools/cli/options/suggestion.h"
 #include "net/tools/cli/top/clients.h"
 #include "net/tools/cli/top/slow.h"
 #include "net/tools/cli/rest.h"

@@ -1,8 +1,8 @@
 #include "net/tools/cli/options/parser.h"
 
+#include "core/config/suggestion.h"
 #include "io/base/prefix.h"
 #include "io/base/words.h"
-#include "net/tools/cli/options/suggestion.h"
 #include "net/tools/cli/options/values.h"
 
 #include <fnmatch.h>

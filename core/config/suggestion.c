@@ -1,4 +1,4 @@
-#include "net/tools/cli/options/suggestion.h"
+#include "core/config/suggestion.h"
 
 #include "core/config/typos.h"
 #include "io/base/prefix.h"

@@ -1,6 +1,6 @@
-/* net/tools/cli/options/suggestion.h -- finds the option or command that a mistyped name may mean. Pure. */
-#ifndef RINGMAIN_NET_TOOLS_CLI_OPTIONS_SUGGESTION_H
-#define RINGMAIN_NET_TOOLS_CLI_OPTIONS_SUGGESTION_H
+/* core/config/suggestion.h -- finds the option or command that a mistyped name may mean. Pure. */
+#ifndef RINGMAIN_CORE_CONFIG_SUGGESTION_H
+#define RINGMAIN_CORE_CONFIG_SUGGESTION_H
 
 struct suggestion {
     const char *typed;
