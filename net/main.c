@@ -6,6 +6,7 @@
 #include "net/tools/cli/security/access.h"
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/cli.h"
+#include "net/tools/cli/options/values.h"
 #include "net/tools/cli/top/clients.h"
 #include "net/tools/cli/top/slow.h"
 #include "net/tools/cli/rest.h"
@@ -63,6 +64,19 @@ static const char usage[] =
     "\n"
     "Run `ringmain COMMAND --help` for the options of a command.\n";
 
+/* The broker's own parser knows no units. */
+static int main_start(int argc, char **argv)
+{
+    static const struct cli_option override = {.name = "--override", .value = "KEY=VALUE"};
+    for (int i = 1; i < argc; i++) {
+        if (strcmp(argv[i - 1], override.name) == 0)
+            argv[i] = (char *)cli_value_convert(&override, argv[i]);
+        if (argv[i] == NULL)
+            return cli_exit_with(CLI_FAILED, "Out of memory.");
+    }
+    return start_command(argc, argv);
+}
+
 static const struct {
     const char *name;
     int (*run)(int argc, char **argv);
@@ -72,7 +86,7 @@ static const struct {
     {"quota", quota_command},     {"bundle", bundle_command},   {"features", features_command},
     {"log-dirs", log_dirs_command}, {"tier", tier_command},
     {"setup", setup_command},     {"secure", secure_command},
-    {"top", top_command},         {"start", start_command},     {"topic", topic_command},
+    {"top", top_command},         {"start", main_start},        {"topic", topic_command},
     {"config", config_command},   {"cluster", cluster_command}, {"produce", produce_command},
     {"consume", consume_command}, {"group", group_command},     {"dump", dump_command},
     {"tune", tune_command},       {"scrub", scrub_command},

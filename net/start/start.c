@@ -5,6 +5,7 @@
 #include "net/start/start.h"
 
 #include "core/config/listener_keys.h"
+#include "core/config/suggestion.h"
 #include "io/real/build_info.h"
 #include "io/real/console.h"
 #include "io/real/crash.h"
@@ -55,6 +56,8 @@ static const char usage[] =
     "  --check                      Validate the configuration and exit, with code 2 if it has errors.\n"
     "  --describe                   Print whether the node is new, and each setting with its source, and exit.\n"
     "\n"
+    "In --override, a setting that is a duration or a size may have a unit, as in 7d or 1GiB.\n"
+    "\n"
     "examples:\n"
     "  ringmain start\n"
     "  ringmain start /etc/ringmain/ringmain.properties\n"
@@ -90,6 +93,24 @@ struct process {
     bool is_interrupted;
 };
 
+static int start_report_unexpected(const char *argument)
+{
+    static const char *const options[] = {"--override", "--env", "--cluster", "--join",
+                                          "--check", "--describe", "--help"};
+    char name[64];
+    int shown = (int)strcspn(argument, "="); /* the rest may be a password */
+    struct suggestion suggestion = {.typed = name};
+    snprintf(name, sizeof name, "%.*s", shown, argument);
+    for (size_t i = 0; i < COUNT_OF(options) && name[0] == '-'; i++)
+        suggestion_consider(&suggestion, options[i]);
+    fprintf(stderr, "ringmain start: unexpected argument '%.*s%s'", shown, argument,
+            argument[shown] != '\0' ? "=..." : "");
+    if (suggestion.best != NULL && strcmp(suggestion.best, name) != 0)
+        fprintf(stderr, ". Did you mean %s?", suggestion.best);
+    fprintf(stderr, "\n%s", usage);
+    return EXIT_USAGE;
+}
+
 /* What the arguments say; EXIT_DONE: help was asked for. */
 static int read_arguments(struct process *process, int argc, char **argv)
 {
@@ -112,10 +133,7 @@ static int read_arguments(struct process *process, int argc, char **argv)
         } else if (strcmp(argv[i], "--describe") == 0) {
             process->describes = true;
         } else if (argv[i][0] == '-' || source->file != NULL) {
-            int shown = (int)strcspn(argv[i], "="); /* the rest may be a password */
-            fprintf(stderr, "ringmain start: unexpected argument '%.*s%s'\n%s", shown, argv[i],
-                    argv[i][shown] != '\0' ? "=..." : "", usage);
-            return EXIT_USAGE;
+            return start_report_unexpected(argv[i]);
         } else {
             source->file = argv[i];
         }

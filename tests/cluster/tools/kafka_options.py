@@ -41,6 +41,9 @@ STEPS = (
     ("top --count 1 --interval 10ms --command-config /dev/null", "", 0, "node 1 "),
     ("topic list --command-config wrong.properties", "", 1, "bootstrap.servers: .*HOST:PORT"),
     ("comsume", "", 2, "Did you mean consume"),
+    ("start --overide log.dirs=new", "", 2, "Did you mean --override"),
+    ("start --describe --override log.retention.ms=7d --override log.segment.bytes=1GiB", "", 0, "(?s)604800000.*1073741824"),
+    ("start --check --override log.retention.hours=90m", "", 2, "log.retention.hours"),
 )
 
 

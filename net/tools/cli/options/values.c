@@ -104,7 +104,8 @@ static bool cli_value_number(const char *name, const char *text, int64_t *number
 static bool cli_value_is_setting(const struct cli_option *option)
 {
     return string_starts_with(option->value, "KEY=") &&
-           (strcmp(option->name, "--set") == 0 || strcmp(option->name, "--config") == 0);
+           (strcmp(option->name, "--set") == 0 || strcmp(option->name, "--config") == 0 ||
+            strcmp(option->name, "--override") == 0);
 }
 
 static const char *cli_value_setting(const char *text)

@@ -6,7 +6,7 @@
  *   MS, S, SECONDS   90s, 7d, 1h30m, PT1H
  *   DURATION         the same, converted to a number with the unit ms
  *   BYTES, SIZE      64K, 1GiB, 1GB; all units are powers of 1024
- *   KEY=...          of --set and --config: either, by the end of the key's name
+ *   KEY=...          of --set, --config and --override: either, by the end of the key's name
  *   TIME             is not converted, because an age needs the clock; see cli_time_parse
  *
  * Core: the command line's one thread. Memory: converted texts are in cli_value_arena, which lives as long as argv.
