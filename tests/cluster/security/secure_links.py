@@ -7,6 +7,7 @@ import re
 import time
 from collections.abc import Callable
 
+from tests.harness.checks import must, wait_until
 from tests.harness.cpu_limits import limited
 from tests.harness.load import Load
 from tests.harness.nodes import Cluster, Node, wait_for
@@ -141,6 +142,28 @@ def failed_handshakes_and_logins_are_explained(cluster: Cluster) -> list[str]:
     if security.run(security.client("alice"), "topic", "list").returncode != 0 or "access was denied" in first.log():
         problems.append(f"listing topics must need no rights on the cluster: {first.log_tail()}")
     return problems + refusals_of_commands(security) + security.leaks()
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rc", start=False)
+def commands_cause_no_failed_handshakes_on_the_controllers(cluster: Cluster) -> list[str]:
+    secure(cluster, brokers="SASL_SSL/PLAIN", controllers="SSL")
+    first, added = cluster.nodes
+    addresses = [f"{node.host}:{node.controller_port}" for node in cluster.nodes]
+    for node, option in ((first, "--standalone"), (added, "--no-initial-controllers")):
+        node.settings |= {"controller.quorum.voters": "", "controller.quorum.bootstrap.servers": ",".join(addresses)}
+        node.format(option)
+        node.start()
+    wait_until(lambda: len(json.loads(must(cluster, "cluster", "voters", "--json"))["nodes"]) == 2, "both fetch the metadata log")
+    must(cluster, "cluster", "add-voter", "2", addresses[1])
+    added.kill()
+    cluster.client_options[-1] = "3000"  # the timeout, for which the command looks for an active controller
+
+    def is_reported() -> bool:
+        shown = cluster.run("cluster", "describe").stdout
+        return f"The controller at {addresses[1]} is down or" in shown and f"at {addresses[0]} is down" not in shown
+
+    wait_until(is_reported, "only the stopped controller is reported")
+    return [f"node {node.id} logs a failed handshake" for node in cluster.nodes if "a TLS handshake failed" in node.log()]
 
 
 def described_security(cluster: Cluster) -> list[object]:

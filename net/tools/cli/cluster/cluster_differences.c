@@ -81,12 +81,14 @@ static bool cluster_differences_read_controllers(struct cli *cli, const struct c
     return ok;
 }
 
-void cluster_differences_warn_of_controller(struct cli *cli, const struct cluster_controller pair[2])
+void cluster_differences_warn_of_controller(const struct cluster_view *view, const struct cluster_controller pair[2])
 {
+    struct cli *cli = view->cli;
     struct broker_settings settings[2];
     struct comparison comparison = {
         .keys = shared_keys_list(&cli->arena), .brokers = settings, .broker_count = 2, .cluster = &settings[0].cluster};
-    if (!cluster_differences_read_controllers(cli, pair, &comparison.keys, settings)) {
+    if (cluster_controllers_are_closed(view) ||
+        !cluster_differences_read_controllers(cli, pair, &comparison.keys, settings)) {
         cli_error("Warning: the settings of node %d could not be compared with those of the active controller. Check "
                   "that it has the same default.replication.factor, num.partitions, topic policies and authorizer.",
                   pair[1].id);

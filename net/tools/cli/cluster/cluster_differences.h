@@ -12,6 +12,6 @@ bool cluster_differences_find(struct cluster_view *view);
 /* False: the broker must not be given replicas. */
 bool cluster_differences_admit(const struct cluster_view *view, const struct cluster_broker *broker);
 /* Compares what decides for the cluster after a failover: pair[0] is the active controller, and pair[1] a new one. */
-void cluster_differences_warn_of_controller(struct cli *cli, const struct cluster_controller pair[2]);
+void cluster_differences_warn_of_controller(const struct cluster_view *view, const struct cluster_controller pair[2]);
 
 #endif

@@ -1,10 +1,12 @@
 #include "net/tools/cli/cluster/cluster_survey.h"
 
 #include "core/config/config.h"
+#include "core/config/listener_keys.h"
 #include "core/meta/acl.h"
 #include "core/wire/error.h"
 #include "io/base/decimal.h"
 #include "io/base/duration.h"
+#include "io/stream/dialer.h"
 #include "net/client/advertised.h"
 #include "net/tools/cli/cluster/cluster_balancer.h"
 #include "net/client/probe.h"
@@ -40,6 +42,15 @@ struct survey_route {
     bool is_refused; /* it is up but rejects our credentials, as a controller listener usually does; not tried again */
 };
 
+/* A TCP connection without a request, which shows whether a controller is running. */
+struct survey_dial {
+    struct dialer dialer;
+    struct stream_endpoint endpoint;
+    struct stream stream;
+    struct cluster_controller *controller;
+    struct survey_dial *next;
+};
+
 struct survey {
     struct cluster_view *view;
     enum survey_scope scope;
@@ -54,6 +65,7 @@ struct survey {
     struct survey_broker *brokers; /* parallel to view->brokers */
     struct survey_route *routes;   /* the first is the bootstrap broker */
     int32_t route_count;
+    struct survey_dial *dials;
     int64_t first_quorum_ms; /* the leader's clock in its first response; 0: none yet */
     int64_t quorum_heard_ns; /* when a leader last responded */
     bool is_widened, is_out_of_memory;
@@ -89,6 +101,8 @@ static void survey_query_broker(struct survey *survey, const struct cluster_brok
                                         SLICE_LITERAL("share.coordinator.state.topic.replication.factor"),
                                         SLICE_LITERAL("default.replication.factor"),
                                         SLICE_LITERAL("process.roles"),
+                                        SLICE_LITERAL("controller.listener.names"),
+                                        SLICE_LITERAL("listener.security.protocol.map"),
                                         SLICE_LITERAL("controller.quorum.voters"),
                                         SLICE_LITERAL("controller.quorum.bootstrap.servers"),
                                         SLICE_LITERAL("controller.quorum.auto.join.enable")};
@@ -145,7 +159,20 @@ static double survey_real_number(struct slice text, double most)
     return number >= 0 && number <= most ? number : 0;
 }
 
-static void survey_take_configs(struct cluster_broker *broker, const struct describe_configs_response *response)
+static bool survey_has_other_security(struct cli *cli, struct slice listeners, struct slice map)
+{
+    const char *names = arena_string(&cli->arena, listeners.data, listeners.length);
+    const struct broker_config config = {.controller_listener_names = names,
+                                         .listener_security_protocol_map =
+                                             arena_string(&cli->arena, map.data, map.length)};
+    struct names split = names_split(&cli->arena, names, ", ");
+    enum config_security security;
+    return !cli->arena.failed && split.count > 0 && config_security_of(&config, split.items[0], &security) &&
+           (enum stream_security)security != cli->client.security.protocol;
+}
+
+static void survey_take_configs(struct cli *cli, struct cluster_broker *broker,
+                                const struct describe_configs_response *response)
 {
     if (response->results.count != 1)
         return;
@@ -153,6 +180,7 @@ static void survey_take_configs(struct cluster_broker *broker, const struct desc
     if (result->error_code == KAFKA_ERROR_INVALID_REQUEST) /* a broker describes only its own id */
         broker->failure = "another broker responds at this address";
     broker->has_configs = result->error_code == KAFKA_ERROR_NONE;
+    struct slice listeners = SLICE_LITERAL(""), map = SLICE_LITERAL("");
     for (int32_t i = 0; i < result->configs.count; i++) {
         struct slice name = result->configs.items[i].name, value = result->configs.items[i].value;
         if (slice_equal_string(name, "cordoned.log.dirs"))
@@ -179,7 +207,12 @@ static void survey_take_configs(struct cluster_broker *broker, const struct desc
             broker->quorum_servers = value;
         else if (slice_equal_string(name, "controller.quorum.auto.join.enable"))
             broker->auto_joins = slice_equal_string(value, "true");
+        else if (slice_equal_string(name, "controller.listener.names"))
+            listeners = value;
+        else if (slice_equal_string(name, "listener.security.protocol.map"))
+            map = value;
     }
+    broker->has_closed_controllers = survey_has_other_security(cli, listeners, map);
 }
 
 static void survey_take_log_dir(struct cluster_view *view, struct cluster_broker *broker,
@@ -255,6 +288,38 @@ static void survey_add_route(struct survey *survey, struct slice host, int32_t p
     survey->routes[survey->route_count++] = (struct survey_route){.host = host, .port = port, .controller = controller};
 }
 
+static void survey_dial_done(struct dialer *dialer, enum err err)
+{
+    struct survey_dial *dial = CONTAINER_OF(dialer, struct survey_dial, dialer);
+    stream_close(&dial->stream);
+    dial->controller->is_down = err == ERR_REFUSED;
+    dial->controller->failure = err == ERR_OK ? NULL : err == ERR_CANCELED ? "no response in time" : err_text(err);
+}
+
+static void survey_dial(struct survey *survey, struct cluster_controller *controller)
+{
+    struct survey_dial *dial = ARENA_NEW(survey->probes.arena, struct survey_dial);
+    survey->is_out_of_memory |= dial == NULL;
+    if (dial == NULL || !stream_endpoint_set(&dial->endpoint, controller->host, controller->port))
+        return;
+    dial->controller = controller;
+    dial->next = survey->dials;
+    survey->dials = dial;
+    dialer_init(&dial->dialer, survey->probes.client->io, survey_dial_done);
+    dialer_start(&dial->dialer, &dial->endpoint, &dial->stream);
+}
+
+static void survey_stop_dials(struct survey *survey)
+{
+    for (struct survey_dial *dial = survey->dials; dial != NULL; dial = dial->next) {
+        if (dialer_is_busy(&dial->dialer))
+            dialer_stop(&dial->dialer);
+        while (dialer_is_busy(&dial->dialer))
+            survey->probes.client->turn(survey->probes.client);
+        dialer_fini(&dial->dialer);
+    }
+}
+
 /* entry: "id@host:port" or "host:port". */
 static void survey_add_controller(struct survey *survey, struct slice entry)
 {
@@ -273,8 +338,12 @@ static void survey_add_controller(struct survey *survey, struct slice entry)
     for (int32_t i = 0; i < view->controller_count; i++)
         if (view->controllers[i].port == found.port && slice_equal(view->controllers[i].host, found.host))
             return;
-    view->controllers[view->controller_count] = found;
-    survey_add_route(survey, found.host, found.port, &view->controllers[view->controller_count++]);
+    struct cluster_controller *controller = &view->controllers[view->controller_count++];
+    *controller = found;
+    if (cluster_controllers_are_closed(view))
+        survey_dial(survey, controller);
+    else
+        survey_add_route(survey, found.host, found.port, controller);
 }
 
 static void survey_add_controllers(struct survey *survey, struct slice list)
@@ -297,7 +366,7 @@ static void survey_widen(struct survey *survey)
     survey->is_widened = true;
 }
 
-/* They are tried late, because a secured controller listener refuses a client's credentials and logs a warning. */
+/* They are tried late, because a controller listener may refuse a client's credentials and log a warning. */
 static void survey_widen_to_controllers(struct survey *survey)
 {
     for (int32_t i = 0; i < survey->view->broker_count; i++) {
@@ -473,7 +542,7 @@ static bool survey_poll_brokers(struct survey *survey)
     for (int32_t i = 0; i < survey->view->broker_count; i++) {
         struct survey_broker *query = &survey->brokers[i];
         if (survey_has_response(query->configs) && !query->has_taken_configs) {
-            survey_take_configs(&survey->view->brokers[i], query->configs->response);
+            survey_take_configs(survey->view->cli, &survey->view->brokers[i], query->configs->response);
             query->has_taken_configs = true;
             if (survey->scope != SURVEY_QUORUM)
                 survey_query_authorizer(survey, &survey->view->brokers[i], query);
@@ -536,6 +605,7 @@ bool cluster_survey(struct cluster_view *view, enum survey_scope scope, int64_t 
         return cli_out_of_memory();
     survey_run(&survey, deadline_ns);
     client_probes_stop(&survey.probes);
+    survey_stop_dials(&survey);
     if (survey.is_out_of_memory)
         return cli_out_of_memory();
     survey_finish(&survey);

@@ -242,6 +242,14 @@ static void view_refresh_doubtful(struct cluster_view *view)
 
 /* ---- the quorum -------------------------------------------------------------------------------------------------- */
 
+bool cluster_controllers_are_closed(const struct cluster_view *view)
+{
+    for (int32_t i = 0; i < view->broker_count; i++)
+        if (view->brokers[i].has_closed_controllers)
+            return true;
+    return false;
+}
+
 bool cluster_quorum_has_timed_out(const struct cluster_view *view)
 {
     int32_t down_count = 0;

@@ -36,7 +36,8 @@ struct cluster_broker {
     int64_t reserve_bytes;      /* the setting, for log_dirs_reserve_of */
     struct slice quorum_voters, quorum_servers;
     bool auto_joins, lacks_controller_role;
-    bool ignores_stored_acls; /* only Ringmain reports that */
+    bool has_closed_controllers; /* their listener has another security protocol than this command */
+    bool ignores_stored_acls;    /* only Ringmain reports that */
 
     const struct describe_configs_response *settings; /* to differences_request; NULL: there is none */
     bool is_avoided;                                  /* its settings allow only replicas that have to move */
@@ -124,6 +125,8 @@ bool cluster_is_usable(const struct cluster_broker *broker);
 /* The configured replication factor of an internal topic; 0 for any other topic. */
 int32_t cluster_internal_factor(const struct cluster_view *view, struct slice topic);
 
+/* The controllers would refuse this command's connections, and log a warning. */
+bool cluster_controllers_are_closed(const struct cluster_view *view);
 /* No active controller has responded, but enough voters may be running to have one. */
 bool cluster_quorum_has_timed_out(const struct cluster_view *view);
 /* These need a view with quorum_leader >= 0. */

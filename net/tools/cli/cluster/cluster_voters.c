@@ -232,7 +232,7 @@ static int voters_add(const struct cluster_view *view, int32_t id, const char *a
     if (response.error_code == KAFKA_ERROR_NONE) {
         const struct cluster_controller pair[] = {{leader->replica_id, model->host, model->port, NULL, false},
                                                   {id, listener.host, listener.port, NULL, false}};
-        cluster_differences_warn_of_controller(view->cli, pair);
+        cluster_differences_warn_of_controller(view, pair);
     }
     return voters_print_change(view->cli, id, "added", response.error_code, response.error_message);
 }
