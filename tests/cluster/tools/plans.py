@@ -9,6 +9,7 @@ import signal
 import socket
 import subprocess
 import threading
+import time
 from collections.abc import Iterator, Sequence
 
 from tests.harness import frames
@@ -345,6 +346,23 @@ def cancel_names_a_broker_that_keeps_its_throttle(cluster: Cluster) -> list[str]
     cluster.node(3).start()
     wait_until(lambda: "Broker 3" not in cluster.run("cluster", "cancel").stderr, "the command reaches the broker")
     wait_until(lambda: not throttles(cluster, "big"), "no throttle is left")
+    return []
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rb,Rb,Rb", settings=SETTINGS)
+def a_drain_outlasts_a_restart_of_its_bootstrap_broker_and_the_failure_of_another(cluster: Cluster) -> list[str]:
+    for broker in "34":
+        must(cluster, "cluster", "cordon", broker)
+    cluster.excluded = [node for node in cluster.nodes if node.id != 3]
+    with slow_drain(cluster, 2) as drain:
+        cluster.node(3).kill()
+        time.sleep(1)  # two of the drain's polls
+        cluster.node(3).start()
+        cluster.node(4).kill()
+        end_first_move(cluster)
+        _, said = drain.communicate(timeout=120)
+    require(drain.returncode == 0 and "Broker 4 is down and keeps any throttle" in said, f"the drain succeeds: {said}")
+    require_equal("replicas", cluster.partition("big")["replicas"], [1])
     return []
 
 

@@ -33,6 +33,12 @@ struct move_run {
 
 /* ---- requests ---------------------------------------------------------------------------------------------------- */
 
+static bool move_read_metadata(struct cli *cli, const struct slice *names, int count,
+                               struct metadata_response *response)
+{
+    return cluster_call(cli, API_METADATA, network_metadata_request(&cli->arena, names, count, false), response, NULL);
+}
+
 static void move_skip(struct cluster_move *const *moves, int32_t count, struct slice topic, int32_t index)
 {
     for (int32_t i = 0; i < count; i++)
@@ -90,7 +96,7 @@ static bool move_reassign(struct cli *cli, struct cluster_move *const *moves, in
             topics[request.topics.count++] = (move_topic){.name = partition->topic, .partitions = {&partitions[i], 0}};
         topics[request.topics.count - 1].partitions.count++;
     }
-    return cli_call(cli, CLIENT_ANY_BROKER, API_ALTER_PARTITION_REASSIGNMENTS, &request, &response) &&
+    return cluster_call(cli, API_ALTER_PARTITION_REASSIGNMENTS, &request, &response, &response.error_code) &&
            move_check_response(&response, moves, count);
 }
 
@@ -110,11 +116,12 @@ static bool move_elect(struct cli *cli, struct cluster_move *const *moves, int32
             topics[request.topic_partitions.count++] = (move_election){.topic = topic, .partitions = {&indexes[i], 0}};
         topics[request.topic_partitions.count - 1].partitions.count++;
     }
-    return cli_call(cli, CLIENT_ANY_BROKER, API_ELECT_LEADERS, &request, &response) &&
+    return cluster_call(cli, API_ELECT_LEADERS, &request, &response, &response.error_code) &&
            cli_accepted("Cannot elect the preferred leaders", SLICE_NULL, response.error_code, SLICE_NULL);
 }
 
-/* A broker that does not have the replica yet says so, and remembers the directory. */
+/* A broker that does not have the replica yet says so, and remembers the directory. One that is down chooses it
+ * by itself. */
 static bool move_choose_dirs(struct cli *cli, const struct cluster_move *move)
 {
     int32_t index = move->partition->index;
@@ -125,7 +132,7 @@ static bool move_choose_dirs(struct cli *cli, const struct cluster_move *move)
                                                                            .topics = {&topic, 1}};
         const struct alter_replica_log_dirs_request request = {.dirs = {&dir, 1}};
         struct alter_replica_log_dirs_response response;
-        if (slice_is_null(dir.path))
+        if (slice_is_null(dir.path) || client_peer(&cli->client, move->wanted.items[k]) == NULL)
             continue;
         if (!cli_call(cli, move->wanted.items[k], API_ALTER_REPLICA_LOG_DIRS, &request, &response))
             return false;
@@ -156,7 +163,7 @@ static bool move_poll(struct move_run *run)
     const struct list_partition_reassignments_request request = {.timeout_ms = run->cli->client.timeout_ms,
                                                                  .topics = {NULL, -1}};
     struct list_partition_reassignments_response response;
-    if (!cli_call(run->cli, CLIENT_ANY_BROKER, API_LIST_PARTITION_REASSIGNMENTS, &request, &response) ||
+    if (!cluster_call(run->cli, API_LIST_PARTITION_REASSIGNMENTS, &request, &response, &response.error_code) ||
         !cli_accepted("Cannot list the reassignments", SLICE_NULL, response.error_code, response.error_message))
         return false;
     memset(run->is_listed, 0, (size_t)view->partition_count * sizeof *run->is_listed);
@@ -290,7 +297,7 @@ static bool move_skip_outdated(struct move_run *run, int32_t *count)
     for (int32_t i = 0; i < *count; i++)
         if (i == 0 || !slice_equal(names[name_count - 1], run->batch[i]->partition->topic))
             names[name_count++] = run->batch[i]->partition->topic;
-    if (!cli_metadata(cli, names, name_count, &metadata))
+    if (!move_read_metadata(cli, names, name_count, &metadata))
         return false;
     for (int32_t i = 0; i < view->broker_count; i++)
         move_check_receiver(run, *count, &metadata, &view->brokers[i]);
@@ -578,7 +585,7 @@ static int32_t move_count_unfinished(struct move_run *run,
     struct metadata_response response;
     int32_t unfinished = 0;
     arena_reset(&run->cli->arena);
-    if (!cli_metadata(run->cli, NULL, -1, &response))
+    if (!move_read_metadata(run->cli, NULL, -1, &response))
         return -1;
     struct cluster_ids *now = ARENA_ARRAY(&run->cli->arena, struct cluster_ids, (size_t)view->partition_count);
     if (now == NULL) {

@@ -1,6 +1,7 @@
 /* `ringmain cluster add|drain|rebalance` and `ringmain topic alter --replication-factor`: builds a reassignment plan
  * from the cluster view and executes it. */
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "net/tools/cli/cluster/cluster.h"
 #include "net/tools/cli/cluster/cluster_differences.h"
 #include "net/tools/cli/cluster/cluster_disks.h"
@@ -393,9 +394,24 @@ static void plan_warn_of_new_topics(const struct plan *plan)
 
 /* ---- executing --------------------------------------------------------------------------------------------------- */
 
-static bool plan_read_cluster(struct plan *plan, int32_t node)
+/* A broker that has failed during the reassignments takes some seconds to be fenced, and a controller to be replaced.
+ * */
+static bool plan_await_cluster(struct plan *plan)
 {
-    if (!cluster_view_read_patiently(&plan->view, plan->cli) || !cluster_require_whole_view(&plan->view))
+    enum { PAUSE_MS = 500 };
+    struct client *client = &plan->cli->client;
+    int64_t until_ns = io_now_ns(client->io) + client->timeout_ms * NS_PER_MS;
+    while (cluster_view_read_patiently(&plan->view, plan->cli)) {
+        if ((plan->view.is_whole && plan->view.knows_reassignments) || client_gives_up(client, until_ns))
+            return true;
+        client_pause(client, PAUSE_MS);
+    }
+    return false;
+}
+
+static bool plan_check_cluster(struct plan *plan, int32_t node)
+{
+    if (!cluster_require_whole_view(&plan->view))
         return false;
     plan->target = cluster_find_broker(&plan->view, node);
     if (plan->goal == PLAN_ADD && plan->target != NULL && plan->target->state != CLUSTER_UP)
@@ -448,8 +464,8 @@ static bool plan_renew(struct plan *plan, int32_t node)
     enum { PAUSE_FIRST_MS = 100, PAUSE_LAST_MS = 6400 };
     bool has_skipped = plan->moves.skipped_count > 0;
     for (int pause_ms = PAUSE_FIRST_MS;; pause_ms *= 2) {
-        if (!plan_read_cluster(plan, node) || (has_skipped && !cluster_traffic_measure(&plan->view)) ||
-            !plan_build(plan))
+        if (!plan_await_cluster(plan) || !plan_check_cluster(plan, node) ||
+            (has_skipped && !cluster_traffic_measure(&plan->view)) || !plan_build(plan))
             return false;
         if (!plan_overlooks_replicas(plan))
             return true;
@@ -540,7 +556,7 @@ static int plan_run(struct cli *cli, enum plan_goal goal, const struct cluster_o
                         .ignores_disk_limit = options->force};
     plan.moves =
         (struct cluster_moves){.view = &plan.view, .at_once = (int32_t)at_once, .throttle = megabytes * 1000000};
-    if (!plan_read_cluster(&plan, options->node))
+    if (!cluster_view_read_patiently(&plan.view, cli) || !plan_check_cluster(&plan, options->node))
         return CLI_FAILED;
     if (goal == PLAN_DRAIN)
         cluster_voters_warn_of_retiring(&plan.view, options->node);

@@ -26,13 +26,8 @@ static settings_change settings_change_of(const char *key, struct slice value)
                              .value = value};
 }
 
-static bool settings_send(struct cli *cli, int32_t node, const char *failure, settings_resource *resources,
-                          int32_t count)
+static bool settings_are_accepted(const char *failure, struct incremental_alter_configs_response response)
 {
-    const struct incremental_alter_configs_request request = {.resources = {resources, count}};
-    struct incremental_alter_configs_response response;
-    if (!cli_call(cli, node, API_INCREMENTAL_ALTER_CONFIGS, &request, &response))
-        return false;
     bool ok = true;
     for (int32_t i = 0; i < response.responses.count; i++) {
         int16_t error = response.responses.items[i].error_code;
@@ -43,6 +38,14 @@ static bool settings_send(struct cli *cli, int32_t node, const char *failure, se
     return ok;
 }
 
+static bool settings_send(struct cli *cli, int32_t node, const char *failure, settings_resource *resource)
+{
+    const struct incremental_alter_configs_request request = {.resources = {resource, 1}};
+    struct incremental_alter_configs_response response;
+    return cli_call(cli, node, API_INCREMENTAL_ALTER_CONFIGS, &request, &response) &&
+           settings_are_accepted(failure, response);
+}
+
 static bool settings_change_broker(struct cli *cli, int32_t node, int32_t id, const char *failure,
                                    settings_change *changes, int32_t count)
 {
@@ -50,7 +53,7 @@ static bool settings_change_broker(struct cli *cli, int32_t node, int32_t id, co
     snprintf(name, sizeof name, "%d", id);
     settings_resource broker = {
         .resource_type = RESOURCE_BROKER, .resource_name = slice_from_string(name), .configs = {changes, count}};
-    return settings_send(cli, node, failure, &broker, 1);
+    return settings_send(cli, node, failure, &broker);
 }
 
 /* A broker validates changes of its own settings, so the request has to go to it. */
@@ -65,10 +68,18 @@ bool cluster_set_default(struct cli *cli, const char *key, const char *value)
     settings_change change = settings_change_of(key, slice_from_string(value));
     settings_resource all = {
         .resource_type = RESOURCE_BROKER, .resource_name = SLICE_LITERAL(""), .configs = {&change, 1}};
-    return settings_send(cli, CLIENT_ANY_BROKER, "Cannot change the default of all brokers", &all, 1);
+    return settings_send(cli, CLIENT_ANY_BROKER, "Cannot change the default of all brokers", &all);
 }
 
 /* ---- throttles --------------------------------------------------------------------------------------------------- */
+
+/* A broker may have stopped since the view was read, and the connection to one that hangs stays open. */
+static bool settings_is_reachable(struct cli *cli, int32_t id)
+{
+    const struct describe_log_dirs_request request = {0};
+    struct describe_log_dirs_response response;
+    return client_call(&cli->client, id, API_DESCRIBE_LOG_DIRS, &request, &response, &cli->arena) == ERR_OK;
+}
 
 bool cluster_throttle_brokers(const struct cluster_view *view, int64_t bytes_per_second)
 {
@@ -79,10 +90,13 @@ bool cluster_throttle_brokers(const struct cluster_view *view, int64_t bytes_per
                                  settings_change_of("follower.replication.throttled.rate", value)};
     bool ok = true;
     for (int32_t i = 0; i < view->broker_count; i++)
-        if (view->brokers[i].state == CLUSTER_UP)
+        if (view->brokers[i].state == CLUSTER_UP &&
+            (bytes_per_second > 0 || settings_is_reachable(view->cli, view->brokers[i].id)))
             ok &= settings_send_to_broker(view->cli, view->brokers[i].id, "Cannot change the throttle of broker",
                                           changes, COUNT_OF(changes));
-        else if (view->brokers[i].state == CLUSTER_FENCED && bytes_per_second == 0)
+        else if (view->cli->client.interrupts > 0)
+            return false;
+        else if (view->brokers[i].state != CLUSTER_GONE && bytes_per_second == 0)
             cli_error(
                 "Warning: Broker %d is down and keeps any throttle. Run `ringmain cluster cancel` when it is back.",
                 view->brokers[i].id);
@@ -91,10 +105,12 @@ bool cluster_throttle_brokers(const struct cluster_view *view, int64_t bytes_per
 
 static bool settings_flush(struct cli *cli, struct settings_batch *batch)
 {
-    int32_t count = batch->count;
+    const struct incremental_alter_configs_request request = {.resources = {batch->topics, batch->count}};
+    struct incremental_alter_configs_response response;
     batch->count = 0;
-    return count == 0 ||
-           settings_send(cli, CLIENT_ANY_BROKER, "Cannot change the throttle of topic", batch->topics, count);
+    return request.resources.count == 0 ||
+           (cluster_call(cli, API_INCREMENTAL_ALTER_CONFIGS, &request, &response, NULL) &&
+            settings_are_accepted("Cannot change the throttle of topic", response));
 }
 
 static bool settings_add_topic(struct cli *cli, struct settings_batch *batch, struct slice topic, struct slice leaders,

@@ -8,6 +8,22 @@
 
 #include <stdlib.h>
 
+bool cluster_call(struct cli *cli, int16_t api_key, const void *request, void *response, int16_t *error)
+{
+    enum { PAUSE_MS = 200 };
+    struct client *client = &cli->client;
+    for (int64_t until_ns = 0;;) {
+        enum err err = client_call(client, CLIENT_ANY_BROKER, api_key, request, response, &cli->arena);
+        int16_t code = err == ERR_OK && error != NULL ? *error : KAFKA_ERROR_NONE;
+        bool may_pass = err == ERR_OK ? kafka_error_retriable(code) : err != ERR_NO_MEMORY && network_may_retry(err);
+        if (until_ns == 0) /* a broker that hangs has used up one timeout already */
+            until_ns = io_now_ns(client->io) + client->timeout_ms * NS_PER_MS;
+        if (!may_pass || client_gives_up(client, until_ns))
+            return err == ERR_OK || (client->interrupts == 0 && cli_error("%s", client->why));
+        client_retry(client, PAUSE_MS, until_ns, code);
+    }
+}
+
 bool cluster_has(struct cluster_ids ids, int32_t id)
 {
     return ids_contain(ids.items, ids.count, id);

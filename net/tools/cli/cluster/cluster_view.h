@@ -103,6 +103,10 @@ struct cluster_view {
     struct differences differences;
 };
 
+/* Like cli_call to any broker, for a request that may be repeated. It retries for --timeout after a lost connection, or
+ * while *error, a field of the response, is retriable. `error` may be NULL. */
+bool cluster_call(struct cli *cli, int16_t api_key, const void *request, void *response, int16_t *error);
+
 /* Takes at most cli_status_timeout_ms. */
 bool cluster_view_read(struct cluster_view *view, struct cli *cli);
 /* The same, but while there is an active controller it waits longer for brokers that are slow. */
