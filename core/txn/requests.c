@@ -268,27 +268,6 @@ void txn_add_partitions(struct txn_machine *machine, const struct txn_producer *
         txn_add_waiting(machine, txn);
 }
 
-static bool txn_is_of_producer(const struct txn *txn, const struct txn_producer *producer)
-{
-    return txn->now.producer_id == producer->producer_id && txn->now.epoch == producer->epoch;
-}
-
-void txn_begin_offsets_wait(struct txn_machine *machine, const struct txn_producer *producer, int32_t partition)
-{
-    struct txn *txn = txn_lookup(machine, producer->id);
-    if (txn == NULL || !txn_is_of_producer(txn, producer))
-        return;
-    txn->awaits_offsets = true;
-    txn->offsets_partition = partition;
-}
-
-void txn_end_offsets_wait(struct txn_machine *machine, const struct txn_producer *producer)
-{
-    struct txn *txn = has_id(producer->id) ? txn_lookup(machine, producer->id) : NULL;
-    if (txn != NULL && txn_is_of_producer(txn, producer))
-        txn->awaits_offsets = false;
-}
-
 int16_t txn_verify(const struct txn_machine *machine, const struct txn_producer *producer, const struct txn **found)
 {
     *found = NULL;

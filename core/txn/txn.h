@@ -112,9 +112,6 @@ struct txn {
     bool busy;
     bool in_log;  /* a record of it is */
     bool marking; /* between the decision and the last record */
-    /* Neither a TxnOffsetCommit nor an EndTxn has followed its latest AddOffsetsToTxn. Not in the log. */
-    bool awaits_offsets;
-    int32_t offsets_partition; /* then: the partition of __consumer_offsets that it has added */
     bool is_outdone; /* a coordinator of a higher epoch has ended it somewhere: this one does no more */
     int32_t marks_out;
     struct txn_append *in_flight; /* of the record that is on its way; NULL: none */
@@ -209,9 +206,6 @@ void txn_add_partitions(struct txn_machine *machine, const struct txn_producer *
  * refusal goes to the producer through txn_answer or txn_answer_confirmed. */
 int16_t txn_verify(const struct txn_machine *machine, const struct txn_producer *producer, const struct txn **txn);
 bool txn_has_partition(const struct txn *txn, struct slice topic, int32_t partition);
-/* They set and clear awaits_offsets, unless the producer is unknown or fenced. */
-void txn_begin_offsets_wait(struct txn_machine *machine, const struct txn_producer *producer, int32_t partition);
-void txn_end_offsets_wait(struct txn_machine *machine, const struct txn_producer *producer);
 /* Completes the call, after a leadership check if the error is fatal for a producer. */
 void txn_answer(struct txn_machine *machine, struct txn_call *call, int16_t error);
 /* Completes the call after a leadership check: with `error` if that succeeds, and otherwise with a retriable one. */

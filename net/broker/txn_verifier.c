@@ -34,36 +34,6 @@ static void verification_finish(struct txn_verification *entry, int16_t error)
 
 /* ---- here -------------------------------------------------------------------------------------------------------- */
 
-void txn_verifier_note_topics(struct txn_machine *machine, const struct txn_producer *producer,
-                              const txn_asked_topic *topics, int32_t count)
-{
-    for (int32_t i = 0; i < count; i++)
-        if (slice_equal(topics[i].name, SLICE_LITERAL(CONTROLLER_GROUP_TOPIC)))
-            txn_end_offsets_wait(machine, producer);
-}
-
-static bool txn_verifier_lacks_group_coordinator(const struct image *image, int32_t index)
-{
-    const struct image_topic *topic = image_topic_by_name(image, SLICE_LITERAL(CONTROLLER_GROUP_TOPIC));
-    const struct image_partition *partition = topic == NULL ? NULL : image_partition_at(topic, index);
-    return partition != NULL && partition->leader < 0;
-}
-
-enum wakeup_need txn_verifier_find_wakeup_need(struct shard *shard, struct slice transactional_id)
-{
-    struct control *control = broker_control(shard->broker)->control;
-    struct txn_machine *machine;
-    if (txns_enter(control->txns, transactional_id, &machine) != KAFKA_ERROR_NONE)
-        return WAKEUP_NOW; /* it is unknown, and the producer has to find its new coordinator anyway */
-    const struct txn *txn = txn_find(machine, transactional_id);
-    enum wakeup_need need = WAKEUP_NONE;
-    if (txn != NULL && txn->awaits_offsets)
-        need = txn_verifier_lacks_group_coordinator(control->shard->image, txn->offsets_partition) ? WAKEUP_LATER
-                                                                                                   : WAKEUP_NOW;
-    txns_leave(machine);
-    return need;
-}
-
 static void verification_run_done(struct txn_call *call)
 {
     verification_finish(CONTAINER_OF(call, struct txn_verification, _call), call->error);
@@ -72,7 +42,6 @@ static void verification_run_done(struct txn_call *call)
 static void verification_check(struct txn_verification *entry, struct txn_machine *machine)
 {
     const struct txn *txn;
-    txn_verifier_note_topics(machine, &entry->producer, entry->topics, entry->count);
     int16_t error = txn_verify(machine, &entry->producer, &txn);
     for (int32_t i = 0; error == KAFKA_ERROR_NONE && i < entry->count; i++)
         if (!txn_has_partition(txn, entry->topics[i].name, entry->topics[i].partitions.items[0]))

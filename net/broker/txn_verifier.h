@@ -13,7 +13,6 @@
 
 #include "core/sender/broker_sender.h"
 #include "core/txn/txn.h"
-#include "net/conn/wakeup.h"
 
 struct control;
 
@@ -41,11 +40,5 @@ struct txn_verifier {
 void txn_verifier_init(struct txn_verifier *verifier, struct control *control);
 /* True: the request goes to another broker, and done() runs later. */
 bool txn_verifier_start(struct txn_verifier *verifier, struct txn_verification *entry);
-
-/* For the coordinator, when it verifies these topics for a broker. */
-void txn_verifier_note_topics(struct txn_machine *machine, const struct txn_producer *producer,
-                              const txn_asked_topic *topics, int32_t count);
-/* shard: any of this broker. */
-enum wakeup_need txn_verifier_find_wakeup_need(struct shard *shard, struct slice transactional_id);
 
 #endif

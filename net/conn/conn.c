@@ -100,8 +100,7 @@ static void drop_block(struct conn *conn)
 static void free_if_idle(struct conn *conn)
 {
     struct conn_server *server = conn->server;
-    if (conn->reading != CONN_PAUSED || conn->sending_count > 0 || conn->running_count > 0 || conn->in_run ||
-        wakeup_is_querying(conn))
+    if (conn->reading != CONN_PAUSED || conn->sending_count > 0 || conn->running_count > 0 || conn->in_run)
         return;
     conn_clients_close(conn);
     conn_free_requests(conn);
@@ -113,7 +112,6 @@ static void free_if_idle(struct conn *conn)
     list_remove(&conn->link);
     io_hook_stop(&conn->answer_hook);
     io_timer_stop(server->io, &conn->mute_timer);
-    wakeup_free(conn);
     while (conn->watchers != NULL) {
         struct conn_watcher *watcher = conn->watchers;
         conn->watchers = watcher->_next;

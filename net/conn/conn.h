@@ -23,7 +23,7 @@
  *   SENDING (sending_count, in one io_send)   ANSWERED and RUNNING, mixed   WAITING: one before runs, or delayed
  *
  * CLOSING begins with a shutdown of the socket. The struct is freed when nothing refers to it any more: PAUSED, no send
- * in flight, no request RUNNING, no call of wakeup.h. conn_check() says all of this in code.
+ * in flight, no request RUNNING. conn_check() says all of this in code.
  */
 #ifndef RINGMAIN_NET_CONN_CONN_H
 #define RINGMAIN_NET_CONN_CONN_H
@@ -135,7 +135,6 @@ struct conn {
     int64_t active_ns; /* last byte in or out */
     int64_t muted_until_ns; /* throttled: no request starts and reading pauses; 0: it is not */
     struct io_timer mute_timer;
-    struct wakeup *wakeup; /* NULL: it has not needed one */
     struct conn_move move;
 };
 

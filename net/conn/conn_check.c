@@ -63,7 +63,7 @@ static void check_reading(const struct conn *conn)
     case CONN_STOPPING:
         break;
     case CONN_PAUSED: /* it resumes when a response has been sent or memory is freed */
-        ASSERT(conn->closing ? conn->running_count > 0 || conn->sending_count > 0 || wakeup_is_querying(conn)
+        ASSERT(conn->closing ? conn->running_count > 0 || conn->sending_count > 0
                              : starved || conn->request_count > 0 || conn->server->_stopping || conn_is_muted(conn));
         break;
     case CONN_MOVING: /* it is not listed meanwhile */

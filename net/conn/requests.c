@@ -295,8 +295,6 @@ static void on_sent(struct io_send *send)
         struct request *request = CONTAINER_OF(conn->requests.next, struct request, _link);
         count_sent(conn, request);
         is_last |= request->is_last;
-        if (UNLIKELY(request->header.api_key == API_ADD_OFFSETS_TO_TXN))
-            wakeup_start(conn, request);
         if (UNLIKELY(conn->authentication != NULL))
             is_last |= authentication_sent(conn->authentication, request);
         conn_remove_request(conn, request);

@@ -25,7 +25,6 @@
 #include "net/conn/gate.h"
 #include "net/conn/pending.h"
 #include "net/conn/request.h"
-#include "net/conn/wakeup.h"
 
 enum {
     CONN_BLOCK_CLASSES = 4 * 11, /* of 1 KiB to 2 MiB */
@@ -54,8 +53,6 @@ struct conn_server {
     struct budget_account frames;       /* with the gate's frame budget */
     /* Whether another broker has this address, and this one does not. May be NULL. Set before listening. */
     bool (*is_broker_host)(struct shard *shard, const struct io_address *address);
-    /* It runs on the control shard. Set before listening. */
-    enum wakeup_need (*find_wakeup_need)(struct shard *shard, struct slice transactional_id);
     struct unsent unsent;
     struct pending_conns pending;
     int conn_count;

@@ -428,7 +428,6 @@ static void init_server(struct boot *boot, struct shard *shard)
     shard->server.authenticator = broker->authenticator;
     shard->server.tls = node_tls_servers(broker->tls);
     shard->server.is_broker_host = endpoint_is_of_other_broker;
-    shard->server.find_wakeup_need = txn_verifier_find_wakeup_need;
     shard->server.unsent.descriptor_shortages = &broker->limits.descriptor_shortages;
 }
 

@@ -39,6 +39,8 @@ COPIERS = "copiers"  # the group that copies PLAIN to COPIES
 PARTITIONS = 3
 # The client programs have the same time-outs.
 REQUEST_SECONDS, TRANSACTION_SECONDS = 4, 20
+HUNG_SECONDS = 120  # without faults. On an overloaded machine, the Java client can take 45 s to send its first request.
+OFFSETS_HUNG_SECONDS = 40  # for librdkafka's send_offsets_to_transaction, which hangs in about every second outage
 CLOCK_SECONDS = 0.25  # A broker reads its clock once in each iteration of its event loop, so its times can be this early.
 MAX_FAILED_UNITS = 8  # in a row, after which a worker replaces its client
 

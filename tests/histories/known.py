@@ -12,8 +12,8 @@ from tests.harness.nodes import START_SECONDS
 from tests.histories import responses
 from tests.histories.anomalies import ATOMICITY, Anomaly
 from tests.histories.facts import Facts, Stored, Transaction, session_of
-from tests.histories.history import REQUEST_SECONDS, Event
-from tests.histories.traffic import ADDS, SEQUENCE_ERRORS, Request
+from tests.histories.history import OFFSETS_HUNG_SECONDS, REQUEST_SECONDS, Event
+from tests.histories.traffic import ADDS, SEQUENCE_ERRORS, WRITES, Request
 
 NEAR_SECONDS = 30
 SETTLE_SECONDS = 60  # after a fault, for which a client may still meet its effects
@@ -231,16 +231,24 @@ def _gives_up(facts: Facts, anomaly: Anomaly) -> bool:
     return not _has_wrong_error(facts, requests) and (has_fault or (bool(requests) and _was_served(facts, requests)))
 
 
-def _should_have_been_woken(facts: Facts, anomaly: Anomaly) -> bool:
-    """Ringmain ends librdkafka's wait for a stopped group coordinator once (net/conn/wakeup.h), which is enough without a further fault."""
+def _withholds_offsets(facts: Facts, anomaly: Anomaly) -> bool:
+    """librdkafka waits for a group coordinator that it has cached and lost. Its AddOffsetsToTxn has succeeded, and lately it has sent
+    nothing for the transaction, and was told nothing wrong about the nodes. A copier's consumer goes on meanwhile, and does not count."""
     call = anomaly.event
-    faults = facts.faults_between(call["start"] - FAILOVER_SECONDS, call["time"])
-    has_further_fault = any(_affects_nodes(fault) and fault["name"] != "stop" for fault in faults)
-    return anomaly.session.startswith("librdkafka.") and call["command"] == "offsets" and not (facts.has_apache_nodes() or has_further_fault)
+    if anomaly.kind != "client hung" or not anomaly.session.startswith("librdkafka.") or call["command"] != "offsets":
+        return False
+    transaction, quiet_since = facts.transactions[anomaly.session, call["unit"]], call["time"] - OFFSETS_HUNG_SECONDS / 2
+    requests = facts.traffic.between(anomaly.session, transaction.start, call["time"])
+    is_added = any(each.api == "AddOffsetsToTxn" and each.has_succeeded and each.is_delivered for each in requests)
+    is_quiet = all(each.end < quiet_since for each in requests if each.api in WRITES)
+    lookups = [each for each in requests if each.api in ("Metadata", "FindCoordinator") and each.end >= quiet_since]
+    session_start = min(each.start for each in facts.traffic.by_session[anomaly.session]) if requests else math.inf
+    has_lost_node = any(map(_affects_nodes, facts.faults_between(session_start, quiet_since)))
+    return is_added and is_quiet and has_lost_node and _was_served(facts, lookups) and not _has_wrong_error(facts, requests)
 
 
 def _waits_for_nothing(facts: Facts, anomaly: Anomaly) -> bool:
-    if anomaly.kind != "client hung" or anomaly.session.startswith(REFERENCE_CLIENTS) or _should_have_been_woken(facts, anomaly):
+    if anomaly.kind != "client hung" or anomaly.session.startswith(REFERENCE_CLIENTS):
         return False
     start, end = anomaly.event["start"], anomaly.event["time"]
     requests = facts.traffic.between(anomaly.session, start - SETTLE_SECONDS, end)
@@ -267,6 +275,7 @@ RULES: dict[str, Callable[[Facts, Anomaly], bool]] = {
     "a write of an aborted transaction joined the next one": _late_write,
     "Apache Kafka remembers only one batch after a restart": _apache_forgets_batches,
     "the client gave up, and every error code was correct": _gives_up,
+    "librdkafka did not send the offsets that it had added to its transaction": _withholds_offsets,
     "the client waited, although the brokers served all its requests": _waits_for_nothing,
     "the client's process ended, and every error code was correct": _crashes,
 }

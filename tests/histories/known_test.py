@@ -148,9 +148,22 @@ def hung_clients() -> Cases:
     elected = Example("sarama").fault(name="elect", start=90, time=90).request("OffsetCommit", start=100, end=104, **NO_RESPONSE)
     yield "an election does not explain a missing response", hang(elected), "client hung"
     yield "no request shows why a client hangs", hang(Example("librdkafka").fault()), "client hung"
-    for nodes, fault, end, is_known in (("Abc", "stop", 90, True), ("Rbc", "kill", 110, True), ("Rbc", "kill", 90, False), ("Rbc", "stop", 110, False)):
-        waiting = Example("librdkafka", nodes).fault(name=fault, time=end).call("begin").request("AddOffsetsToTxn", start=100)
-        yield f"librdkafka sends no offsets on {nodes}, {fault} until {end}", hang(waiting, "offsets"), KNOWN if is_known else "client hung"
+    cases: list[tuple[str, str, str, dict[str, Any], str]] = [
+        ("librdkafka", "stop", "Metadata", {"referred": [2]}, KNOWN),
+        ("librdkafka", "stop", "TxnOffsetCommit", {"start": 101, "errors": ["NOT_COORDINATOR"]}, KNOWN),
+        ("librdkafka", "stop", "TxnOffsetCommit", {"errors": ["NOT_COORDINATOR"]}, "client hung"),
+        ("librdkafka", "stop", "TxnOffsetCommit", {"start": 101, "end": 220, **NO_RESPONSE}, "client hung"),
+        ("librdkafka", "stop", "FindCoordinator", {"referred": [1]}, "client hung"),
+        ("librdkafka", "elect", "Metadata", {"referred": [2]}, "client hung"),
+        ("java", "stop", "Metadata", {"referred": [2]}, "client hung"),
+    ]
+    for library, fault, api, fields, verdict in cases:
+        waiting = Example(library).fault(name=fault, start=90, time=300).call("begin").request("AddOffsetsToTxn", start=100)
+        waiting.request("Heartbeat", "REBALANCE_IN_PROGRESS", start=215).request(api, **{"start": 210} | fields)
+        yield f"{library} hangs with its offsets after a {fault}, and {api} has {fields}", hang(waiting, "offsets"), verdict
+    unadded = Example("librdkafka").fault(start=90, time=300).call("begin").request("AddOffsetsToTxn", "CONCURRENT_TRANSACTIONS", start=100)
+    unadded.request("Heartbeat", "REBALANCE_IN_PROGRESS", start=215)
+    yield "librdkafka hangs, and its offsets were never added", hang(unadded, "offsets"), "client hung"
 
 
 CASES = (faults_that_resemble_bugs_of_clients, records, transactions, aborts_after_retries, stopped_clients, hung_clients)

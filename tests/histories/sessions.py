@@ -32,7 +32,7 @@ from tests.harness.cache import locked
 from tests.harness.nodes import KAFKA, TOP, end_with_parent
 from tests.harness.ports import free_port
 from tests.harness.programs import python_with
-from tests.histories.history import History, now
+from tests.histories.history import HUNG_SECONDS, OFFSETS_HUNG_SECONDS, History, now
 
 SOURCES = Path(__file__).resolve().parent / "clients"
 BUILD = TOP / "build/histories"
@@ -85,7 +85,7 @@ class Ended(Exception):
 
 
 class Session:
-    def __init__(self, name: str, program: Program, history: History, is_overdue: Callable[[float], bool]) -> None:
+    def __init__(self, name: str, program: Program, history: History, is_overdue: Callable[[float, float], bool]) -> None:
         self.name, self.program, self.history, self.is_overdue = name, program, history, is_overdue
         self.unit = 0
         self.errors: list[str] = []  # since the last unit that succeeded
@@ -108,10 +108,10 @@ class Session:
             self.history.add("record", value=value, topic=topic, partition=partition, start=start, outcome=outcome, text=text)
             self._note(outcome, text)
 
-    def _receive(self, start: float) -> str:
+    def _receive(self, start: float, hung_seconds: float = HUNG_SECONDS) -> str:
         """The next reply, or an empty string after the report of a record."""
         while b"\n" not in self._input:
-            if self.is_overdue(start):
+            if self.is_overdue(start, hung_seconds):
                 raise Ended("hung")
             try:
                 data = self._socket.recv(1 << 20)
@@ -130,11 +130,12 @@ class Session:
 
     def _attempt(self, command: str, words: tuple[str, ...], first_start: float) -> tuple[str, str]:
         start, reply = now(), ""
+        hung_seconds = OFFSETS_HUNG_SECONDS if (self.program.library, command) == ("librdkafka", "offsets") else HUNG_SECONDS
         with contextlib.suppress(OSError):  # Reading fails as well.
             self._socket.sendall(" ".join((command, *words)).encode() + b"\n")
         try:
             while not reply:
-                reply = self._receive(first_start)
+                reply = self._receive(first_start, hung_seconds)
         except Ended as end:
             reply = str(end)
             raise

@@ -12,7 +12,6 @@ from tests.histories.sessions import Ended, Program, Session
 
 # These have the group protocol of KIP-848, and commit offsets in a transaction as members of a generation (KIP-447).
 COMPLETE_LIBRARIES = ("java", "librdkafka", "franz-go")
-HUNG_SECONDS = 120  # without faults. On an overloaded machine, the Java client can take 45 s to send its first request.
 
 
 class Worker(threading.Thread):
@@ -33,8 +32,8 @@ class Worker(threading.Thread):
         """One unit. Returns whether it has shown that the worker makes progress."""
         raise NotImplementedError
 
-    def _is_overdue(self, start: float) -> bool:
-        return now() > max(start, self.calm_since) + HUNG_SECONDS
+    def _is_overdue(self, start: float, seconds: float) -> bool:
+        return now() > max(start, self.calm_since) + seconds
 
     def _use(self, session: Session) -> None:
         self.open(session)

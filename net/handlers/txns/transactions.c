@@ -206,7 +206,6 @@ static void not_attempted(struct add_one *one)
 static void verify(struct add_one *one, struct txn_machine *machine, const struct txn_producer *producer)
 {
     const struct txn *txn;
-    txn_verifier_note_topics(machine, producer, one->asked->topics.items, one->asked->topics.count);
     int16_t error = txn_verify(machine, producer, &txn);
     bool lacks_some = false;
     for (int32_t i = 0; error == KAFKA_ERROR_NONE && i < one->asked->topics.count; i++)
@@ -353,7 +352,6 @@ void handle_add_offsets_to_txn(struct request *request)
                                     .connection = request->session->connected_ns};
     state->topic =
         (txn_asked_topic){.name = SLICE_LITERAL(CONTROLLER_GROUP_TOPIC), .partitions = {&state->partition, 1}};
-    txn_begin_offsets_wait(machine, &producer, state->partition);
     txn_add_partitions(machine, &producer, &state->topic, 1, 0, &state->base.call);
     transactions_leave(request, machine);
 }
@@ -403,7 +401,6 @@ static void end_go(struct txns_wait *wait, bool has_ids)
                                     .epoch = end->asked.producer_epoch,
                                     .connection = request->session->connected_ns};
     int16_t version = request->header.version;
-    txn_end_offsets_wait(machine, &producer);
     if (end->asked.committed && txns_refuses_commit(machine, &producer))
         txn_answer_confirmed(machine, &end->base.call,
                              version >= END_FIRST_WITH_ABORTABLE ? KAFKA_ERROR_TRANSACTION_ABORTABLE
