@@ -5,8 +5,6 @@
 #include "core/coordinator/txns_internal.h"
 #include "core/coordinator/host_calls.h"
 #include "core/machine/failover.h"
-#include "core/meta/deleted_topics.h"
-#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 
 static struct txns_host *txns_host_of(struct coordinator_machine *base)
@@ -198,24 +196,11 @@ static void txns_tell_epochs(struct txns *txns)
     }
 }
 
-static void txns_note_deletions(struct txns *txns)
-{
-    struct deleted_topic deleted;
-    uint64_t sum = 0;
-    for (int32_t at = 0; deleted_topic_next(txns->image, &at, &deleted);)
-        if (!deleted.is_undeleted)
-            sum += deleted_topic_key(deleted.id);
-    if (sum != txns->deletions_sum)
-        txns->deletions_changed_ms = io_now_ns(txns->io) / NS_PER_MS;
-    txns->deletions_sum = sum;
-}
-
 void txns_apply(struct txns *txns, const struct image *image)
 {
     const struct image *before = txns->image;
     txns->settings = txns_settings(image);
     txns->image = image_retain(image);
-    txns_note_deletions(txns);
     LIST_EACH_ENTRY (struct txns_host, host, &txns->hosts, link)
         if (!host->closed)
             txn_configure(&host->machine, &txns->settings);
@@ -246,39 +231,6 @@ int16_t txns_enter_at(struct txns *txns, int32_t partition, struct txn_machine *
 void txns_leave(struct txn_machine *machine)
 {
     coordinator_leave(&CONTAINER_OF(machine, struct txns_host, machine)->base);
-}
-
-/* A transaction knows its topics by name. One that began after the deletion has written to the topic's successor.
- * The controller's wall clock decides that only for transactions that were open when the deletions last changed. */
-bool txns_may_be_undeleted(const struct txns *txns, struct slice name, const struct txn *txn)
-{
-    struct deleted_topic deleted;
-    bool has_successor = image_topic_by_name(txns->image, name) != NULL;
-    if (has_successor && txn->deadline_ms - txn->now.timeout_ms > txns->deletions_changed_ms)
-        return false;
-    for (int32_t at = 0; deleted_topic_next(txns->image, &at, &deleted);)
-        if (slice_equal_string(name, deleted.name) && (!has_successor || txn->now.start_ms <= deleted.deleted_ms) &&
-            deleted_topic_may_return(txns->image, deleted.id))
-            return true;
-    return false;
-}
-
-bool txns_refuses_commit(const struct txn_machine *machine, const struct txn_producer *producer)
-{
-    const struct txns *txns = CONTAINER_OF(machine, const struct txns_host, machine)->txns;
-    const struct txn *txn = txns->deletions_sum == 0 ? NULL : txn_find(machine, producer->id);
-    if (txn == NULL || txn->busy || txn->now.state != TXN_ONGOING || txn->now.producer_id != producer->producer_id ||
-        txn->now.epoch != producer->epoch)
-        return false;
-    for (int32_t i = 0; i < txn->now.topics.count; i++) {
-        const struct txn_topic *topic = &txn->now.topics.items[i];
-        if (!txns_may_be_undeleted(txns, slice_of(topic->name, topic->name_length), txn))
-            continue;
-        DIAG(txns->io, DIAG_WARN, "refusing to commit a transaction that has written to a deleted topic",
-             "topic=%.*s producer=%lld", (int)topic->name_length, topic->name, (long long)producer->producer_id);
-        return true;
-    }
-    return false;
 }
 
 /* ---- producer ids ------------------------------------------------------------------------------------------------ */

@@ -53,9 +53,6 @@ void txns_apply(struct txns *txns, const struct image *image);
 int16_t txns_enter(struct txns *txns, struct slice transactional_id, struct txn_machine **machine);
 int16_t txns_enter_at(struct txns *txns, int32_t partition, struct txn_machine **machine);
 void txns_leave(struct txn_machine *machine);
-/* Whether the producer's open transaction has written to a topic that is deleted and may be undeleted; that is logged.
- * The topic would get no marker, so its records could only be aborted later. */
-bool txns_refuses_commit(const struct txn_machine *machine, const struct txn_producer *producer);
 
 /* Calls go() when there are producer ids: now or later. has_ids false: none could be had. */
 struct txns_wait {

@@ -19,8 +19,6 @@ struct txns {
     struct coordinator *coordinator;
     struct txn_settings settings;
     const struct image *image; /* the last one applied */
-    uint64_t deletions_sum;    /* over the ids of the topics in that image that may be undeleted; 0: there is none */
-    int64_t deletions_changed_ms; /* on the monotonic clock */
     struct txn_ids ids, spare_ids; /* spare: the next block, asked for when a tenth of this one is left */
     int64_t few_ids;               /* that tenth */
     struct list hosts;            /* of struct txns_host, also closed ones with markers out */
@@ -59,8 +57,6 @@ struct mark {
 };
 
 void txns_host_free(struct txns_host *host);
-/* Whether the topic that had this name for the transaction is deleted, and is still kept. */
-bool txns_may_be_undeleted(const struct txns *txns, struct slice name, const struct txn *txn);
 /* txns_marks.c: every marker that the transaction wants is put on its way; the flights leave with txns_send_marks. */
 void txns_mark(struct txns_host *host, struct txn *txn);
 void txns_send_marks(struct txns *txns);

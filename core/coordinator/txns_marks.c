@@ -10,7 +10,6 @@
 #include "core/controller/controller.h"
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns_internal.h"
-#include "io/reactor/diag.h"
 #include "io/reactor/scatter.h"
 
 /* All markers of a turn for the partitions of one shard. */
@@ -172,19 +171,6 @@ static int16_t mark_leave(struct txns *txns, struct mark *mark, int32_t leader)
     return KAFKA_ERROR_NONE;
 }
 
-/* After an undelete, nothing else shows that the hanging transaction was committed. */
-static void mark_warn_if_deleted(const struct txns *txns, const struct txn_marking *marking, int32_t index)
-{
-    const struct txn_value *now = &marking->txn->now;
-    const struct txn_topic *topic = &now->topics.items[marking->topic];
-    if (txns->deletions_sum != 0 && txn_commits(marking->txn) &&
-        txns_may_be_undeleted(txns, slice_of(topic->name, topic->name_length), marking->txn))
-        DIAG(txns->io, DIAG_WARN,
-             "a committed transaction gets no marker in a deleted topic; after an undelete it can only be aborted",
-             "topic=%.*s partition=%d producer=%lld", (int)topic->name_length, topic->name, (int)index,
-             (long long)now->producer_id);
-}
-
 /* Each error comes again a moment later. */
 static void mark_start(struct txns_host *host, const struct txn_marking *marking)
 {
@@ -192,7 +178,6 @@ static void mark_start(struct txns_host *host, const struct txn_marking *marking
     struct uuid topic_id;
     int32_t index;
     const struct image_partition *place = mark_find_place(txns, marking, &topic_id, &index);
-    mark_warn_if_deleted(txns, marking, index);
     struct mark *mark = place == NULL ? NULL : MEM_NEW(io_mem(txns->io), struct mark);
     if (mark == NULL) {
         txn_marked(&host->machine, marking, place == NULL ? KAFKA_ERROR_NONE : KAFKA_ERROR_KAFKA_STORAGE_ERROR);

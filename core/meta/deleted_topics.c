@@ -145,13 +145,33 @@ static bool deleted_partitions_epoch(struct deleted_partitions *partitions, int3
     return *epoch < INT32_MAX;
 }
 
+/* Continues with the next part of the text at the end of one. */
+static void deleted_partitions_advance(struct deleted_partitions *partitions)
+{
+    if (partitions->_text != NULL && *partitions->_text != '\0')
+        return;
+    char key[32];
+    snprintf(key, sizeof key, "partitions.%d", partitions->_part++);
+    partitions->_text = config_setting(&partitions->topic->resource->settings, key);
+}
+
+int32_t deleted_topic_leader_epoch(const struct deleted_topic *topic, int32_t index)
+{
+    struct deleted_partitions partitions = {.topic = topic};
+    for (;; index--) {
+        deleted_partitions_advance(&partitions);
+        const char *end = partitions._text == NULL ? NULL : strchr(partitions._text, ' ');
+        if (end == NULL)
+            return -1;
+        if (index == 0)
+            return (int32_t)strtol(partitions._text, NULL, 10);
+        partitions._text = end + 1;
+    }
+}
+
 bool deleted_partitions_next(struct deleted_partitions *partitions, struct image_partition *partition)
 {
-    if (partitions->_text == NULL || *partitions->_text == '\0') {
-        char key[32];
-        snprintf(key, sizeof key, "partitions.%d", partitions->_part++);
-        partitions->_text = config_setting(&partitions->topic->resource->settings, key);
-    }
+    deleted_partitions_advance(partitions);
     *partition = (struct image_partition){.leader = -1};
     return partitions->_text != NULL && deleted_partitions_epoch(partitions, &partition->leader_epoch) &&
            deleted_partitions_epoch(partitions, &partition->partition_epoch) &&

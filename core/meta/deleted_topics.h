@@ -56,5 +56,7 @@ struct deleted_partitions {
 };
 /* `isr` has the replicas that were in sync, and there is no leader. False: no memory, or the text is invalid. */
 bool deleted_partitions_next(struct deleted_partitions *partitions, struct image_partition *partition) MUST_CHECK;
+/* The partition's last one before the deletion. It needs no memory. -1: the entry has no such partition. */
+int32_t deleted_topic_leader_epoch(const struct deleted_topic *topic, int32_t index);
 
 #endif

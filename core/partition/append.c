@@ -279,7 +279,8 @@ static bool admit_producer(struct partition *partition, struct append_group *gro
                                        !append->by_coordinator &&
                                        partition->_context->config->transaction_partition_verification_enable,
                                    .guard = append->guard,
-                                   .version = append->transaction_version};
+                                   .version = append->transaction_version,
+                                   .ends_interrupted = append->ends_interrupted};
     if (header->attributes & BATCH_CONTROL)
         terms.is_marker = marker_read(slice_of(append->records, append->length), header, &terms.marker) == ERR_OK;
     int16_t error = producer_txn_check(&partition->producers, header, &terms, &duplicate);

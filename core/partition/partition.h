@@ -122,6 +122,7 @@ struct partition_append {
     int32_t previous_sequence;   /* and that ends here */
     uint64_t guard;              /* of partition_begin_verification, when the coordinator has agreed; 0: none */
     int16_t transaction_version; /* of markers: of the transaction that they end */
+    bool ends_interrupted;       /* as in struct producer_terms */
     bool is_conditional;         /* it fails with NOT_ENOUGH_REPLICAS unless it gets the base offset required_offset */
     int64_t required_offset;
     /* Called on the partition's shard, only for a new producer id (producer_budget.h). NULL: the broker's own batch. */

@@ -63,7 +63,7 @@ struct producer_state {
     struct producer_decided *decided;
     int32_t decided_count, decided_capacity;
     uint64_t last_guard;
-    int64_t continue_offset; /* an open transaction that began below it can be ended, but not continued */
+    int64_t continue_offset; /* an open transaction that began below it is interrupted: it can only be ended */
 };
 
 void producer_state_init(struct producer_state *state, struct mem *mem);
@@ -135,8 +135,14 @@ struct producer_terms {
     uint64_t guard;   /* 0: none */
     int16_t version;  /* of a marker: transaction.version of the transaction it ends */
     bool is_marker;   /* ends a transaction */
+    bool ends_interrupted; /* the marker is for the producer's interrupted transaction, and no later one */
     struct marker marker;
 };
+
+static inline bool producer_is_interrupted(const struct producer_state *state, const struct producer_entry *entry)
+{
+    return entry != NULL && entry->transaction_offset >= 0 && entry->transaction_offset < state->continue_offset;
+}
 
 /* As producer_state_check, for every kind of batch. */
 int16_t producer_txn_check(const struct producer_state *state, const struct batch_header *header,

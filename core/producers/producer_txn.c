@@ -169,6 +169,8 @@ int16_t producer_txn_check(const struct producer_state *state, const struct batc
     const struct producer_entry *entry = producer_find(state, header->producer_id);
     bool is_transactional = (header->attributes & BATCH_TRANSACTIONAL) != 0;
     *duplicate = NULL;
+    if (terms->ends_interrupted && !producer_is_interrupted(state, entry))
+        return KAFKA_ERROR_INVALID_TXN_STATE;
     if (header->attributes & BATCH_CONTROL)
         return check_marker(entry, header, terms);
     if (terms->by_client && entry != NULL && entry->epoch == header->producer_epoch) {
@@ -180,8 +182,8 @@ int16_t producer_txn_check(const struct producer_state *state, const struct batc
     }
     if (entry != NULL && header->producer_epoch < entry->epoch)
         return KAFKA_ERROR_INVALID_PRODUCER_EPOCH;
-    if (entry != NULL && entry->transaction_offset >= 0 && entry->transaction_offset < state->continue_offset)
-        return KAFKA_ERROR_INVALID_TXN_STATE;
+    if (producer_is_interrupted(state, entry))
+        return KAFKA_ERROR_NOT_ENOUGH_REPLICAS; /* the retry comes after the leader's abort */
     if (is_transactional && terms->needs_guard && !is_open_in(entry, header->producer_epoch)) {
         const struct verification *verification = find_verification(state, header->producer_id);
         /* A marker, a trim or a failed write has come between. The retry is verified again. */

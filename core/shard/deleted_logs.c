@@ -1,11 +1,12 @@
 /* The logs of deleted topics: those that stay for a while, and those that come back (docs/decisions/undelete.md).
  *
  *   deletion:  fsync -> invalidate its journal entries -> save its offsets, rename to -delete -> hand over to the watch
- *   undelete:  find the directory -> rename it back -> recover the log as after a crash
+ *   undelete:  find the directory -> rename it back -> recover the log as after a crash -> abort its transactions
  *
  * lifecycle.c runs these steps. */
 #include "core/meta/deleted_topics.h"
 #include "core/shard/internal.h"
+#include "core/wire/error.h"
 #include "io/base/duration.h"
 #include "io/reactor/diag.h"
 
@@ -169,32 +170,65 @@ struct log_dirs_place deleted_logs_restored(struct partition_task *task)
                                    .start_offset = offsets->start_offset};
 }
 
-/* The last leader epoch before the deletion. Without memory it is the current one, which guards too much. */
-static int32_t deleted_logs_last_epoch(const struct partition *partition, const struct deleted_topic *topic)
+/* ---- transactions that a deletion has interrupted ---------------------------------------------------------------- */
+
+struct deleted_logs_abort {
+    struct partition_append append;
+    struct partition *partition; /* it is not freed while it has appends */
+    uint8_t bytes[MARKER_BATCH_BYTES];
+};
+
+static void deleted_logs_abort_done(struct partition_append *append)
 {
-    struct arena arena;
-    struct image_partition saved = {0};
-    struct deleted_partitions partitions = {.topic = topic, .arena = &arena};
-    bool is_read = true;
-    arena_init(&arena, io_mem(partition_io(partition)), SIZE_MAX);
-    for (int32_t index = 0; is_read && index <= partition->index; index++) {
-        arena_reset(&arena);
-        is_read = deleted_partitions_next(&partitions, &saved);
-    }
-    arena_fini(&arena);
-    return is_read ? saved.leader_epoch : partition->leader_epoch;
+    struct deleted_logs_abort *marker = CONTAINER_OF(append, struct deleted_logs_abort, append);
+    struct partition *partition = marker->partition;
+    if (append->error == KAFKA_ERROR_NONE)
+        DIAG(partition_io(partition), DIAG_WARN, "aborted the records of a transaction that was open at a deletion",
+             "topic=%s partition=%d producer=%lld", partition->topic, partition->index,
+             (long long)append->header.producer_id);
+    MEM_DELETE(shard_of(partition)->mem, marker);
 }
 
-/* A transaction that was open at the deletion may have ended without a marker. Its producer's next transaction would
- * continue it, and commit records that were aborted. So the leader refuses those batches, and the producer aborts. */
-void deleted_logs_guard_transactions(struct partition *partition, const struct image *image)
+/* The marker has the epochs that the partition knows, so it fences neither the producer nor its coordinator. The
+ * shard's tick repeats what has failed, and the next leader what was not replicated. */
+void deleted_logs_abort_transactions(struct partition *partition)
+{
+    struct shard_data *data = shard_of(partition);
+    if (!partition->leads || partition->state != PARTITION_ONLINE || data->stop != NULL)
+        return;
+    LIST_EACH_ENTRY (struct producer_entry, entry, &partition->producers.open, _open) {
+        if (!producer_is_interrupted(&partition->producers, entry))
+            return;
+        struct deleted_logs_abort *marker = MEM_NEW(data->mem, struct deleted_logs_abort);
+        if (marker == NULL)
+            return;
+        struct slice bytes =
+            marker_build(marker->bytes, &(struct marker){.coordinator_epoch = entry->coordinator_epoch}, entry->id,
+                         entry->epoch, io_wall_ms(data->io));
+        partition_prepare(&marker->append, marker->bytes, bytes.length);
+        marker->partition = partition;
+        marker->append.done = deleted_logs_abort_done;
+        marker->append.acks = 1;
+        marker->append.by_coordinator = marker->append.ends_interrupted = true;
+        partition_append(partition, &marker->append);
+    }
+}
+
+/* A transaction that was open at the deletion may have ended without a marker. It would hold up consumers, and its
+ * producer's next transaction would continue it, and commit records that were aborted. */
+void deleted_logs_find_transactions(struct partition *partition, const struct image *image)
 {
     struct deleted_topic topic;
     int32_t epoch;
+    int64_t end_offset;
     partition->producers.continue_offset = 0;
-    if (!partition->leads || partition->log == NULL || list_empty(&partition->producers.open) ||
-        !deleted_topic_find(image, partition->topic_id, &topic) || partition->index >= topic.partition_count)
+    bool is_elected = partition->leads || partition->tiered.is_held_back;
+    if (!is_elected || partition->log == NULL || list_empty(&partition->producers.open) ||
+        !deleted_topic_find(image, partition->topic_id, &topic))
         return;
-    log_epoch_end(partition->log, deleted_logs_last_epoch(partition, &topic), &epoch,
-                  &partition->producers.continue_offset);
+    int32_t last_epoch = deleted_topic_leader_epoch(&topic, partition->index);
+    /* Nothing may have been written in that epoch. */
+    log_epoch_end(partition->log, MIN(last_epoch, log_last_epoch(partition->log)), &epoch, &end_offset);
+    partition->producers.continue_offset = MIN(end_offset, partition_appended_end(partition));
+    deleted_logs_abort_transactions(partition);
 }

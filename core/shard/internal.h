@@ -196,7 +196,8 @@ enum err deleted_logs_find(struct partition *partition, const struct image *imag
                            struct log_dirs_stamp *stamp) MUST_CHECK;
 void deleted_logs_restore_work(struct io_job *job, struct fs *fs);
 struct log_dirs_place deleted_logs_restored(struct partition_task *task);
-void deleted_logs_guard_transactions(struct partition *partition, const struct image *image);
+void deleted_logs_find_transactions(struct partition *partition, const struct image *image); /* and aborts them */
+void deleted_logs_abort_transactions(struct partition *partition);
 /* stalled_dirs.c */
 void stalled_dirs_await(struct shard_data *data, struct partition_task *task, struct shard_data_apply *apply);
 void stalled_dirs_task_done(struct shard_data *data, struct partition_task *task);

@@ -263,7 +263,7 @@ static void come_online(struct partition *partition, struct shard_data_apply *ap
     partition->high_watermark = first_watermark(partition);
     partition->state = PARTITION_ONLINE;
     apply->opened_count++;
-    deleted_logs_guard_transactions(partition, apply->image);
+    deleted_logs_find_transactions(partition, apply->image);
     if (shard_of(partition)->image == NULL || partition->partition_epoch > 0) /* otherwise it has just been created */
         remote_log_hold_back(partition);
     partition_take_role(partition);

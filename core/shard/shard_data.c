@@ -89,7 +89,7 @@ static bool create_topic(struct image_differ *image_differ, const struct image_t
         struct partition *partition = shard_data_find(differ->data, after->id, i);
         if (partition != NULL) {
             shard_update_partition(differ->data, partition, after);
-            deleted_logs_guard_transactions(partition, differ->apply->image);
+            deleted_logs_find_transactions(partition, differ->apply->image);
             shard_open_partition(differ->data, differ->apply, partition);
         } else if (is_ours(differ->data, after, i)) {
             shard_create_partition(differ->data, differ->apply, after, i);
@@ -613,6 +613,7 @@ static void tick_fire(struct io_timer *timer)
             denied_note(data->context.dirs, partition->_dir);
         if (partition->state == PARTITION_ONLINE && log_dirs_is_offline(data->context.dirs, partition->_dir))
             partition_offline(partition);
+        deleted_logs_abort_transactions(partition);
     }
     log_probes_tick(data, io_now_ns(data->io) / (INTERVAL_MS * NS_PER_MS));
     probe_suspect_dirs(data);

@@ -8,7 +8,6 @@
 #include "net/handlers/txns/txn_call.h"
 
 enum { FENCED_SINCE_INIT = 4, FENCED_SINCE = 2, FIRST_OF_BROKERS = 4, FIRST_WITH_EPOCH_BUMP = 5 };
-enum { END_FIRST_WITH_ABORTABLE = 4 }; /* older clients abort after UNKNOWN_PRODUCER_ID (KIP-360) */
 
 int32_t group_partition_of(const struct image *image, struct slice group_id)
 {
@@ -401,12 +400,7 @@ static void end_go(struct txns_wait *wait, bool has_ids)
                                     .epoch = end->asked.producer_epoch,
                                     .connection = request->session->connected_ns};
     int16_t version = request->header.version;
-    if (end->asked.committed && txns_refuses_commit(machine, &producer))
-        txn_answer_confirmed(machine, &end->base.call,
-                             version >= END_FIRST_WITH_ABORTABLE ? KAFKA_ERROR_TRANSACTION_ABORTABLE
-                                                                 : KAFKA_ERROR_UNKNOWN_PRODUCER_ID);
-    else
-        txn_end(machine, &producer, end->asked.committed, version >= FIRST_WITH_EPOCH_BUMP ? 2 : 0, &end->base.call);
+    txn_end(machine, &producer, end->asked.committed, version >= FIRST_WITH_EPOCH_BUMP ? 2 : 0, &end->base.call);
     txns_leave(machine);
 }
 

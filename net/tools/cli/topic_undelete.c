@@ -269,9 +269,5 @@ int topic_undelete(struct cli *cli, const struct undelete_options *options)
                                {"partitions_with_open_transactions", cli_json_int(open_count)}),
                "%s %s, %d partitions\n", options->is_dry_run ? "would undelete" : "undeleted", cli->words[1],
                topic->about.partition_count);
-    if (open_count > 0)
-        cli_error("Warning: %d partitions have an open transaction. One that ended while the topic was deleted has no "
-                  "marker there, and holds up read_committed consumers. Abort it with `ringmain txn abort-hanging %s`.",
-                  open_count, cli->words[1]);
     return CLI_OK;
 }

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import shutil
+import subprocess
 
 from tests.harness.checks import PATIENCE, must, require, require_equal
 from tests.harness.nodes import Cluster, Node, Plan, wait_for
 from tests.harness.numbered_topic import numbers
 from tests.harness.scenario import Tier, scenario
-from tests.harness.topics import produce
+from tests.harness.topics import produce, records
 
 SETTINGS = {"ringmain.topic.undelete.ms": "3600000", "ringmain.recovery.wait.ms": "1000", "offsets.topic.num.partitions": "1"}
 
@@ -95,4 +96,29 @@ def a_controller_of_apache_kafka_replays_deleted_and_undeleted_topics(cluster: C
     node.start()
     cluster.wait_for_leader("orders")
     require_records(cluster, 50)
+    return []
+
+
+@scenario(Tier.ALL, nodes="Rc,Rb,Rb,Rb", settings=SETTINGS | {"transaction.state.log.num.partitions": "1"})
+def every_replica_of_an_undeleted_topic_has_its_open_transaction_aborted(cluster: Cluster) -> list[str]:
+    def require_committed(when: str) -> None:
+        words = ("consume", "orders", "--beginning", "--isolation", "committed", "--exit")
+        require(wait_for(lambda: cluster.run(*words).stdout == "later\n", PATIENCE), f"consumers get past the transaction {when}")
+
+    cluster.create("orders")
+    words = [cluster.binary, "produce", "orders", "--transactional-id", "t", "--transaction-timeout-ms", "600000", "--bootstrap", cluster.bootstrap]
+    with subprocess.Popen(words, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL, bufsize=0) as producer:
+        assert producer.stdin is not None
+        producer.stdin.write(b"open\n")
+        require(wait_for(lambda: records(cluster, "orders") == ["open"], PATIENCE), "the transaction has a record")
+        must(cluster, "produce", "orders", text="later\n")
+        delete(cluster, *cluster.brokers)
+    require(wait_for(lambda: "CompleteCommit" in must(cluster, "txn", "list"), PATIENCE), "the producer has committed")
+    must(cluster, "topic", "undelete", "orders")
+    require_committed("at the first leader")
+    cluster.wait_for_isr("orders", 3)
+    leader = cluster.wait_for_leader("orders")
+    leader.stop()
+    cluster.wait_for_leader("orders", other_than=leader)
+    require_committed("at the next leader")
     return []

@@ -25,13 +25,6 @@ struct coordination {
     } request;
 };
 
-/* A transaction that has written to a deleted topic must be aborted while that topic can be undeleted. */
-static bool coordination_may_refuse_commit(const struct client_producer *producer, int16_t error)
-{
-    return (error == KAFKA_ERROR_TRANSACTION_ABORTABLE || error == KAFKA_ERROR_UNKNOWN_PRODUCER_ID) &&
-           producer->clients->cluster->undeletes;
-}
-
 /* A failed InitProducerId may have bumped the epoch, or do so later. A success after that shows that it has not. */
 static void coordination_note_fencing(const struct coordination *call, enum exchange_result result, int16_t error)
 {
@@ -63,8 +56,6 @@ static void coordination_done(struct exchange *exchange, enum exchange_result re
         producer->needs_metadata = true;
     } else if (kafka_error_retriable(error)) {
         producer->coordinator = 0;
-    } else if (producer->phase == PHASE_COMMITTING && coordination_may_refuse_commit(producer, error)) {
-        application_recover(producer);
     } else {
         application_fail(producer, name, error);
     }

@@ -12,12 +12,12 @@ enum { NONE = KAFKA_ERROR_NONE, PARTITIONS = 2, HOUR_MS = 3600000 };
 #define UNDELETE "ringmain.topic.undelete.ms=3600000"
 
 static struct topic topic;
-static int given_up_count, unmarked_count;
+static int given_up_count, aborted_count;
 
 static void hear(const struct sim *sim, int node, const char *line, size_t length)
 {
     given_up_count += memmem(line, length, "needs the space", strlen("needs the space")) != NULL;
-    unmarked_count += memmem(line, length, "gets no marker", strlen("gets no marker")) != NULL;
+    aborted_count += memmem(line, length, "open at a deletion", strlen("open at a deletion")) != NULL;
     if (getenv("RINGMAIN_TEST") != NULL)
         printf("%.*s\n", (int)length, line);
 }
@@ -34,7 +34,7 @@ static void open_with(const char *setting)
                               "share.coordinator.state.topic.num.partitions=1", "log.retention.ms=-1",
                               "ringmain.journal.bytes=4194304"};
     sim_broker_print = hear;
-    given_up_count = unmarked_count = 0;
+    given_up_count = aborted_count = 0;
     sim_broker_open(&handler.host, 1, settings, COUNT_OF(settings));
     handler_connect();
     arena_init(&handler.arena, test_mem(), 64 << 20);
@@ -428,84 +428,85 @@ static void end_transaction(struct batch_header *producer, bool commits)
     pass(1000);
 }
 
-static void a_transaction_that_was_aborted_meanwhile_is_not_committed_by_the_next(void **state)
+/* Everything is stable, and only the transaction that began at offset 5 is aborted. */
+static void expect_first_transaction_aborted(int64_t end_offset)
 {
     struct fetch_request fetch;
     struct fetch_response response;
-    open_with(UNDELETE);
-    struct batch_header producer = init_producer();
-    assert_int_equal(produce_in_transaction(producer), NONE);
-    delete (&topic);
-    end_transaction(&producer, false);
-    assert_int_equal(undelete(&topic), NONE);
-    pass(1000);
-    produce(&topic, 1);
-    cut_power();
-    pass(1000);
-    assert_int_equal(produce_in_transaction(producer), KAFKA_ERROR_INVALID_TXN_STATE);
-    end_transaction(&producer, false);
-    assert_int_equal(produce_in_transaction(producer), NONE);
-    producer.base_sequence++;
-    assert_int_equal(produce_in_transaction(producer), NONE);
-    end_transaction(&producer, true);
-
     handler_fetch_request(&topic, 0, 0, 0, &fetch);
     fetch.isolation_level = 1;
     handler_ask(API_FETCH, &fetch, &response);
     const fetched *log = &response.responses.items[0].partitions.items[0];
-    assert_int_equal(log->last_stable_offset, 11);
+    assert_int_equal(log->high_watermark, end_offset);
+    assert_int_equal(log->last_stable_offset, end_offset);
     assert_int_equal(log->aborted_transactions.count, 1);
     assert_int_equal(log->aborted_transactions.items[0].first_offset, 5);
+    assert_int_equal(aborted_count, 1);
 }
 
-static void a_transaction_is_not_committed_while_its_topic_may_be_undeleted(void **state)
+static struct batch_header delete_in_transaction(void)
 {
     open_with(UNDELETE);
     struct batch_header producer = init_producer();
     assert_int_equal(produce_in_transaction(producer), NONE);
     delete (&topic);
-    assert_int_equal(try_to_end(&producer, true).error_code, KAFKA_ERROR_TRANSACTION_ABORTABLE);
-    topic = handler_topic("t", PARTITIONS, NULL);
-    assert_int_equal(try_to_end(&producer, true).error_code, KAFKA_ERROR_TRANSACTION_ABORTABLE);
-    pass(1000);
+    return producer;
+}
+
+static void a_transaction_that_was_aborted_meanwhile_is_not_committed_by_the_next(void **state)
+{
+    struct batch_header producer = delete_in_transaction();
     end_transaction(&producer, false);
+    assert_int_equal(undelete(&topic), NONE);
+    pass(1000);
+    expect_first_transaction_aborted(7);
     assert_int_equal(produce_in_transaction(producer), NONE);
-    end_transaction(&producer, true); /* it has written only to the successor */
+    cut_power();
+    pass(6000);
+    producer.base_sequence++;
+    assert_int_equal(produce_in_transaction(producer), NONE);
+    end_transaction(&producer, true);
+    expect_first_transaction_aborted(10);
 }
 
-static void a_commit_whose_marker_a_deletion_prevents_is_logged(void **state)
+static void a_transaction_is_committed_without_its_deleted_topic(void **state)
 {
+    struct batch_header producer = delete_in_transaction();
+    end_transaction(&producer, true);
+    assert_int_equal(undelete(&topic), NONE);
+    pass(1000);
+    expect_first_transaction_aborted(7);
+}
+
+static void a_transaction_that_outlasts_the_deletion_commits_its_later_records(void **state)
+{
+    struct batch_header producer = delete_in_transaction();
+    pass(1000);
+    assert_int_equal(undelete(&topic), NONE);
+    pass(1000);
+    producer.base_sequence++;
+    assert_int_equal(produce_in_transaction(producer), NONE);
+    end_transaction(&producer, true);
+    expect_first_transaction_aborted(9);
+}
+
+static void a_transaction_is_aborted_although_the_last_leader_has_written_nothing(void **state)
+{
+    struct meta_record change;
     open_with(UNDELETE);
-    struct batch_header producer = init_producer();
-    assert_int_equal(produce_in_transaction(producer), NONE);
-    struct meta_record offline;
-    meta_record_init(&offline, META_PARTITION_CHANGE);
-    offline.partition_change.topic_id = topic.id;
-    offline.partition_change.partition_id = 0;
-    offline.partition_change.leader = -1;
-    handler_commit(&offline);
-    assert_int_equal(try_to_end(&producer, true).error_code, NONE);
-    assert_int_equal(unmarked_count, 0);
-    delete (&topic);
-    pass(3000);
-    assert_int_equal(unmarked_count, 1);
-}
-
-static void a_transaction_is_committed_after_an_undelete_or_a_final_deletion(void **state)
-{
-    open_with("ringmain.topic.undelete.ms=10000");
-    struct batch_header producer = init_producer();
-    assert_int_equal(produce_in_transaction(producer), NONE);
+    assert_int_equal(produce_in_transaction(init_producer()), NONE);
+    meta_record_init(&change, META_PARTITION_CHANGE);
+    change.partition_change.topic_id = topic.id;
+    change.partition_change.partition_id = 0;
+    change.partition_change.leader = -1;
+    handler_commit(&change);
+    change.partition_change.leader = 1;
+    handler_commit(&change);
     delete (&topic);
     pass(1000);
     assert_int_equal(undelete(&topic), NONE);
     pass(1000);
-    end_transaction(&producer, true);
-    assert_int_equal(handler_fetch(&topic, 0, 0, 0)->last_stable_offset, 7);
-    assert_int_equal(produce_in_transaction(producer), NONE);
-    delete (&topic);
-    pass(15000);
-    end_transaction(&producer, true);
+    expect_first_transaction_aborted(7);
 }
 
 static void nothing_is_left_when_the_time_is_over(void **state)
@@ -557,9 +558,9 @@ int main(void)
         UNDELETE_TEST(offsets_that_need_several_batches_hold_up_their_group_only_briefly),
         UNDELETE_TEST(a_share_group_continues_where_it_was),
         UNDELETE_TEST(a_transaction_that_was_aborted_meanwhile_is_not_committed_by_the_next),
-        UNDELETE_TEST(a_transaction_is_not_committed_while_its_topic_may_be_undeleted),
-        UNDELETE_TEST(a_commit_whose_marker_a_deletion_prevents_is_logged),
-        UNDELETE_TEST(a_transaction_is_committed_after_an_undelete_or_a_final_deletion),
+        UNDELETE_TEST(a_transaction_is_committed_without_its_deleted_topic),
+        UNDELETE_TEST(a_transaction_that_outlasts_the_deletion_commits_its_later_records),
+        UNDELETE_TEST(a_transaction_is_aborted_although_the_last_leader_has_written_nothing),
         UNDELETE_TEST(nothing_is_left_when_the_time_is_over),
         UNDELETE_TEST(all_rights_on_the_name_are_not_enough_to_undelete),
     };
