@@ -169,8 +169,9 @@ void coordinator_loaded(struct coordinator_partition *partition, const char *why
              coordinator->options.kind->topic, partition->index);
         coordinator_machine_loaded(partition->machine);
     } else {
-        DIAG(coordinator->io, DIAG_WARN, "cannot load a coordinator partition; retrying",
-             "topic=%s partition=%d why=\"%s\"", coordinator->options.kind->topic, partition->index, why_not);
+        if (!partition->scans_first)
+            DIAG(coordinator->io, DIAG_WARN, "cannot load a coordinator partition; retrying",
+                 "topic=%s partition=%d why=\"%s\"", coordinator->options.kind->topic, partition->index, why_not);
         close_machine(partition);
         retry_later(partition);
     }

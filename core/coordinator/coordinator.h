@@ -30,7 +30,8 @@
  *      refused when it may be in the log already leaves the machine in doubt: it is loaded anew.
  *
  * Core:   control shard; reading and appending happen on the shard that owns the partition, by message.
- * Memory: io_mem of the control shard. A load holds one buffer; at most COORDINATOR_LOADS_MAX run at a time.
+ * Memory: io_mem of the control shard. A load holds one buffer, and after a lack of memory a map of tombstones of up to
+ *         an eighth of it. At most COORDINATOR_LOADS_MAX run at a time.
  * Errors: Kafka's codes. Rules: Kafka 4.3's CoordinatorRuntime, CoordinatorLoaderImpl.
  */
 #ifndef RINGMAIN_CORE_COORDINATOR_COORDINATOR_H

@@ -20,6 +20,7 @@ struct coordinator_partition {
     struct list queue_link; /* in the coordinator's list of partitions with some */
     struct list flights;    /* in order of departure */
     bool in_doubt;          /* an append was refused that may be in the log all the same */
+    bool scans_first;       /* the last load ran out of memory in a single pass (load.c) */
     struct coordinator_load *load;
     int64_t load_ns;       /* when the load began */
     struct list load_link; /* in the coordinator's line of loads */

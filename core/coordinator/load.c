@@ -2,9 +2,13 @@
  * ring; here it is taken apart, one piece a turn, so that neither shard is busy for long.
  *
  * A machine is loaded when it knows all that the log had when the load began. What is not committed may still vanish
- * with this leader, and a decision that was acted on must not: so a load waits at the high watermark. */
+ * with this leader, and a decision that was acted on must not: so a load waits at the high watermark.
+ *
+ * A replay needs memory for whatever was deleted later, until the log is compacted. So after a load has run out of
+ * memory, the next one first scans the log for tombstones, and then skips the records that compaction would remove. */
 #include "core/coordinator/internal.h"
 
+#include "core/log/clean/clean_map.h"
 #include "core/log/log_versions.h"
 #include "core/log/recovery/log_verify.h"
 #include "core/machine/batch_limit.h"
@@ -39,6 +43,8 @@ struct coordinator_load {
     bool has_met_corruption; /* at next_offset; one more read has the log verify that batch */
     bool may_skip;           /* corrupt offsets: no other replica is in sync, and their loss is accepted */
     bool has_skipped;
+    bool is_scanning;            /* the first of two passes */
+    struct clean_map tombstones; /* without slots if there is only one pass */
     int16_t error;
     struct partition_read read;
     struct io_op op;
@@ -143,6 +149,8 @@ static void load_arrives(struct io_msg *msg, struct io *io)
 static enum err replay_marker(struct coordinator_load *load, const struct batch_header *header, struct slice batch)
 {
     struct marker stored;
+    if (load->is_scanning)
+        return ERR_OK;
     log_versions_report_control(load->coordinator->io, load->coordinator->options.kind->topic, load->index, header,
                                 batch);
     enum err err = marker_read(batch, header, &stored);
@@ -157,6 +165,20 @@ static enum err replay_marker(struct coordinator_load *load, const struct batch_
     return load->coordinator->options.kind->replay_marker(load->partition->machine, &marker);
 }
 
+/* True: the record is not to be replayed. A tombstone in a transaction may still be aborted, so it does not count. */
+static bool load_skips_record(struct coordinator_load *load, const struct machine_replay *record)
+{
+    if (load->tombstones.slots == NULL || record->key.length == 0)
+        return load->is_scanning;
+    if (!load->is_scanning)
+        return clean_map_get(&load->tombstones, record->key) > record->offset;
+    if (slice_is_null(record->value) && record->producer_id == BATCH_NO_PRODUCER_ID) {
+        bool has_room = clean_map_put(&load->tombstones, record->key, record->offset);
+        MAYBE(!has_room); /* the records of that key are then replayed */
+    }
+    return true;
+}
+
 /* A value of an unknown version fails the load: without it, the machine would serve and then overwrite older state. */
 static enum err load_replay_record(struct coordinator_load *load, const struct machine_replay *record)
 {
@@ -165,6 +187,8 @@ static enum err load_replay_record(struct coordinator_load *load, const struct m
         new_type = {"skipping a coordinator record of an unknown type; it stays in the log", DIAG_WARN},
         new_version = {"a coordinator record has an unknown version; its partition needs a newer broker", DIAG_ERROR};
     struct coordinator *coordinator = load->coordinator;
+    if (load_skips_record(load, record))
+        return ERR_OK;
     enum err err = coordinator->options.kind->replay(load->partition->machine, record);
     if (err != ERR_CORRUPT && err != ERR_NOT_FOUND && err != ERR_UNSUPPORTED)
         return err;
@@ -240,7 +264,7 @@ static enum err replay_old_messages(struct coordinator_load *load, const struct 
     old_messages_end(&messages);
     if (err != ERR_CORRUPT)
         return err == ERR_NOT_FOUND ? ERR_OK : err;
-    coordinator->skipped_count++; /* a codec as only old clients wrote it */
+    coordinator->skipped_count += !load->is_scanning; /* a codec as only old clients wrote it */
     return ERR_OK;
 }
 
@@ -276,6 +300,8 @@ static void free_load(struct coordinator_load *load)
 {
     struct mem *mem = io_mem(load->coordinator->io);
     load->partition->load = NULL;
+    if (load->tombstones.slots != NULL)
+        clean_map_fini(&load->tombstones);
     mem_free(mem, load->buffer, load->capacity);
     MEM_DELETE(mem, load);
 }
@@ -286,6 +312,8 @@ static void finish(struct coordinator_load *load, const char *why_not)
     if (why_not == NULL && load->has_skipped)
         DIAG(load->coordinator->io, DIAG_WARN, "a coordinator partition was loaded without its corrupt records",
              "topic=%s partition=%d", load->coordinator->options.kind->topic, load->index);
+    /* The two ways take turns, because the tombstones need memory too. */
+    partition->scans_first = why_not == NO_MEMORY && !partition->scans_first;
     free_load(load);
     coordinator_loaded(partition, why_not);
 }
@@ -366,6 +394,22 @@ static void load_skip_or_fail(struct coordinator_load *load)
     send_out(load);
 }
 
+static enum err load_make_tombstone_map(struct coordinator_load *load)
+{
+    struct io *io = load->coordinator->io;
+    const uint64_t seeds[2] = {io_random(io), io_random(io)};
+    return clean_map_init(&load->tombstones, io_mem(io), load->end_offset - load->next_offset,
+                          (int64_t)(io_mem(io)->limit / 8), 0.9, seeds);
+}
+
+static enum err load_process_piece(struct coordinator_load *load)
+{
+    if (!load_leaves_memory(io_mem(load->coordinator->io)))
+        return ERR_NO_MEMORY;
+    enum err err = load->is_scanning && load->tombstones.slots == NULL ? load_make_tombstone_map(load) : ERR_OK;
+    return err == ERR_OK ? replay_piece(load) : err;
+}
+
 static void load_is_back(struct io_msg *msg, struct io *io)
 {
     struct coordinator_load *load = CONTAINER_OF(msg, struct coordinator_load, msg);
@@ -389,12 +433,16 @@ static void load_is_back(struct io_msg *msg, struct io *io)
     }
     if (load->got > 0) {
         load->pause_ms = PAUSE_MS;
-        err = load_leaves_memory(io_mem(io)) ? replay_piece(load) : ERR_NO_MEMORY;
+        err = load_process_piece(load);
     }
     load->has_met_corruption = err == ERR_CORRUPT;
     if (load->has_met_corruption) {
         send_out(load);
         return;
+    }
+    if (err == ERR_OK && load->is_scanning && load->next_offset >= load->end_offset) {
+        load->is_scanning = false;
+        load->next_offset = 0;
     }
     bool is_whole = err == ERR_OK && load->next_offset >= load->end_offset;
     bool must_wait = err == ERR_OK && !is_whole && load->next_offset >= load->committed_offset;
@@ -429,6 +477,7 @@ void coordinator_load_start(struct coordinator_partition *partition)
                                       .topic_id = partition->topic_id,
                                       .index = partition->index,
                                       .end_offset = -1,
+                                      .is_scanning = partition->scans_first,
                                       .pause_ms = PAUSE_MS};
     partition->load = load;
     partition->load_ns = io_now_ns(coordinator->io);

@@ -56,6 +56,7 @@ static struct counting {
     int records, markers, loads, appends;
     int64_t last_offset;
     enum err refuses; /* what it says of a record whose key is "?" */
+    int most_records; /* it has no memory for more; 0: no limit */
     int16_t expects;  /* of appends */
 } counting;
 
@@ -71,6 +72,8 @@ static enum err count_record(struct coordinator_machine *machine, const struct m
     assert_true(record->offset > counting.last_offset);
     if (slice_equal_string(record->key, "?"))
         return counting.refuses;
+    if (counting.most_records > 0 && counting.records == counting.most_records)
+        return ERR_NO_MEMORY;
     counting.last_offset = record->offset;
     counting.records++;
     return ERR_OK;
@@ -319,6 +322,41 @@ static void without_memory_for_a_record_it_tries_again(void **state)
     assert_int_equal(counting.loads, 1);
 }
 
+static void put_tombstone(const char *key, int16_t attributes)
+{
+    struct batch_builder builder;
+    struct batch_header header = {.producer_id = attributes == 0 ? BATCH_NO_PRODUCER_ID : 77, .attributes = attributes};
+    batch_builder_init(&builder, bytes, sizeof(bytes));
+    assert_true(batch_builder_add(&builder, 1000, slice_from_string(key), SLICE_NULL, SLICE_NULL, 0));
+    put(batch_builder_finish(&builder, &header));
+}
+
+static void deleted_records_need_no_memory(void **state)
+{
+    put_records(3, "kept", 10);
+    for (int i = 0; i < 100; i++)
+        put_records(10, "deleted", 900);
+    put_tombstone("deleted", 0);
+    put_tombstone("kept", BATCH_TRANSACTIONAL);
+    put_marker(false);
+    put_records(2, "deleted", 10);
+    counting.most_records = 100;
+    warning_count = 0;
+    assert_int_equal(load(3 * (int64_t)SECOND), KAFKA_ERROR_NONE);
+    assert_int_equal(counting.records, 3 + 2 + 2);
+    assert_int_equal(counting.markers, 1);
+    assert_int_equal(warning_count, 0);
+}
+
+static void records_that_do_not_fit_in_either_way_are_reported(void **state)
+{
+    put_records(200, "a", 10);
+    counting.most_records = 100;
+    warning_count = 0;
+    assert_int_equal(load(SECOND + SECOND / 2), KAFKA_ERROR_NOT_COORDINATOR);
+    assert_int_equal(warning_count, 1);
+}
+
 /* offsets.topic.compression.codec */
 static void what_is_written_is_packed_as_configured_and_read_again(void **state)
 {
@@ -540,6 +578,8 @@ int main(void)
         CASE(batches_that_are_larger_than_its_buffer_are_read),
         CASE(a_record_that_is_not_understood_is_skipped_and_counted),
         CASE(without_memory_for_a_record_it_tries_again),
+        CASE(deleted_records_need_no_memory),
+        CASE(records_that_do_not_fit_in_either_way_are_reported),
         CASE(what_is_written_is_packed_as_configured_and_read_again),
         CASE(max_message_bytes_limits_the_batch_as_it_is_stored),
         CASE(a_load_waits_until_all_is_committed),
