@@ -4,7 +4,6 @@
 #include "io/base/hash.h"
 
 enum { ID_SOURCE_HALF_LIFE_MS = 60000, ID_SOURCE_FIRST_COUNT = 8 };
-enum { ID_SCOPE_ALL, ID_SCOPE_FIRST };
 
 static void id_sources_halve(struct id_sources *sources, int64_t now_ns)
 {
@@ -63,21 +62,41 @@ void id_sources_add(struct id_sources *sources, struct id_origin *origin, uint64
     id_sources_read(sources, origin);
 }
 
+/* The counts of each client's first ids. They are in the next slots, so they never count the origin's own down. */
+static struct id_origin id_sources_find_first(struct id_sources *sources, struct id_origin origin)
+{
+    for (int kind = 0; kind < ID_SOURCE_KINDS; kind++)
+        origin._keys[kind]++;
+    id_sources_read(sources, &origin);
+    return origin;
+}
+
+uint32_t id_sources_count_kept(struct id_sources *sources, const struct id_origin *origin)
+{
+    uint32_t host_count = id_sources_find_first(sources, *origin).host_count;
+    return MAX(origin->client_count, host_count);
+}
+
+void id_sources_keep(struct id_sources *sources, struct id_origin *origin, uint64_t id, uint32_t weight)
+{
+    if (origin->client_count < ID_SOURCE_FIRST_COUNT) {
+        struct id_origin first = id_sources_find_first(sources, *origin);
+        id_sources_add(sources, &first, id, MIN(weight, ID_SOURCE_FIRST_COUNT));
+    }
+    id_sources_add(sources, origin, id, weight);
+}
+
 enum id_flood id_sources_find_flood(struct id_sources *sources, struct client_name name, int64_t now_ns)
 {
-    if (id_sources_find(sources, name, ID_SCOPE_ALL, now_ns).client_count >= ID_SOURCE_FLOOD_MIN)
+    struct id_origin origin = id_sources_find(sources, name, 0, now_ns);
+    if (origin.client_count >= ID_SOURCE_FLOOD_MIN)
         return ID_FLOOD_OF_CLIENT;
-    bool is_flood = id_sources_find(sources, name, ID_SCOPE_FIRST, now_ns).host_count >= ID_SOURCE_FLOOD_MIN;
-    return is_flood ? ID_FLOOD_OF_HOST : ID_FLOOD_NONE;
+    return id_sources_count_kept(sources, &origin) >= ID_SOURCE_FLOOD_MIN ? ID_FLOOD_OF_HOST : ID_FLOOD_NONE;
 }
 
 void id_sources_add_kept(struct id_sources *sources, struct client_name name, uint64_t id, uint32_t weight,
                          int64_t now_ns)
 {
-    struct id_origin all = id_sources_find(sources, name, ID_SCOPE_ALL, now_ns);
-    if (all.client_count < ID_SOURCE_FIRST_COUNT) {
-        struct id_origin first = id_sources_find(sources, name, ID_SCOPE_FIRST, now_ns);
-        id_sources_add(sources, &first, id, MIN(weight, ID_SOURCE_FIRST_COUNT));
-    }
-    id_sources_add(sources, &all, id, weight);
+    struct id_origin origin = id_sources_find(sources, name, 0, now_ns);
+    id_sources_keep(sources, &origin, id, weight);
 }

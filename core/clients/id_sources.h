@@ -43,5 +43,8 @@ enum id_flood { ID_FLOOD_NONE, ID_FLOOD_OF_CLIENT, ID_FLOOD_OF_HOST };
 enum id_flood id_sources_find_flood(struct id_sources *sources, struct client_name name, int64_t now_ns);
 void id_sources_add_kept(struct id_sources *sources, struct client_name name, uint64_t id, uint32_t weight,
                          int64_t now_ns);
+/* The same in the scope of an origin. The count is the client's or the host's, whichever is higher. */
+uint32_t id_sources_count_kept(struct id_sources *sources, const struct id_origin *origin);
+void id_sources_keep(struct id_sources *sources, struct id_origin *origin, uint64_t id, uint32_t weight);
 
 #endif

@@ -3,6 +3,7 @@
 #include "core/partition/internal.h"
 #include "core/producers/producer_trim.h"
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 
 #include <stdio.h>
@@ -10,7 +11,6 @@
 enum {
     BUDGET_BYTES_PER_ID = 768, /* of the data shards' three quarters of the memory; an id takes about 230 */
     BUDGET_FEW_IDS = 16,       /* a partition with no more neither refuses nor forgets any */
-    BUDGET_STUCK_MIN = 65536,  /* with fewer ids, a trim that finds nothing is cheap enough to repeat */
 };
 
 #define BUDGET_PARTITION_OF(link) CONTAINER_OF(link, struct partition, _producer_budget.link)
@@ -32,8 +32,11 @@ static void producer_budget_count(struct partition_context *context)
 {
     struct producer_budget *budget = &context->producer_budget;
     int64_t count = 0;
-    LIST_EACH (link, &budget->partitions)
-        count += (int64_t)producer_state_count(&BUDGET_PARTITION_OF(link)->producers);
+    budget->led_count = 0;
+    LIST_EACH_ENTRY (struct partition, partition, &budget->partitions, _producer_budget.link) {
+        count += (int64_t)producer_state_count(&partition->producers);
+        budget->led_count += partition->leads ? (int64_t)producer_state_count(&partition->producers) : 0;
+    }
     int64_t change = count - budget->count;
     budget->node_count =
         atomic_fetch_add_explicit(&context->limits->producer_ids, change, memory_order_relaxed) + change;
@@ -41,31 +44,48 @@ static void producer_budget_count(struct partition_context *context)
     budget->added_count = 0;
 }
 
-/* A partition with many long-lived producers must not pay for a flood that is spread over others. So only short-lived
- * ids count, if they are enough. Returns the greatest weight. */
-static size_t producer_budget_weigh(struct producer_budget *budget, size_t excess)
+static void producer_budget_count_minutes(struct partition_context *context)
 {
-    size_t short_lived = 0, greatest = 0;
-    LIST_EACH_ENTRY (struct partition, partition, &budget->partitions, _producer_budget.link) {
-        partition->_producer_budget.weight = producer_state_count_short_lived(&partition->producers);
-        short_lived += partition->_producer_budget.weight;
-    }
-    LIST_EACH_ENTRY (struct partition, partition, &budget->partitions, _producer_budget.link) {
-        if (short_lived < excess)
-            partition->_producer_budget.weight = producer_state_count(&partition->producers);
-        greatest = MAX(greatest, partition->_producer_budget.weight);
-    }
-    return greatest;
+    struct producer_budget *budget = &context->producer_budget;
+    if (io_now_ns(context->io) - budget->minute_ns < 60 * NS_PER_SECOND)
+        return;
+    budget->minute_ns = io_now_ns(context->io);
+    budget->trimmed_count = 0;
+    LIST_EACH (link, &budget->partitions)
+        BUDGET_PARTITION_OF(link)->producers.minute++;
 }
 
-/* The highest level for which the weights above it add up to `excess`. */
+/* Returns how many ids a trim has forgotten. */
+static int64_t producer_budget_count_forgotten(struct partition_context *context)
+{
+    int64_t before = context->producer_budget.count;
+    producer_budget_count(context);
+    int64_t forgotten = before - context->producer_budget.count;
+    metrics_add(context->metrics, METRIC_PRODUCER_IDS_FORGOTTEN, (uint64_t)forgotten);
+    return forgotten;
+}
+
+static void producer_budget_forget_idle(struct partition_context *context)
+{
+    int64_t now_ms = io_wall_ms(context->io);
+    LIST_EACH_ENTRY (struct partition, partition, &context->producer_budget.partitions, _producer_budget.link)
+        if (producer_state_count(&partition->producers) > BUDGET_FEW_IDS)
+            producer_state_trim_idle(&partition->producers, now_ms, partition_unwritten_offset(partition));
+    int64_t forgotten = producer_budget_count_forgotten(context);
+    if (forgotten > 0)
+        DIAG(context->io, DIAG_INFO, "forgetting idle producer ids because the broker holds too many",
+             "setting=" PRODUCER_BUDGET_SETTING " value=%lld forgotten=%lld", (long long)producer_budget_limit(context),
+             (long long)forgotten);
+}
+
+/* The highest level for which the partitions' ids above it add up to `excess`. */
 static size_t producer_budget_level(struct producer_budget *budget, size_t excess)
 {
-    size_t low = BUDGET_FEW_IDS, high = producer_budget_weigh(budget, excess);
+    size_t low = BUDGET_FEW_IDS, high = (size_t)budget->count;
     while (low < high) {
         size_t level = (low + high + 1) / 2, above = 0;
         LIST_EACH (link, &budget->partitions)
-            above += MAX(BUDGET_PARTITION_OF(link)->_producer_budget.weight, level) - level;
+            above += MAX(BUDGET_PARTITION_OF(link)->producers.entries.count, level) - level;
         if (above >= excess)
             low = level;
         else
@@ -74,46 +94,40 @@ static size_t producer_budget_level(struct producer_budget *budget, size_t exces
     return low;
 }
 
-static void producer_budget_forget(struct partition_context *context, size_t excess)
+/* Each shard that is above twice its share goes down to that, and by an eighth more. */
+static void producer_budget_forget_oldest(struct partition_context *context)
 {
-    size_t level = producer_budget_level(&context->producer_budget, excess), total = 0, most = 0;
-    const struct partition *largest = NULL;
-    LIST_EACH_ENTRY (struct partition, partition, &context->producer_budget.partitions, _producer_budget.link) {
-        if (partition->_producer_budget.weight <= level)
-            continue;
-        size_t forgotten = producer_state_trim(&partition->producers, partition->_producer_budget.weight - level,
-                                               partition_unwritten_offset(partition));
-        total += forgotten;
-        largest = forgotten > most ? partition : largest;
-        most = MAX(most, forgotten);
-    }
-    if (largest == NULL)
+    struct producer_budget *budget = &context->producer_budget;
+    int64_t excess = MIN(budget->node_count / 2 - producer_budget_limit(context),
+                         budget->count / 2 - producer_budget_share(context));
+    if (excess <= 0)
         return;
-    metrics_add(context->metrics, METRIC_PRODUCER_IDS_FORGOTTEN, total);
-    DIAG(context->io, DIAG_WARN, "forgetting short-lived producer ids because the broker holds too many",
-         "setting=" PRODUCER_BUDGET_SETTING " value=%lld forgotten=%zu topic=%s partition=%d role=%s",
-         (long long)producer_budget_limit(context), total, largest->topic, largest->index,
-         largest->leads ? "leader" : "follower");
+    size_t level = producer_budget_level(budget, (size_t)(2 * excess + (budget->count - 2 * excess) / 8));
+    LIST_EACH_ENTRY (struct partition, partition, &budget->partitions, _producer_budget.link)
+        if (partition->producers.entries.count > level)
+            producer_state_trim_oldest(&partition->producers, partition->producers.entries.count - level,
+                                       partition_unwritten_offset(partition));
+    int64_t forgotten = producer_budget_count_forgotten(context);
+    if (forgotten > 0)
+        DIAG(context->io, DIAG_WARN, "forgetting recent producer ids because the broker holds twice its limit",
+             "setting=" PRODUCER_BUDGET_SETTING " value=%lld forgotten=%lld", (long long)producer_budget_limit(context),
+             (long long)forgotten);
 }
 
-/* Each shard that is above its share goes down to it at most, so the sum ends within the limit. A trim visits all of
- * the shard's ids, so it takes an eighth of them at least. */
+/* A trim visits all of the shard's ids, so within a minute it is repeated only when they have grown by a sixteenth. */
 void producer_budget_enforce(struct partition_context *context)
 {
     struct producer_budget *budget = &context->producer_budget;
+    producer_budget_count_minutes(context);
     producer_budget_count(context);
-    int64_t above_limit = budget->node_count - producer_budget_limit(context);
-    int64_t above_share = budget->count - producer_budget_share(context);
-    if (above_limit <= 0 || above_share <= 0 || budget->count == budget->stuck_count)
+    if (budget->node_count <= producer_budget_limit(context) ||
+        budget->count <= budget->trimmed_count + budget->trimmed_count / 16)
         return;
-    int64_t excess = MIN(above_limit, above_share);
-    int64_t before = budget->count;
-    producer_budget_forget(context, (size_t)(excess + (before - excess) / 8));
-    producer_budget_count(context);
-    budget->stuck_count = budget->count == before && budget->count > BUDGET_STUCK_MIN ? before : 0;
+    producer_budget_forget_idle(context);
+    producer_budget_forget_oldest(context);
+    budget->trimmed_count = budget->count;
 }
 
-/* A shard that cannot forget, because its transactions are open, must not try it more often as it grows. */
 static bool producer_budget_is_due(const struct partition_context *context)
 {
     const struct producer_budget *budget = &context->producer_budget;
@@ -144,12 +158,19 @@ static bool producer_budget_is_flood(const struct partition *partition, uint32_t
            partition->producers.entries.count > BUDGET_FEW_IDS;
 }
 
-static bool producer_budget_refuses_transaction(const struct partition *partition, const struct batch_header *header)
+/* The count that a client may have shrinks with the room that is left, so a flood is refused long before the others.
+ * The first eighth above the limit gives every shard time to forget. A shard that leads few ids refuses none: the
+ * broker is then full of those that other leaders have accepted. */
+static bool producer_budget_refuses(const struct partition *partition, uint32_t count)
 {
     const struct partition_context *context = partition->_context;
-    return (header->attributes & BATCH_TRANSACTIONAL) && partition->producers.entries.count > BUDGET_FEW_IDS &&
-           context->producer_budget.count / 2 > producer_budget_share(context) &&
-           context->producer_budget.node_count / 2 > producer_budget_limit(context);
+    const struct producer_budget *budget = &context->producer_budget;
+    int64_t limit = producer_budget_limit(context);
+    if (budget->node_count - limit <= limit / 8 || partition->producers.entries.count <= BUDGET_FEW_IDS ||
+        budget->led_count * MAX(partition->replica_count, 1) <= producer_budget_share(context) / 2)
+        return false;
+    int64_t room = limit / 2 - (budget->node_count - limit);
+    return room <= 0 || count > room / context->data_shards / 8;
 }
 
 static void producer_budget_log(const struct partition *partition, struct client_name name, const char *what,
@@ -167,11 +188,12 @@ static void producer_budget_log(const struct partition *partition, struct client
 static int16_t producer_budget_check(struct partition *partition, struct partition_append *append,
                                      const struct id_origin *origin)
 {
-    if (producer_budget_refuses_transaction(partition, &append->header)) {
-        append->error_message = "The broker holds too many open transactions (" PRODUCER_BUDGET_SETTING ").";
+    struct id_sources *sources = &partition->_context->producer_budget.sources;
+    if (producer_budget_refuses(partition, id_sources_count_kept(sources, origin))) {
+        append->is_of_flood = true;
+        append->error_message = "The broker holds too many recent producer ids (" PRODUCER_BUDGET_SETTING ").";
         metrics_add(partition->_context->metrics, METRIC_PRODUCER_IDS_REFUSED, 1);
-        producer_budget_log(partition, append->name_client(append), "producer ids with open transactions",
-                            "refused a new producer id");
+        producer_budget_log(partition, append->name_client(append), "producer ids", "refused a new producer id");
         return KAFKA_ERROR_NOT_ENOUGH_REPLICAS; /* every client retries it */
     }
     append->is_of_flood = producer_budget_is_flood(partition, origin->client_count);
@@ -198,14 +220,7 @@ int16_t producer_budget_admit(struct partition *partition, struct partition_appe
         producer_remove(&partition->producers, entry);
         return error;
     }
-    id_sources_add(&budget->sources, &origin, (uint64_t)entry->id, 1);
-    entry->crowd = (uint8_t)(producer_crowd_bits(partition->producers.entries.count) +
-                             producer_crowd_bits(origin.host_count) + producer_crowd_bits(origin.client_count));
-    size_t before = producer_state_count(&partition->producers);
+    id_sources_keep(&budget->sources, &origin, (uint64_t)entry->id, 1);
     producer_budget_add(partition, 1);
-    /* A flood with changing client ids and connections is not throttled. The batch that causes a trim is almost
-     * always one of its own. */
-    if (producer_state_count(&partition->producers) < before && origin.host_count >= ID_SOURCE_FLOOD_MIN)
-        producer_budget_log(partition, name, "producer ids", "forgot short-lived producer ids");
     return KAFKA_ERROR_NONE;
 }

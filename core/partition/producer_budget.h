@@ -2,9 +2,10 @@
  *
  *   below half of the limit   every new id is accepted
  *   above half                a leader throttles a client that has recently created many
- *   above the limit           shards with more than an equal share forget ids in their largest partitions, on leaders,
- *                             on followers and during recovery (core/producers/producer_trim.h)
- *   above twice the limit     that is possible only with open transactions, so their partitions refuse further ones
+ *   above the limit           idle producers are forgotten (core/producers/producer_trim.h)
+ *   above 9/8 of it           a leader refuses the new ids of the clients that create the most
+ *   above 1.5 times it        a leader refuses all new ids
+ *   above twice the limit     followers and recovery cannot refuse, so the largest partitions forget their oldest ids
  *
  * Only a batch with a new producer id gets here. A shard counts its ids whenever it has added a thirty-second of its
  * share, and every five seconds.
@@ -23,8 +24,10 @@
 struct producer_budget {
     struct list partitions;    /* all that have producer state, also those that are being opened or moved */
     int64_t count, node_count; /* of this shard and of all, as last counted */
+    int64_t led_count;         /* those of `count` in partitions that this broker leads */
     int64_t added_count;       /* since then */
-    int64_t stuck_count;       /* at this count, the last trim found nothing to forget */
+    int64_t trimmed_count;     /* what the last trim has left; 0: there was none in this minute */
+    int64_t minute_ns;         /* when this minute began */
     struct id_sources sources;
 };
 

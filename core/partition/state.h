@@ -83,7 +83,6 @@ struct partition_snapshots {  /* producer_snapshot.c */
 
 struct partition_producer_budget { /* producer_budget.c */
     struct list link;
-    size_t weight; /* during a trim: the ids that count against the partition */
 };
 
 struct partition_shard_state { /* core/shard */

@@ -1,6 +1,5 @@
 #include "core/producers/producer_state.h"
 
-#include "core/producers/producer_trim.h"
 #include "core/wire/crc32c.h"
 #include "core/wire/error.h"
 
@@ -134,7 +133,7 @@ struct producer_entry *producer_state_prepare(struct producer_state *state, int6
                                      .control_offset = -1,
                                      .coordinator_epoch = -1,
                                      .epoch = NO_EPOCH,
-                                     .crowd = (uint8_t)(2 * producer_crowd_bits(state->entries.count))};
+                                     .used_minute = state->minute};
     list_init(&entry->_open);
     if (!map_put(&state->entries, id_hash(producer_id), entry)) {
         MEM_DELETE(state->mem, entry);
@@ -360,7 +359,7 @@ static enum err read_entries(struct producer_state *state, const uint8_t *at, in
         entry->used_ms = last.timestamp;
         entry->count = last.last_offset >= 0; /* a coordinator's batches have no sequence */
         entry->_first = 0;
-        entry->crowd = PRODUCER_CROWD_UNKNOWN;
+        entry->is_replayed = true;
         entry->batches[0] = last;
         list_remove(&entry->_open); /* when a file names one twice */
         entry->transaction_offset = -1;

@@ -45,7 +45,8 @@ struct producer_entry {
     struct producer_batch batches[PRODUCER_BATCHES];
     struct list _open;      /* in the state's list, while a transaction is open */
     int64_t control_offset; /* of its last control batch; -1: not known */
-    uint8_t crowd;          /* producer_trim.h */
+    uint32_t used_minute;   /* the state's `minute` at the last write */
+    bool is_replayed;       /* that write may be much older, because it was read from a log or a snapshot */
     bool has_committed;     /* its last marker is known to be a commit; snapshots do not have this */
     bool has_deferred_gap;  /* since its last batch */
 };
@@ -63,6 +64,7 @@ struct producer_state {
     struct producer_decided *decided;
     int32_t decided_count, decided_capacity;
     uint64_t last_guard;
+    uint32_t minute;         /* its owner counts the minutes in which it runs, so that no clock step ages an entry */
     int64_t continue_offset; /* an open transaction that began below it is interrupted: it can only be ended */
 };
 
@@ -176,8 +178,8 @@ const struct producer_batch *producer_find_duplicate(const struct producer_entry
                                                      const struct batch_header *header);
 void producer_open(struct producer_state *state, struct producer_entry *entry, int64_t first_offset);
 void producer_txn_expire(struct producer_state *state, int64_t now_ms, int64_t expiration_ms);
-void producer_txn_trim(struct producer_state *state, size_t count); /* forgets up to so many older verifications */
-void producer_state_shrink(struct producer_state *state);           /* tables that have become mostly empty */
+void producer_txn_trim(struct producer_state *state);     /* forgets the older half of the verifications */
+void producer_state_shrink(struct producer_state *state); /* tables that have become mostly empty */
 void producer_txn_fini(struct producer_state *state);
 
 /* The producer snapshot file: 2 version, 4 crc (of what follows), 4 count, then 46 bytes an entry. Kafka ends there and

@@ -59,13 +59,12 @@ void producer_txn_expire(struct producer_state *state, int64_t now_ms, int64_t e
 }
 
 /* Those that the coordinator has refused stay behind. The newer half may still wait for its response. */
-void producer_txn_trim(struct producer_state *state, size_t count)
+void producer_txn_trim(struct producer_state *state)
 {
     enum { SPARED_MIN = 16 };
     if (state->verifications.count <= SPARED_MIN)
         return;
     size_t spared = MAX(state->verifications.count / 2, SPARED_MIN);
-    spared = MAX(spared, state->verifications.count - MIN(count, state->verifications.count));
     for (size_t i = 0; i < state->verifications.capacity;) {
         struct verification *verification = state->verifications.entries[i].value;
         if (verification == NULL || verification->asked > state->last_guard - spared)
@@ -275,6 +274,8 @@ bool producer_txn_update(struct producer_state *state, struct producer_entry *en
 {
     const struct verification *verification = find_verification(state, entry->id);
     bool is_control = (header->attributes & BATCH_CONTROL) != 0, is_aborted = false;
+    entry->used_minute = state->minute;
+    entry->is_replayed = false;
     if (is_control) {
         if (terms->is_marker)
             is_aborted = end_transaction(state, entry, header, &terms->marker, base_offset, aborted);
@@ -313,6 +314,7 @@ enum err producer_txn_replay(struct producer_state *state, const struct batch_he
         return ERR_NO_MEMORY;
     int64_t used_ms = header->max_timestamp >= 0 ? MIN(header->max_timestamp, now_ms) : now_ms;
     *is_aborted = producer_txn_update(state, entry, header, &terms, header->base_offset, used_ms, aborted);
+    entry->is_replayed = true;
     return ERR_OK;
 }
 

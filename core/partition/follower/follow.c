@@ -365,6 +365,7 @@ static int follow_update_producers(struct partition_follow *follow)
         enum err err = producer_txn_replay(producers, header, slice_of(piece->data, header->size), now_ms,
                                            &piece->ends_aborted, &piece->aborted);
         ASSERT(err == ERR_OK); /* prepared */
+        entry->is_replayed = header->base_offset < follow->high_watermark;
     }
     return batches->count;
 }

@@ -13,7 +13,7 @@ static struct client_name name_client(const struct partition_append *append)
     return (struct client_name){.client_id = slice_from_string(client_id), .address = &address};
 }
 
-/* Connection and client id are numbers. */
+/* Connection and client id are numbers. The host is that of `address`. */
 static int16_t write_as(int connection, int client, int32_t index, struct batch_header header, int64_t timestamp)
 {
     struct batch_builder builder;
@@ -41,43 +41,50 @@ static void one_connection_with_changing_client_ids_is_throttled(void **state)
 {
     int throttled_count = 0;
     broker.ringmain_producer_ids_max = LIMIT;
-    for (int i = 0; i < 2 * LIMIT; i++) {
+    for (int i = 0; i < LIMIT; i++) {
         assert_int_equal(write_as(1, i, 0, new_id(i, 0), 1000), KAFKA_ERROR_NONE);
         throttled_count += last.append.is_of_flood;
     }
-    assert_in_range(throttled_count, LIMIT, 2 * LIMIT - LIMIT / 2);
+    assert_in_range(throttled_count, LIMIT / 4, LIMIT / 2);
     assert_int_equal(write_as(2, -1, 0, (struct batch_header){.producer_id = 1}, 1000), KAFKA_ERROR_NONE);
     assert_false(last.append.is_of_flood);
 }
 
-static void a_partition_of_long_lived_producers_does_not_pay_for_a_flood_in_another(void **state)
+static int16_t write_from(int host, int32_t index, struct batch_header header)
 {
-    enum { FLEET = LIMIT / 4 * 3 };
-    broker.ringmain_producer_ids_max = LIMIT;
-    for (int32_t sequence = 0; sequence < 2; sequence++)
-        for (int i = 0; i < FLEET; i++) {
-            struct batch_header header = {.producer_id = i, .base_sequence = sequence};
-            assert_int_equal(write_as(i, i, 0, header, 1000 + sequence * 60000), KAFKA_ERROR_NONE);
-        }
-    for (int i = FLEET; i < FLEET + 3 * LIMIT; i++)
-        assert_int_equal(write_as(i, i, 1, new_id(i, 0), 1000), KAFKA_ERROR_NONE);
-    assert_int_equal(first()->producers.entries.count, FLEET);
-    assert_in_range(shard_data_find(data, topic.id, 1)->producers.entries.count, 1, LIMIT / 3);
+    memcpy(address.bytes, &host, sizeof host);
+    return write_as(host, host, index, header, 1000);
 }
 
-static void open_transactions_are_refused_at_twice_the_limit_and_never_forgotten(void **state)
+static void a_flood_is_refused_before_a_smaller_application(void **state)
+{
+    enum { LARGE_LIMIT = 4000 };
+    int count = 0;
+    broker.ringmain_producer_ids_max = LARGE_LIMIT;
+    while (write_from(1, 0, new_id(count, 0)) == KAFKA_ERROR_NONE)
+        assert_true(++count < LARGE_LIMIT + LARGE_LIMIT / 6);
+    assert_true(count >= LARGE_LIMIT);
+    for (int id = 0; id < 2 * ID_SOURCE_FLOOD_MIN; id++)
+        assert_int_equal(write_from(2, 0, (struct batch_header){.producer_id = id}), KAFKA_ERROR_NONE);
+    assert_int_equal(write_from(1, 0, new_id(count, 0)), KAFKA_ERROR_NOT_ENOUGH_REPLICAS);
+}
+
+static void many_hosts_are_refused_before_a_recent_id_is_forgotten(void **state)
 {
     int count = 0;
     broker.ringmain_producer_ids_max = LIMIT;
-    for (; write_as(count, count, 0, new_id(count, BATCH_TRANSACTIONAL), 1000) == KAFKA_ERROR_NONE; count++)
-        assert_true(count < 2 * LIMIT + LIMIT / 8);
-    assert_true(count >= 2 * LIMIT);
-    assert_int_equal(first()->producers.entries.count, count);
-    assert_int_equal(write_as(60000, -1, 0, (struct batch_header){.producer_id = 1}, 1000), KAFKA_ERROR_NONE);
-    assert_int_equal(write_as(60000, -1, 1, new_id(count, BATCH_TRANSACTIONAL), 1000), KAFKA_ERROR_NONE);
+    while (write_from(count, 0, new_id(count, count % 2 == 0 ? 0 : BATCH_TRANSACTIONAL)) == KAFKA_ERROR_NONE)
+        assert_true(++count < LIMIT * 3 / 2 + LIMIT / 16);
+    assert_true(count >= LIMIT * 3 / 2);
+    for (int i = 0; i < count; i += 2) {
+        assert_int_equal(write_from(i, 0, new_id(i, 0)), KAFKA_ERROR_NONE);
+        assert_int_equal(last.append.base_offset, i);
+    }
+    assert_int_equal(write_from(count, 1, new_id(count, 0)), KAFKA_ERROR_NONE);
 }
 
-static void a_follower_stays_within_the_limit_also_after_a_truncation(void **state)
+/* The leader's high watermark is 0, so the follower is in sync. The records' timestamps are old. */
+static void a_follower_stays_within_twice_the_limit_also_after_a_truncation(void **state)
 {
     broker.ringmain_producer_ids_max = LIMIT;
     led_by(2, 5, 3, 3);
@@ -86,14 +93,13 @@ static void a_follower_stays_within_the_limit_also_after_a_truncation(void **sta
         for (int i = 0; i < 50; i++, offset++)
             add_batch(&sent, offset, 5, FLOOD_FIRST_ID + offset, 0, 0);
         assert_int_equal(take_over(sent_slice(&sent), 5, 0, 0), KAFKA_ERROR_NONE);
-        assert_true(first()->producers.entries.count <= LIMIT + LIMIT / 8);
+        assert_in_range(first()->producers.entries.count, MIN(offset, LIMIT * 3 / 2), 2 * LIMIT + LIMIT / 4);
     }
     static struct partition_follow follow = {.done = follow_done, .leader_epoch = 5, .offset = 4 * LIMIT};
     follow_answers = 0;
     partition_follow_truncate(first(), &follow);
     assert_int_equal(await_follow(&follow), KAFKA_ERROR_NONE);
-    assert_in_range(first()->producers.entries.count, LIMIT / 2, LIMIT + LIMIT / 8);
-    assert_non_null(producer_find(&first()->producers, FLOOD_FIRST_ID));
+    assert_in_range(first()->producers.entries.count, LIMIT / 4, 2 * LIMIT + LIMIT / 4);
     assert_non_null(producer_find(&first()->producers, FLOOD_FIRST_ID + 4 * LIMIT - 1));
 }
 
@@ -101,9 +107,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         ON_DISK(one_connection_with_changing_client_ids_is_throttled),
-        ON_DISK(a_partition_of_long_lived_producers_does_not_pay_for_a_flood_in_another),
-        ON_DISK(open_transactions_are_refused_at_twice_the_limit_and_never_forgotten),
-        ON_DISK(a_follower_stays_within_the_limit_also_after_a_truncation),
+        ON_DISK(a_flood_is_refused_before_a_smaller_application),
+        ON_DISK(many_hosts_are_refused_before_a_recent_id_is_forgotten),
+        ON_DISK(a_follower_stays_within_twice_the_limit_also_after_a_truncation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -50,28 +50,18 @@ static bool is_known(int64_t id)
     return producer_find(&producers, id) != NULL;
 }
 
-static void producers_from_before_a_flood_stay(void **state)
+static void a_producer_stays_for_its_retries_whatever_the_wall_clock_says(void **state)
 {
-    for (int64_t id = 0; id < 50; id++)
-        replay(id, 0, 0, 0);
-    flood(10 * LIMIT, 1);
-    flood(10 * LIMIT, 6);
-    assert_in_range(producers.entries.count, LIMIT / 2, LIMIT + 1);
-    for (int64_t id = 0; id < 50; id++)
-        assert_true(is_known(id));
-}
-
-static void a_producer_that_starts_during_a_flood_stays_if_it_writes_more_or_longer(void **state)
-{
-    flood(2 * LIMIT, 1);
-    replay(1, 0, 0, 0);
-    replay(1, 1, 0, 0);
-    replay(2, 0, 0, 0);
-    replay(2, 1, 0, 10000);
-    flood(10 * LIMIT, 1);
-    assert_true(is_known(1));
-    flood(10 * LIMIT, 3);
-    assert_true(is_known(2));
+    flood(100, 1);
+    producer_find(&producers, FLOOD_FIRST_ID)->is_replayed = false;
+    producers.minute += PRODUCER_RETRY_MINUTES;
+    producer_state_trim_idle(&producers, INT64_MAX, INT64_MAX);
+    assert_true(is_known(FLOOD_FIRST_ID));
+    replay(FLOOD_FIRST_ID + 99, 1, 0, 0);
+    producers.minute++;
+    producer_state_trim_idle(&producers, 0, INT64_MAX);
+    assert_int_equal(producers.entries.count, 1);
+    assert_true(is_known(FLOOD_FIRST_ID + 99));
 }
 
 static void the_latest_producers_stay_for_their_retries(void **state)
@@ -83,35 +73,39 @@ static void the_latest_producers_stay_for_their_retries(void **state)
     }
 }
 
-static void open_transactions_stay_and_push_no_earlier_producer_out(void **state)
+static void open_transactions_stay(void **state)
 {
-    replay(1, 0, 0, 0);
     for (int i = 0; i < 3 * LIMIT; i++)
         replay(next_id++, 0, BATCH_TRANSACTIONAL, 0);
-    assert_int_equal(producers.entries.count, 3 * LIMIT + 1);
-    assert_int_equal(producer_first_unstable(&producers), 1);
+    producers.minute += 2 * PRODUCER_RETRY_MINUTES;
+    producer_state_trim_idle(&producers, INT64_MAX, INT64_MAX);
+    assert_int_equal(producers.entries.count, 3 * LIMIT);
+    assert_int_equal(producer_first_unstable(&producers), 0);
 }
 
 static void producers_whose_write_may_be_undone_stay(void **state)
 {
     flood(1000, 1);
     assert_non_null(producer_state_prepare(&producers, 1));
-    assert_in_range(producer_state_trim(&producers, 1000, 100), 90, 100);
+    producer_state_trim_oldest(&producers, 1000, 100);
+    assert_int_equal(producers.entries.count, 901);
     assert_true(is_known(1) && is_known(FLOOD_FIRST_ID + 100));
 }
 
-static void a_snapshot_keeps_the_order_in_which_ids_are_forgotten(void **state)
+static void after_a_snapshot_old_timestamps_count_except_for_the_latest_ids(void **state)
 {
-    replay(1, 0, 0, 0);
-    flood(2 * LIMIT, 1);
+    enum { NOW_MS = 3600000 };
+    replay(1, 0, 0, NOW_MS - 300000);
+    flood(399, 1);
     size_t size = producer_snapshot_size(&producers);
     uint8_t *bytes = mem_alloc(producers.mem, size);
     producer_snapshot_write(&producers, bytes);
     producer_state_fini(&producers);
     assert_int_equal(producer_snapshot_read(&producers, slice_of(bytes, size)), ERR_OK);
     mem_free(producers.mem, bytes, size);
-    flood(10 * LIMIT, 1);
-    assert_true(is_known(1));
+    producer_state_trim_idle(&producers, NOW_MS, INT64_MAX);
+    assert_int_equal(producers.entries.count, 101);
+    assert_true(is_known(1) && is_known(next_id - 100));
 }
 
 static void the_table_shrinks_after_a_flood(void **state)
@@ -130,7 +124,7 @@ static void a_batch_whose_verification_was_forgotten_is_retried(void **state)
         terms[header.producer_id] = (struct producer_terms){.by_client = true, .needs_guard = true};
         assert_int_equal(producer_txn_guard(&producers, &header, true, 0, &terms[header.producer_id].guard), 0);
     }
-    assert_int_equal(producer_state_trim(&producers, 100, INT64_MAX), 50);
+    producer_state_trim_idle(&producers, 0, INT64_MAX);
     for (header.producer_id = 0; header.producer_id < 100; header.producer_id++)
         assert_int_equal(producer_txn_check(&producers, &header, &terms[header.producer_id], &duplicate),
                          header.producer_id < 50 ? KAFKA_ERROR_NOT_ENOUGH_REPLICAS : KAFKA_ERROR_NONE);
@@ -141,12 +135,11 @@ static void a_batch_whose_verification_was_forgotten_is_retried(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TRIM_TEST(producers_from_before_a_flood_stay),
-        TRIM_TEST(a_producer_that_starts_during_a_flood_stays_if_it_writes_more_or_longer),
+        TRIM_TEST(a_producer_stays_for_its_retries_whatever_the_wall_clock_says),
         TRIM_TEST(the_latest_producers_stay_for_their_retries),
-        TRIM_TEST(open_transactions_stay_and_push_no_earlier_producer_out),
+        TRIM_TEST(open_transactions_stay),
         TRIM_TEST(producers_whose_write_may_be_undone_stay),
-        TRIM_TEST(a_snapshot_keeps_the_order_in_which_ids_are_forgotten),
+        TRIM_TEST(after_a_snapshot_old_timestamps_count_except_for_the_latest_ids),
         TRIM_TEST(the_table_shrinks_after_a_flood),
         TRIM_TEST(a_batch_whose_verification_was_forgotten_is_retried),
     };
