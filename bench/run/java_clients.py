@@ -123,6 +123,7 @@ class Comparison:
         tls_words = []
 
         def configure(cluster: nodes.Cluster) -> None:
+            cluster.settings["offsets.topic.replication.factor"] = str(self.node_count)
             if any(LOADS[key].has_retention for key in self.keys):
                 cluster.settings["log.retention.check.interval.ms"] = "1000"
             if any(LOADS[key].uses_tls for key in self.keys):

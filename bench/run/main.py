@@ -177,16 +177,16 @@ class Bench:
             options += ["--topic", self.filled_topic(server, line.fill)]
         return self.run(server, line.workload, options, seconds, warm_up)
 
-    def measure_limit(self, line):
+    def measure_limit(self, line, seconds):
         kind, _, size = line.limit.partition(":")
         if kind == "io_uring":  # a broker of its own too, so that both have had the same work before
             return self.measure(self.ringmain_with(["ringmain.io.backend=io_uring"]), line)
         if kind == "echo":  # of the request: a produce of one record has about the size of two pings
             ping = lines_of.BY_KEY["ping"]
-            return self.run_on_limit(["echo"], ping.workload, ping.options)
+            return self.run_on_limit(["echo"], ping.workload, ping.options, seconds)
         if kind == "read":
-            return self.run_on_limit(["read", self.limit_segment(line.fill), size], line.workload, line.options)
-        return self.run_on_limit(["append"], line.workload, line.options)
+            return self.run_on_limit(["read", self.limit_segment(line.fill), size], line.workload, line.options, seconds)
+        return self.run_on_limit(["append"], line.workload, line.options, seconds)
 
     def warm(self, chosen):
         """The lines of special.py use the peer's produce and fetch paths too, so these are always among the work."""
@@ -202,7 +202,7 @@ class Bench:
         for name in targets[turn:] + targets[:turn]:
             try:
                 if name == "limit":
-                    report = self.measure_limit(line)
+                    report = self.measure_limit(line, seconds)
                 else:
                     report = self.measure(self.ringmain_with(line.config) if name == "ringmain" else self.peer, line, seconds)
             except RuntimeError as error:

@@ -289,15 +289,16 @@ static void finish(struct log_read *read)
     }
 }
 
-/* The search has ended. False: its range is being verified. Bytes that are still in the write buffer need not be, and
- * on a stalled drive the job would hold up the reader's other partitions. */
+/* The search has ended. False: its range is being verified. Bytes that are still in the write buffer need not be. On a
+ * stalled drive the read fails, because the job would hold up the reader's other partitions. */
 static bool conclude(struct log_read *read)
 {
     if (UNLIKELY(read->verification.is_on) && read->err == ERR_OK && read->ref != NULL &&
-        read->pos < write_buffer_base_pos(read->_segment) && !log_is_stalled(read->_log)) {
-        if (log_verify_range(read))
+        read->pos < write_buffer_base_pos(read->_segment)) {
+        bool is_stalled = log_is_stalled(read->_log);
+        if (!is_stalled && log_verify_range(read))
             return false;
-        read->err = ERR_NO_MEMORY;
+        read->err = is_stalled ? ERR_AGAIN : ERR_NO_MEMORY;
     }
     finish(read);
     return true;

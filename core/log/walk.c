@@ -108,7 +108,9 @@ static enum epoch_match walk_match_epoch(const struct walk_epochs *epochs, const
         else
             high = middle;
     }
-    if (low == 0 || header->leader_epoch == -1 || header->leader_epoch == epochs->cache[low - 1].epoch)
+    /* A batch that fills the lost end of a log has the last of the epochs that it spans. */
+    bool is_filler = header->record_count == 0 && header->max_timestamp == BATCH_NO_TIMESTAMP;
+    if (low == 0 || is_filler || header->leader_epoch == -1 || header->leader_epoch == epochs->cache[low - 1].epoch)
         return EPOCH_SAME;
     uint32_t bits = (uint32_t)(header->leader_epoch ^ epochs->cache[low - 1].epoch);
     return (bits & (bits - 1)) == 0 ? EPOCH_ONE_BIT_OFF : EPOCH_OTHER;

@@ -241,6 +241,8 @@ static void take_over(struct partition_read *read)
     read->first_batch_bytes = found->first_batch_bytes;
     read->hot = found->hot;
     read->is_in_older_segment = found->is_in_older_segment;
+    if (UNLIKELY(read->verifies))
+        read->lacks_nothing = repair_vouches_for_gaps(read->partition, read);
     if (partition_refuse_missing(read) || !wants_aborted(read))
         return;
     enum err err = read->_aborted_load.err;
@@ -311,7 +313,7 @@ bool partition_read(struct partition *partition, struct partition_read *read)
     read->ref = NULL;
     read->partition = partition;
     read->aborted_count = 0;
-    read->awaits_remote = read->is_remote_failure = read->is_unverified = false;
+    read->awaits_remote = read->is_remote_failure = read->is_unverified = read->lacks_nothing = false;
     read->length = read->first_batch_bytes = 0;
     read->high_watermark = read->last_stable_offset = read->log_start_offset = -1;
     read->diverging_epoch = -1;

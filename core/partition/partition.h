@@ -236,6 +236,7 @@ struct partition_read {
     bool is_remote_failure; /* the error comes from remote storage */
     /* A follower is to be answered at once: its next fetch is waited for (partition_check_leadership). */
     bool is_called;
+    bool lacks_nothing; /* with bytes, for the check of a repair: their gaps are from compaction */
     bool is_unverified; /* the bytes that are sent have to be read again with `verifies` */
     int64_t high_watermark, last_stable_offset, log_start_offset; /* -1 on error */
     int32_t leader_epoch;

@@ -292,14 +292,13 @@ static void repair_check_records(struct partition *partition, const struct repai
 {
     struct partition_repair *repair = partition->_repair;
     struct slice records = response->records;
-    bool trusts_gaps = response->reports_losses && !repair_allows_unclean(partition);
     struct log_batches batches;
     struct log_peek peek = {0};
     enum err err;
     do {
         err = log_take_batches(&records, 0, partition->leader_epoch, &batches);
         for (int i = 0; i < batches.count; i++) {
-            if (!repair_check_batch(partition, &peek, &batches.headers[i], trusts_gaps)) {
+            if (!repair_check_batch(partition, &peek, &batches.headers[i], response->lacks_nothing)) {
                 repair_check_failed(partition);
                 return;
             }

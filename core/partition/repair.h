@@ -42,6 +42,8 @@ bool repair_awaits_search(const struct partition *partition);
 /* Whether it may lack records after its end, because its journal was lost, and has neither led nor fetched since. */
 bool repair_has_unknown_end(const struct partition *partition);
 bool repair_allows_unclean(const struct partition *partition); /* the operator has accepted the loss of records */
+/* Whether a withdrawn follower has made this verified read, and this log lacks no records. */
+bool repair_vouches_for_gaps(const struct partition *partition, const struct partition_read *read);
 
 /* ---- reads; only for partitions whose `_repair` is not NULL ------------------------------------------------------ */
 
@@ -65,7 +67,7 @@ struct repair_response {
     const struct partition_position *sent;
     int16_t error;
     bool diverges;
-    bool reports_losses; /* the leader is Ringmain, which follows invariant 2, so its gaps are from compaction */
+    bool lacks_nothing; /* the leader has verified the records and knows of no loss, so its gaps are from compaction */
     int64_t high_watermark, log_start_offset;
     struct slice records;
 };

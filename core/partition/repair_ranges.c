@@ -1,4 +1,5 @@
 /* The offsets that a corrupt log lacks, which other replicas may have them, and the reads that must wait for those. */
+#include "core/controller/controller.h"
 #include "core/controller/partition_change.h"
 #include "core/log/log_sealed.h"
 #include "core/partition/remote_log.h"
@@ -147,6 +148,16 @@ bool repair_is_pending_between(const struct partition *partition, int64_t offset
 }
 
 /* ---- reads ------------------------------------------------------------------------------------------------------- */
+
+bool repair_vouches_for_gaps(const struct partition *partition, const struct partition_read *read)
+{
+    struct repair_range range;
+    if (partition->state != PARTITION_ONLINE || partition->image == NULL ||
+        !uuid_equal(controller_directory_of(partition->image, read->replica_id), CONTROLLER_DIRECTORY_LOST))
+        return false;
+    return partition->_repair == NULL ? log_damage_count(partition->log) == 0
+                                      : !repair_next_range(partition, 0, &range);
+}
 
 static bool repair_range_of_read(const struct partition *partition, const struct partition_read *read,
                                  struct repair_range *range)

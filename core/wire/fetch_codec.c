@@ -231,7 +231,7 @@ static bool is_usual(const partition_answer *answer)
     return (has_ranges || nothing) && records->data.length == 0 && answer->aborted_transactions.count <= 0 &&
            answer->diverging_epoch.epoch == -1 && answer->diverging_epoch.end_offset == -1 &&
            answer->current_leader.leader_id == -1 && answer->current_leader.leader_epoch == -1 &&
-           answer->snapshot_id.end_offset == -1 && answer->snapshot_id.epoch == -1;
+           answer->snapshot_id.end_offset == -1 && answer->snapshot_id.epoch == -1 && !answer->ringmain_lacks_nothing;
 }
 
 /* The most bytes that it takes; 0: unusual. */

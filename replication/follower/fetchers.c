@@ -295,7 +295,7 @@ static bool following_check_response(struct following *following, const struct f
     const struct repair_response response = {.sent = &following->sent,
                                              .error = data->error_code,
                                              .diverges = data->diverging_epoch.epoch >= 0,
-                                             .reports_losses = node_link_is_verified(&following->leader->node),
+                                             .lacks_nothing = data->ringmain_lacks_nothing,
                                              .high_watermark = data->high_watermark,
                                              .log_start_offset = data->log_start_offset,
                                              .records = data->records.data};

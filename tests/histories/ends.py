@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import random
 import socket
 import threading
@@ -15,7 +16,7 @@ from tests.histories.history import History
 from tests.histories.messages import decode
 
 TOPIC = "unreplicated"
-ROUNDS = 20  # on one connection, whose fetch session is idle between them
+ROUNDS = 20  # on one connection
 
 
 def _call(connection: socket.socket, api: str, version: int, body: Fields) -> Fields:
@@ -42,24 +43,29 @@ class EndReader(threading.Thread):
 
     def _ask(self) -> None:
         with socket.create_connection((self.node.host, self.node.port), 5) as connection:
-            latest = one(Topic=TOPIC, Name=TOPIC, PartitionIndex=0, Timestamp=-1, ReplicaId=-1)
-            end = _partition(_call(connection, "ListOffsets", 5, latest))["Offset"]
-            fetch = one(Topic=TOPIC, Partition=0, FetchOffset=end, PartitionMaxBytes=1, MaxWaitMs=0, IsolationLevel=1, SessionEpoch=0)
-            response = _call(connection, "Fetch", 10, fetch)
-            session, reported = response["SessionId"], _partition(response)
-            for epoch in range(1, ROUNDS * bool(session) + 1):
+            latest = one(Name=TOPIC, PartitionIndex=0, Timestamp=-1, ReplicaId=-1)
+            produce = one(Name=TOPIC, Index=0, Acks=1, TimeoutMs=5000, Records=frames.batch())
+            end, session, epochs = _partition(_call(connection, "ListOffsets", 5, latest))["Offset"], 0, itertools.count()
+            reported: Fields = {}
+
+            def fetch() -> None:
+                """A response in a session leaves out a partition that has not changed."""
+                nonlocal session, reported
+                epoch = next(epochs) if session or not reported else -1
+                fields = {"SessionId": session, "SessionEpoch": epoch, "MaxWaitMs": 0, "IsolationLevel": 1}
+                response = _call(connection, "Fetch", 10, one(Topic=TOPIC, Partition=0, FetchOffset=end, PartitionMaxBytes=1, **fields))
+                if response["ErrorCode"] or response["Responses"]:
+                    session, reported = response["SessionId"], _partition(response)
+
+            for _ in range(ROUNDS):
                 time.sleep(random.uniform(0, 0.2))
-                produce = one(Name=TOPIC, Index=0, Acks=1, TimeoutMs=5000, Records=frames.batch())
+                fetch()  # so that the broker could repeat this result
                 acknowledged = _partition(_call(connection, "Produce", 7, produce))["BaseOffset"] + 1
-                response = _call(connection, "Fetch", 10, fetch | {"SessionId": session, "SessionEpoch": epoch})
-                if response["ErrorCode"]:
-                    return
-                reported = _partition(response) if response["Responses"] else reported
+                fetch()
                 end = _partition(_call(connection, "ListOffsets", 5, latest))["Offset"]
                 ends = {"high watermark": reported["HighWatermark"], "last stable offset": reported["LastStableOffset"], "ListOffsets": end}
                 self.history.add("ends", acknowledged=acknowledged, ends=ends)
                 self.count += 1
-                fetch = one(Topic=TOPIC, Partition=0, FetchOffset=end, PartitionMaxBytes=1, MaxWaitMs=0, IsolationLevel=1)
 
     def run(self) -> None:
         while not self.is_stopping:

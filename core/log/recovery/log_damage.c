@@ -211,7 +211,7 @@ static void survey_done(struct io_job *job)
     log_read_surveyed(read, err);
 }
 
-/* Of the part of an open segment that is in its file. NULL: no memory. */
+/* Of an open segment. NULL: no memory. */
 static struct survey *survey_new(struct log *log, struct segment *segment, int64_t met_pos)
 {
     struct survey *survey = MEM_NEW(log->mem, struct survey);
@@ -222,7 +222,7 @@ static struct survey *survey_new(struct log *log, struct segment *segment, int64
     survey->end_offset = segment->end_offset;
     survey->met_pos = met_pos;
     survey->walk = (struct walk){.file = segment->file,
-                                 .size = write_buffer_base_pos(segment),
+                                 .size = segment->size,
                                  .next_offset = segment->base_offset,
                                  .known_end = segment->end_offset,
                                  .crc = true}; /* a wrong length hides the batches behind it */
@@ -289,7 +289,7 @@ static enum err log_verify_range_result(struct survey *survey, struct log *log)
         return ERR_AGAIN;
     if (survey->err != ERR_OK || survey->count == 0)
         return survey->err;
-    if (survey->segment->remove_ms != 0 || log->truncation.running != NULL)
+    if (survey->segment->remove_ms != 0 || log_is_held(log))
         return ERR_AGAIN;
     enum err err = survey_note_finds(survey, log);
     const struct log_damage *damage = log_damage_behind(log, survey->segment, read->pos);
@@ -320,6 +320,9 @@ bool log_verify_range(struct log_read *read)
         MEM_DELETE(log->mem, survey);
         return false;
     }
+    survey->walk.size = write_buffer_base_pos(read->_segment);
+    if (survey->walk.size < read->_segment->size) /* a batch begins with its offset */
+        survey->end_offset = survey->walk.known_end = get_i64(log->buffer->data);
     survey->read = read;
     survey->from_pos = read->pos;
     survey->wanted_offset = read->offset;

@@ -76,6 +76,7 @@ static bool fill_part(struct fetch *fetch, struct fetch_part *part, partition_an
         .diverging_epoch = {.epoch = read->diverging_epoch, .end_offset = read->diverging_end_offset},
         .current_leader = {.leader_id = -1, .leader_epoch = -1},
         .snapshot_id = {.end_offset = -1, .epoch = -1},
+        .ringmain_lacks_nothing = part->take > 0 && read->lacks_nothing,
         .preferred_read_replica = part->preferred,
         .records.data = SLICE_LITERAL("")};
     if (read->error == KAFKA_ERROR_KAFKA_STORAGE_ERROR && fetch->request->header.version < VERSION_STORAGE_ERROR)

@@ -60,3 +60,19 @@ def a_broker_copies_no_flipped_header_of_the_metadata_log(cluster: Cluster) -> l
     listed = must(cluster, "topic", "list", "--bootstrap", broker.address).splitlines()
     require_equal("the broker's topics", {line.split()[0] for line in listed}, set(topics))
     return []
+
+
+@scenario(Tier.ALL, settings=STABLE_LEADERS | {"log.cleaner.backoff.ms": "100"}, start=False)
+def a_replica_is_repaired_from_a_leader_that_had_compacted_further(cluster: Cluster) -> list[str]:
+    cluster.node(2).settings["log.cleaner.enable"] = "false"
+    cluster.start()
+    settings = ("cleanup.policy=compact", "segment.bytes=1048576", "min.cleanable.dirty.ratio=0.01", "min.insync.replicas=1")
+    cluster.assign("t", [1, 2], *(word for setting in settings for word in ("--config", setting)))
+    for number in range(6):
+        must(cluster, "produce", "t", "--key", "k", text=f"{number}{'x' * 300_000}\n")
+    wait_until(lambda: b"1xxx" not in batches(cluster.node(1), "t"), "the leader has compacted")
+    must(cluster, "config", "alter", "topic", "t", "--set", "cleanup.policy=delete")
+    flip(cluster.node(2).data / f"t-0/{0:020}.log", 0, 100, 1)
+    must(cluster, "scrub", "--broker", "2")
+    cluster.wait_for_isr("t", 2)
+    return compare(cluster, "t")

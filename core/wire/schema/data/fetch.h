@@ -78,6 +78,7 @@ WIRE_STRUCT(fetch_response_aborted_transaction, FETCH_RESPONSE_ABORTED_TRANSACTI
     PART(M, fetch_response_epoch_end_offset, diverging_epoch, 12, LAST, NEVER, 0)           \
     PART(M, fetch_response_leader_id_and_epoch, current_leader, 12, LAST, NEVER, 1)         \
     PART(M, fetch_response_snapshot_id, snapshot_id, 12, LAST, NEVER, 2)                    \
+    ONE(M, bool, ringmain_lacks_nothing, 12, LAST, NEVER, 1000, 0) /* not Kafka's */        \
     MANY(M, fetch_response_aborted_transaction, aborted_transactions, 4, LAST, 4, UNTAGGED) \
     ONE(M, i32, preferred_read_replica, 11, LAST, NEVER, UNTAGGED, -1)                      \
     ONE(M, records, records, 0, LAST, 0, UNTAGGED, 0)

@@ -133,10 +133,29 @@ static void a_run_of_lower_epochs_is_copied_from_any_batch(void **state)
     close_all(log);
 }
 
+static void a_truncation_ends_beside_a_read_that_finds_corruption(void **state)
+{
+    room_open(1);
+    struct log *log = filled();
+    struct log_read read = {.done = read_done,
+                            .offset = stored[1].offset,
+                            .below = log_end_offset(log),
+                            .max_bytes = READ_BYTES,
+                            .verification = {true, true, LEADER_EPOCH}};
+    flip(1, EPOCH_LOW_POS, 0);
+    is_read = log_read(log, &read);
+    assert_false(is_read);
+    assert_int_equal(cut(node, log, stored[BATCHES - 2].offset, false), ERR_OK);
+    assert_true(is_read);
+    assert_int_equal(read.err, ERR_CORRUPT);
+    close_all(log);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_copy_stops_at_the_corrupt_batch_and_the_log_knows_it),
+        cmocka_unit_test(a_truncation_ends_beside_a_read_that_finds_corruption),
         cmocka_unit_test(a_wrong_epoch_is_copied_if_no_other_replica_has_the_batch),
         cmocka_unit_test(a_run_of_lower_epochs_is_copied_from_any_batch),
     };

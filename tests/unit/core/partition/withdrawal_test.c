@@ -8,7 +8,7 @@ enum { RECORDS = 6, EPOCH = 5 };
 #define CORRUPT(pos) "printf xxxx | dd of=" SEGMENT " bs=1 conv=notrunc status=none seek=" #pos
 
 static int32_t leader_epoch;
-static bool leader_reports_losses;
+static bool leader_lacks_nothing;
 
 /* `isr` has a digit for each member. This is broker 1. */
 static void publish(int32_t leader, const char *isr, bool is_lost)
@@ -68,7 +68,7 @@ static void restart_with(const char *offsets, const char *command)
     run_in_directory(command);
     open_all();
     leader_epoch = EPOCH + 1;
-    leader_reports_losses = false;
+    leader_lacks_nothing = false;
 }
 
 static void restart_after(const char *command)
@@ -106,7 +106,7 @@ static int64_t fetch(const char *offsets, int16_t error)
     assert_int_equal(repair_take_truncation(first()), -1);
     struct repair_response response = {.sent = &position,
                                        .error = error,
-                                       .reports_losses = leader_reports_losses,
+                                       .lacks_nothing = leader_lacks_nothing,
                                        .high_watermark = RECORDS,
                                        .records = batches_of(&sent, offsets)};
     assert_int_equal(repair_take_response(first(), &response), position.is_check);
@@ -268,10 +268,10 @@ static void a_follower_keeps_its_log_if_its_leader_lacks_a_later_record(void **s
 }
 
 /* The log was copied after a compaction, and the topic is not compacted any more. */
-static int64_t truncation_between_gaps(const char *leader_offsets, bool reports_losses)
+static int64_t truncation_between_gaps(const char *leader_offsets, bool lacks_nothing)
 {
     restart_with("0235", CORRUPT(77));
-    leader_reports_losses = reports_losses;
+    leader_lacks_nothing = lacks_nothing;
     publish(2, "123", false);
     assert_int_equal(read_at(2, -1, -1).error, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
     withdraw_and_reconcile();
@@ -289,9 +289,22 @@ static void a_wider_gap_of_the_leader_prevents_a_repair(void **state)
     assert_int_equal(truncation_between_gaps("25", false), -1);
 }
 
-static void a_leader_that_reports_its_losses_may_have_compacted_further(void **state)
+static void a_leader_that_lacks_nothing_may_have_compacted_further(void **state)
 {
     assert_int_equal(truncation_between_gaps("25", true), 1);
+}
+
+/* The follower's own fetch can make a leader pass a range that is wider than the follower's. */
+static void a_leader_vouches_for_its_gaps_only_while_it_knows_of_no_loss(void **state)
+{
+    const struct partition_read read = {.replica_id = 1};
+    restart_after(CORRUPT(77));
+    publish(2, "123", false);
+    assert_false(repair_vouches_for_gaps(first(), &read));
+    publish(2, "23", true);
+    assert_true(repair_vouches_for_gaps(first(), &read));
+    assert_int_equal(read_at(1, -1, -1).error, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    assert_false(repair_vouches_for_gaps(first(), &read));
 }
 
 static void a_leader_without_the_batch_after_a_gap_is_no_source(void **state)
@@ -315,7 +328,8 @@ int main(void)
         ON_DISK(a_follower_keeps_its_log_if_its_leader_lacks_a_later_record),
         ON_DISK(gaps_that_both_logs_have_do_not_prevent_a_repair),
         ON_DISK(a_wider_gap_of_the_leader_prevents_a_repair),
-        ON_DISK(a_leader_that_reports_its_losses_may_have_compacted_further),
+        ON_DISK(a_leader_that_lacks_nothing_may_have_compacted_further),
+        ON_DISK(a_leader_vouches_for_its_gaps_only_while_it_knows_of_no_loss),
         ON_DISK(a_leader_without_the_batch_after_a_gap_is_no_source),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
