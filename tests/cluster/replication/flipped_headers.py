@@ -69,7 +69,7 @@ def a_replica_is_repaired_from_a_leader_that_had_compacted_further(cluster: Clus
     settings = ("cleanup.policy=compact", "segment.bytes=1048576", "min.cleanable.dirty.ratio=0.01", "min.insync.replicas=1")
     cluster.assign("t", [1, 2], *(word for setting in settings for word in ("--config", setting)))
     for number in range(6):
-        must(cluster, "produce", "t", "--key", "k", text=f"{number}{'x' * 300_000}\n")
+        must(cluster, "produce", "t", "--key-separator", ":", text=f"k:{number}{'x' * 300_000}\n")
     wait_until(lambda: b"1xxx" not in batches(cluster.node(1), "t"), "the leader has compacted")
     must(cluster, "config", "alter", "topic", "t", "--set", "cleanup.policy=delete")
     flip(cluster.node(2).data / f"t-0/{0:020}.log", 0, 100, 1)
