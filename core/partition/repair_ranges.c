@@ -153,6 +153,7 @@ bool repair_vouches_for_gaps(const struct partition *partition, const struct par
 {
     struct repair_range range;
     if (partition->state != PARTITION_ONLINE || partition->image == NULL ||
+        read->fetch_offset >= partition->_cleaner.offset ||
         !uuid_equal(controller_directory_of(partition->image, read->replica_id), CONTROLLER_DIRECTORY_LOST))
         return false;
     return partition->_repair == NULL ? log_damage_count(partition->log) == 0

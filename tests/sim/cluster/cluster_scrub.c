@@ -25,6 +25,7 @@ void cluster_scrub_open(struct cluster *cluster)
 {
     cluster->scrubs = true;
     cluster->may_lose = false;
+    cluster->replaces_disk = true;
     cluster->sick = -1;
     cluster->think_ms = MIN(cluster->think_ms, 200);
 }

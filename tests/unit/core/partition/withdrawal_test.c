@@ -299,9 +299,9 @@ static void a_leader_vouches_for_its_gaps_only_while_it_knows_of_no_loss(void **
 {
     const struct partition_read read = {.replica_id = 1};
     restart_after(CORRUPT(77));
-    publish(2, "123", false);
-    assert_false(repair_vouches_for_gaps(first(), &read));
     publish(2, "23", true);
+    assert_false(repair_vouches_for_gaps(first(), &read)); /* a gap could be a loss that it has copied */
+    first()->_cleaner.offset = RECORDS;
     assert_true(repair_vouches_for_gaps(first(), &read));
     assert_int_equal(read_at(1, -1, -1).error, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
     assert_false(repair_vouches_for_gaps(first(), &read));
