@@ -5,7 +5,6 @@
 #include "io/base/prefix.h"
 #include "io/reactor/user_file.h"
 #include "net/start/format_dirs.h"
-#include "net/start/quorum_check.h"
 
 #include <ctype.h>
 #include <fnmatch.h>
@@ -375,19 +374,7 @@ static bool environment_is_cluster_id(const char *id)
     return strlen(id) < CHECKPOINT_CLUSTER_ID_SIZE;
 }
 
-/* It has no voters, and no bootstrap server but itself. With auto-join it belongs to a quorum that exists. */
-static bool environment_is_only_voter(struct io *io, const struct broker_config *config,
-                                      const struct config_settings *settings)
-{
-    if (config->names_others || config->controller_listener < 0 || config->voter_count > 0)
-        return false;
-    return config->bootstrap_server_count == 0 ||
-           (config->bootstrap_servers[0].port == config->listeners_parsed[config->controller_listener].port &&
-            !config->controller_quorum_auto_join_enable && !quorum_is_elsewhere(io, settings));
-}
-
-static enum err environment_write_identity(struct format_dirs *format, const struct config_settings *settings,
-                                           char why[WHY_SIZE])
+static enum err environment_write_identity(struct format_dirs *format, char why[WHY_SIZE])
 {
     const struct broker_config *config = format->config;
     struct meta_records levels = {0};
@@ -401,7 +388,9 @@ static enum err environment_write_identity(struct format_dirs *format, const str
         return ERR_NO_MEMORY;
     format->levels = levels.items;
     /* With bootstrap.checkpoint the node would not vote, and it knows no other voter. */
-    format->level_count = environment_is_only_voter(format->io, config, settings) ? 0 : levels.count;
+    bool is_only_voter = !config->names_others && config->controller_listener >= 0 && config->voter_count == 0 &&
+                         config->bootstrap_server_count == 0;
+    format->level_count = is_only_voter ? 0 : levels.count;
     enum err err = format_dirs_write(format, why);
     if (err == ERR_OK)
         fprintf(stderr, "level=info msg=\"formatted the directories of a new node\" node=%d cluster=%s\n", config->node,
@@ -409,8 +398,7 @@ static enum err environment_write_identity(struct format_dirs *format, const str
     return err;
 }
 
-bool environment_format(char *const *variables, struct io *io, struct arena *arena, const struct broker_config *config,
-                        const struct config_settings *settings)
+bool environment_format(char *const *variables, struct io *io, struct arena *arena, const struct broker_config *config)
 {
     const char *id = environment_cluster_id(variables);
     bool is_formatted = survey_of_config(io, config).is_formatted;
@@ -422,7 +410,7 @@ bool environment_format(char *const *variables, struct io *io, struct arena *are
         "CLUSTER_ID is too long or has invalid characters; `ringmain format random-uuid` prints a valid id";
     enum err err = environment_is_cluster_id(format.cluster_id) ? format_dirs_scan(&format, why) : ERR_INVALID;
     if (err == ERR_OK && !is_formatted)
-        err = environment_write_identity(&format, settings, why);
+        err = environment_write_identity(&format, why);
     if (err != ERR_OK)
         fprintf(stderr, "level=error msg=\"%s\"\n", why);
     return err == ERR_OK;

@@ -25,8 +25,8 @@ enum err environment_check_password_files(char *const *variables, struct fs *fs,
 enum err environment_default_listeners(struct arena *arena, struct config_settings *settings) MUST_CHECK;
 /* Formats the directories if all of them are empty. Returns false after logging an error, also if they belong to a
  * cluster other than CLUSTER_ID. */
-bool environment_format(char *const *variables, struct io *io, struct arena *arena, const struct broker_config *config,
-                        const struct config_settings *settings) MUST_CHECK;
+bool environment_format(char *const *variables, struct io *io, struct arena *arena,
+                        const struct broker_config *config) MUST_CHECK;
 
 enum { ENVIRONMENT_SECRET_COUNT = 5 }; /* the variables that name a file with a store or its password */
 /* NULL: that variable is not set or names a store, or there is no memory. */

@@ -180,7 +180,7 @@ static int configure(struct process *process, struct io *io)
         return check_security(process, io);
     bool finds_own_id = process->bootstrap.cluster != NULL || process->bootstrap.join != NULL;
     if (source->environment != NULL && !finds_own_id &&
-        !environment_format(source->environment, io, &process->arena, process->config, &process->settings))
+        !environment_format(source->environment, io, &process->arena, process->config))
         return 1;
     return bootstrap_format(&process->bootstrap, io, &process->arena, process->config) ? 0 : 1;
 }

@@ -217,6 +217,7 @@ def identity_single_node_of_the_image_elects_itself_and_is_joined_by_its_bootstr
         "controller.listener.names": "CONTROLLER",
         "listeners": f"PLAINTEXT://{first.address},CONTROLLER://{first.host}:9093",
         "advertised.listeners": f"PLAINTEXT://{first.address},CONTROLLER://:9093",
+        "controller.quorum.bootstrap.servers": "",
     }
     cluster.settings["controller.quorum.bootstrap.servers"] = f"{first.host}:9093"
     start([first])
