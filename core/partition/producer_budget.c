@@ -65,19 +65,6 @@ static int64_t producer_budget_count_forgotten(struct partition_context *context
     return forgotten;
 }
 
-static void producer_budget_forget_idle(struct partition_context *context)
-{
-    int64_t now_ms = io_wall_ms(context->io);
-    LIST_EACH_ENTRY (struct partition, partition, &context->producer_budget.partitions, _producer_budget.link)
-        if (producer_state_count(&partition->producers) > BUDGET_FEW_IDS)
-            producer_state_trim_idle(&partition->producers, now_ms, partition_unwritten_offset(partition));
-    int64_t forgotten = producer_budget_count_forgotten(context);
-    if (forgotten > 0)
-        DIAG(context->io, DIAG_INFO, "forgetting idle producer ids because the broker holds too many",
-             "setting=" PRODUCER_BUDGET_SETTING " value=%lld forgotten=%lld", (long long)producer_budget_limit(context),
-             (long long)forgotten);
-}
-
 /* The highest level for which the partitions' ids above it add up to `excess`. */
 static size_t producer_budget_level(struct producer_budget *budget, size_t excess)
 {
@@ -92,6 +79,24 @@ static size_t producer_budget_level(struct producer_budget *budget, size_t exces
             high = level - 1;
     }
     return low;
+}
+
+/* The records' timestamps count only in the largest partitions, so that a flood does not affect other topics. */
+static void producer_budget_forget_idle(struct partition_context *context)
+{
+    struct producer_budget *budget = &context->producer_budget;
+    int64_t excess = budget->count - producer_budget_share(context);
+    size_t level = excess > 0 ? producer_budget_level(budget, (size_t)excess) : SIZE_MAX;
+    LIST_EACH_ENTRY (struct partition, partition, &budget->partitions, _producer_budget.link)
+        if (producer_state_count(&partition->producers) > BUDGET_FEW_IDS)
+            producer_state_trim_idle(&partition->producers,
+                                     partition->producers.entries.count > level ? io_wall_ms(context->io) : 0,
+                                     partition_unwritten_offset(partition));
+    int64_t forgotten = producer_budget_count_forgotten(context);
+    if (forgotten > 0)
+        DIAG(context->io, DIAG_INFO, "forgetting idle producer ids because the broker holds too many",
+             "setting=" PRODUCER_BUDGET_SETTING " value=%lld forgotten=%lld", (long long)producer_budget_limit(context),
+             (long long)forgotten);
 }
 
 /* Each shard that is above twice its share goes down to that, and by an eighth more. */

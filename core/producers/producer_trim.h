@@ -18,7 +18,7 @@ enum { PRODUCER_RETRY_MINUTES = 6 }; /* librdkafka retries for five by default, 
 
 /* Entries and verifications. */
 size_t producer_state_count(const struct producer_state *state);
-/* Forgets the idle producers, and the older half of the verifications. */
+/* Forgets the idle producers, and the older half of the verifications. now_ms 0: timestamps do not count. */
 void producer_state_trim_idle(struct producer_state *state, int64_t now_ms, int64_t spared_offset);
 /* Forgets about `count` producers that wrote first, idle or not, but at most three quarters. */
 void producer_state_trim_oldest(struct producer_state *state, size_t count, int64_t spared_offset);

@@ -38,10 +38,26 @@ static bool pipeline_supports_version(const struct request *request)
            request->header.api_key == API_VERSIONS;
 }
 
+/* Its client may have aborted, or committed a later offset, on another connection. */
+static bool pipeline_must_be_timely(const struct request *request)
+{
+    enum { PRODUCE_FLEXIBLE_VERSION = 9 };
+    int16_t key = request->header.api_key;
+    if (key == API_PRODUCE) /* it begins with the transactional id */
+        return request->body.length > 0 &&
+               request->body.data[0] != (request->header.version >= PRODUCE_FLEXIBLE_VERSION ? 0 : 0xff);
+    return key == API_OFFSET_COMMIT || key == API_TXN_OFFSET_COMMIT || key == API_INIT_PRODUCER_ID ||
+           key == API_ADD_PARTITIONS_TO_TXN || key == API_ADD_OFFSETS_TO_TXN || key == API_END_TXN;
+}
+
 /* A node that was paused finds requests in its sockets whose senders gave up long ago. Administration is rare enough
  * for a system call, and harmful when it is late. */
 static bool pipeline_is_stale(const struct request *request)
 {
+    enum { QUEUED_MAX_NS = 50000000 }; /* below the clients' back-off before they connect again */
+    if (UNLIKELY(request->is_abandoned) && request->begun_ns - request->received_ns > QUEUED_MAX_NS &&
+        pipeline_must_be_timely(request))
+        return true;
     return ((request->handler->flags & FORWARDABLE) != 0 || request->header.api_key == API_ENVELOPE) &&
            request_client_has_gone(request);
 }

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import socket
 import struct
+import time
 
 from tests.harness import frames
 from tests.harness.checks import difference, wait_until
-from tests.harness.nodes import Cluster
+from tests.harness.nodes import LATE_FENCING, Cluster
 from tests.harness.scenario import Tier, scenario
 from tests.harness.tls import Site
 
-LIST_GROUPS = 16
+OFFSET_COMMIT, OFFSET_FETCH, LIST_GROUPS = 8, 9, 16
 PARTITION = struct.pack(">i", 1) + frames.string("t") + struct.pack(">ii", 1, 0)
 
 
@@ -62,3 +63,28 @@ def requests_before_a_half_close_get_their_responses(cluster: Cluster) -> list[s
 @scenario(Tier.CI, nodes="Rbc", settings={"ringmain.io.backend": "epoll"})
 def requests_before_a_half_close_get_their_responses_on_epoll(cluster: Cluster) -> list[str]:
     return check(cluster)
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rb", settings=LATE_FENCING)
+def a_commit_that_is_queued_when_its_client_closes_is_dropped(cluster: Cluster) -> list[str]:
+    """Otherwise it would replace the offset that the client has committed on its next connection."""
+    node, follower = cluster.nodes
+    cluster.assign("__consumer_offsets", [1], "--config", "cleanup.policy=compact")
+    cluster.assign("t", [1, 2])
+
+    def commit(offset: int) -> bytes:
+        return frames.string("g") + struct.pack(">ihq", -1, 0, -1) + PARTITION + struct.pack(">qh", offset, 0)
+
+    with socket.create_connection((node.host, node.port), 60) as current:
+        wait_until(lambda: frames.call(current, OFFSET_COMMIT, 2, commit(10)).endswith(b"\0\0"), "the coordinator accepts a commit")
+        follower.pause()
+        with socket.create_connection((node.host, node.port), 60) as closed:
+            closed.sendall(frames.request(*requests(10)[-1]) + frames.request(OFFSET_COMMIT, 2, commit(20)))
+            closed.shutdown(socket.SHUT_WR)
+            time.sleep(0.2)  # The commit waits behind the Produce request for longer than the broker allows.
+            frames.call(current, OFFSET_COMMIT, 2, commit(30))
+            follower.resume()
+            while closed.recv(4096):
+                pass
+        fetched = frames.call(current, OFFSET_FETCH, 1, frames.string("g") + PARTITION)
+    return difference("the committed offset", int.from_bytes(fetched[-12:-4], "big"), 30)
