@@ -127,6 +127,7 @@ static void replay_segment(struct log_replay *replay, struct segment *segment)
                                .size = segment->size,
                                .pos = segment_bounds_floor(bounds, target),
                                .next_offset = segment->base_offset,
+                               .crc = true, /* a flipped attribute could open a transaction that never ends */
                                .capacity = WALK_BYTES};
     replay->_job = (struct io_job){.work = replay_work, .done = replay_done};
     io_job_start(log->io, &replay->_job);

@@ -212,6 +212,14 @@ static void flips_lower_epoch(const struct flips *flips)
     }
 }
 
+static int flips_count_replicas(const struct flips *flips)
+{
+    int count = 0;
+    for (int i = 0; i < flips->cluster->count; i++)
+        count += flips_replica(flips, i) != NULL;
+    return count;
+}
+
 static int flips_leader(const struct flips *flips)
 {
     for (int i = 0; i < flips->cluster->count; i++) {
@@ -230,10 +238,10 @@ static void flips_precede_copy(const struct flips *flips)
     struct cluster *cluster = flips->cluster;
     struct stored_batch flipped, copied;
     int follower = cluster_between(cluster, 0, cluster->count - 1);
-    if (follower == flips_leader(flips) || flips_replica(flips, follower) == NULL)
-        return;
+    while (follower == flips_leader(flips) || flips_replica(flips, follower) == NULL)
+        follower = (follower + 1) % cluster->count;
     cluster_replace_disk(cluster, follower);
-    for (int ms = 0; flips_replica(flips, follower) == NULL && ms < PATIENCE_MS; ms++)
+    for (int ms = 0; !sim_node_is_on(cluster->hosts[follower].node) && ms < PATIENCE_MS; ms++)
         cluster_wait_ms(cluster, 1);
     int leader = flips_leader(flips);
     const struct partition *replica = leader < 0 ? NULL : flips_replica(flips, leader);
@@ -244,8 +252,6 @@ static void flips_precede_copy(const struct flips *flips)
         int at = positions[cluster_between(cluster, 0, COUNT_OF(positions) - 1)];
         flips_change(flips, &flipped, at, 1 << cluster_between(cluster, 0, at == 15 ? 3 : 7));
     }
-    flips_await_repairs(flips);
-    cluster_wait_ms(cluster, TWO_PASSES_MS);
     flips_await_repairs(flips);
     for (int i = 0; has_flipped && i < cluster->count; i++) {
         replica = flips_replica(flips, i);
@@ -278,6 +284,13 @@ static void flips_hit_compacted(struct cluster *cluster)
                               flips.offsets[k]);
 }
 
+/* Recovery would take a raised epoch for a new one. It also ends a log at a corrupt batch above the recovery point, so
+ * with two corrupt replicas and no third, neither may have a later batch intact. */
+static bool flips_allow_crash(const struct flips *flips)
+{
+    return !flips->has_epoch && flips_count_replicas(flips) >= REPLICAS;
+}
+
 void cluster_scrub_flip_bits(struct cluster *cluster)
 {
     struct flips flips = {
@@ -285,13 +298,14 @@ void cluster_scrub_flip_bits(struct cluster *cluster)
     cluster_wait_ms(cluster, CALL_MS);
     cluster->reader.asker.next_ns = INT64_MAX; /* until the next pass, it would be sent the corrupt batches */
     cluster->is_quiet = false;
-    flips_precede_copy(&flips);
+    if (flips_count_replicas(&flips) >= REPLICAS)
+        flips_precede_copy(&flips);
     for (int rounds = cluster_between(cluster, 1, FLIPS_MAX / REPLICAS); rounds > 0; rounds--)
         flips_hit_all_replicas(&flips);
     cluster_wait_ms(cluster, cluster_between(cluster, 0, TWO_PASSES_MS / 2));
     if (cluster_one_in(cluster, 3))
         cluster_stop_node(cluster, cluster_between(cluster, 0, cluster->count - 1));
-    else if (!flips.has_epoch && cluster_one_in(cluster, 2)) /* recovery would take that epoch for a new one */
+    else if (flips_allow_crash(&flips) && cluster_one_in(cluster, 2))
         cluster_crash_node(cluster, cluster_between(cluster, 0, cluster->count - 1), cluster_one_in(cluster, 2));
     flips_await_repairs(&flips);
     cluster->is_quiet = true;

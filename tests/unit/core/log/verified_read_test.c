@@ -151,11 +151,40 @@ static void a_truncation_ends_beside_a_read_that_finds_corruption(void **state)
     close_all(log);
 }
 
+static int replayed_count;
+
+static bool count_batch(struct log_observer *observer, const struct batch_header *header, struct slice bytes,
+                        struct log_aborted *aborted)
+{
+    assert_false(header->attributes & BATCH_TRANSACTIONAL);
+    replayed_count++;
+    return false;
+}
+
+static void replay_done(struct log_replay *replay)
+{
+    assert_int_equal(replay->err, ERR_OK);
+}
+
+static void the_producer_state_is_not_rebuilt_from_a_corrupt_batch(void **state)
+{
+    enum { ATTRIBUTES_LOW_POS = 22, TRANSACTIONAL_BIT = 4 };
+    room_open(1);
+    struct log *log = filled();
+    struct log_observer observer = {.batch = count_batch};
+    struct log_replay replay = {.done = replay_done, .observer = &observer};
+    flip(1, ATTRIBUTES_LOW_POS, TRANSACTIONAL_BIT);
+    log_replay(log, &replay);
+    close_all(log);
+    assert_int_equal(replayed_count, BATCHES - 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_copy_stops_at_the_corrupt_batch_and_the_log_knows_it),
         cmocka_unit_test(a_truncation_ends_beside_a_read_that_finds_corruption),
+        cmocka_unit_test(the_producer_state_is_not_rebuilt_from_a_corrupt_batch),
         cmocka_unit_test(a_wrong_epoch_is_copied_if_no_other_replica_has_the_batch),
         cmocka_unit_test(a_run_of_lower_epochs_is_copied_from_any_batch),
     };
