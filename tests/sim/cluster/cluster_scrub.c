@@ -230,13 +230,24 @@ static int flips_leader(const struct flips *flips)
     return -1;
 }
 
+/* Also true if the node need not have it. */
+static bool flips_has_batch(const struct flips *flips, int i, const struct batch_header *header)
+{
+    const struct partition *replica = flips_replica(flips, i);
+    struct stored_batch stored;
+    if (replica == NULL || header->base_offset < log_local_start_offset(replica->log))
+        return true;
+    return flips_locate(flips, i, header->base_offset, &stored) && stored.header.base_offset == header->base_offset &&
+           stored.header.leader_epoch == header->leader_epoch && stored.header.crc == header->crc;
+}
+
 /* A follower returns with an empty disk, and a field that no CRC covers changes on the leader just before it fetches.
  * */
 static void flips_precede_copy(const struct flips *flips)
 {
     static const int positions[] = {0, 6, 7, 7, 7, 10, 11, 12, 15, 15, 15, 16};
     struct cluster *cluster = flips->cluster;
-    struct stored_batch flipped, copied;
+    struct stored_batch flipped;
     int follower = cluster_between(cluster, 0, cluster->count - 1);
     while (follower == flips_leader(flips) || flips_replica(flips, follower) == NULL)
         follower = (follower + 1) % cluster->count;
@@ -253,13 +264,16 @@ static void flips_precede_copy(const struct flips *flips)
         flips_change(flips, &flipped, at, 1 << cluster_between(cluster, 0, at == 15 ? 3 : 7));
     }
     flips_await_repairs(flips);
-    for (int i = 0; has_flipped && i < cluster->count; i++) {
-        replica = flips_replica(flips, i);
-        if (replica != NULL && offset >= log_local_start_offset(replica->log) &&
-            (!flips_locate(flips, i, offset, &copied) || copied.header.base_offset != flipped.header.base_offset ||
-             copied.header.leader_epoch != flipped.header.leader_epoch || copied.header.crc != flipped.header.crc))
+    /* The follower may have got the batch from the write buffer, so that only a pass finds the flip. */
+    for (int k = 0; has_flipped && k < cluster->hosts[leader].broker->data_shards; k++)
+        if (scrub_request(cluster->hosts[leader].broker->shards[k].data, SLICE_NULL))
+            sim_node_wake(cluster->hosts[leader].node);
+    for (int ms = 0; has_flipped && ms < TWO_PASSES_MS && !flips_has_batch(flips, leader, &flipped.header); ms += 250)
+        cluster_wait_ms(cluster, 250);
+    flips_await_repairs(flips);
+    for (int i = 0; has_flipped && i < cluster->count; i++)
+        if (!flips_has_batch(flips, i, &flipped.header))
             cluster_broke(cluster, "K43: node %d lacks the batch with offset %" PRId64 " as it was", i + 1, offset);
-    }
 }
 
 /* Each replica loses another record, and is old enough to fetch its whole log again after the truncation. */
