@@ -265,7 +265,9 @@ static void network_link_send(struct network_link *link, struct network_pending 
     int version = peer_version(&link->peer, pending->api_key);
     int64_t timeout_ms = (int64_t)network_call_timeout_ms(link->network, call) + call->wait_ms;
     if (network_may_resend(link, pending)) /* each try gets longer, in case all brokers are slow */
-        timeout_ms = MIN(timeout_ms, NETWORK_SILENCE_MS + network_pending_age_ms(pending));
+        timeout_ms =
+            MIN(timeout_ms - network_pending_age_ms(pending), NETWORK_SILENCE_MS + network_pending_age_ms(pending));
+    timeout_ms = MAX(timeout_ms, 1);
     if (call->version_max > 0 && version > call->version_max)
         version = call->version_max;
     pending->exchange =

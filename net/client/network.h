@@ -137,10 +137,12 @@ void network_release(struct network_call *call);
 /* The Kafka error code that comes closest to call->err. It is retriable exactly if network_may_retry is true. */
 int16_t network_error_code(enum err err);
 
-/* The timeout of one request to a coordinator. If that broker hangs, it leaves time to find the next coordinator. */
-static inline int32_t network_attempt_ms(int32_t timeout_ms)
+/* The timeout of one request to a coordinator. If that broker hangs, it leaves time to find the next coordinator. It
+ * grows with the time that earlier attempts have taken, in case the broker is only slow. */
+static inline int32_t network_attempt_ms(int32_t timeout_ms, int64_t elapsed_ms)
 {
-    return MAX(timeout_ms / 4, MIN(timeout_ms, NETWORK_SILENCE_MS));
+    int64_t first_ms = MAX(timeout_ms / 4, NETWORK_SILENCE_MS), attempt_ms = MAX(first_ms, 2 * elapsed_ms);
+    return (int32_t)MIN(attempt_ms, timeout_ms);
 }
 
 static inline bool network_is_in_flight(const struct network_call *call)

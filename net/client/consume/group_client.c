@@ -177,7 +177,8 @@ static enum err group_client_start(struct group_client_call *call)
     }
     exchange->done = group_client_exchange_done;
     exchange->version_max = group_client_version_max(call);
-    exchange->timeout_ms = network_attempt_ms(client->network->timeout_ms);
+    int64_t left_ms = (call->_deadline_ns - io_now_ns(client->network->io)) / 1000000;
+    exchange->timeout_ms = network_attempt_ms(client->network->timeout_ms, client->network->timeout_ms - left_ms);
     return network_send(client->_channel, exchange, client->_coordinator, call->_api_key, call->_request);
 }
 

@@ -11,11 +11,11 @@ typedef enum err transaction_ask(struct transaction *transaction, struct client 
                                  const void *request);
 
 static enum err transaction_attempt(struct transaction *transaction, struct client *client, struct arena *arena,
-                                    transaction_ask *ask, const void *request)
+                                    transaction_ask *ask, const void *request, int64_t until_ns)
 {
     enum err err = ERR_OK;
     int timeout_ms = client->timeout_ms;
-    client->timeout_ms = network_attempt_ms(timeout_ms);
+    client->timeout_ms = network_attempt_ms(timeout_ms, timeout_ms - (until_ns - io_now_ns(client->io)) / 1000000);
     arena_reset(arena);
     transaction->error = KAFKA_ERROR_NONE;
     if (transaction->coordinator == CLIENT_ANY_BROKER)
@@ -34,7 +34,7 @@ static enum err insist(struct transaction *transaction, struct client *client, s
 {
     int64_t until_ns = io_now_ns(client->io) + (int64_t)client->timeout_ms * 1000000;
     for (;;) {
-        enum err err = transaction_attempt(transaction, client, arena, ask, request);
+        enum err err = transaction_attempt(transaction, client, arena, ask, request, until_ns);
         if (err == ERR_OK && transaction->error == KAFKA_ERROR_NONE)
             return ERR_OK;
         bool fatal = err == ERR_INVALID || err == ERR_UNSUPPORTED || err == ERR_NO_MEMORY;

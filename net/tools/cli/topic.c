@@ -344,9 +344,13 @@ static int alter(struct cli *cli, const struct topic_options *options)
     grown_topic topic = {
         .name = slice_from_string(cli->words[1]), .count = (int32_t)partitions, .assignments.count = -1};
     struct create_partitions_request request = {.topics = {&topic, 1}, .validate_only = true};
-    if (partitions > 0 && has_other_steps && !topic_send_growth(cli, request))
+    /* An assignment for another replication factor can be validated only after that has changed. */
+    bool validates_first = partitions > 0 && has_other_steps;
+    if (validates_first && options->replication != NULL && !topic_send_growth(cli, request))
         return CLI_FAILED;
     int code = options->replicas == NULL ? CLI_OK : topic_assign_added(cli, options->replicas, &topic);
+    if (code == CLI_OK && validates_first && options->replication == NULL && !topic_send_growth(cli, request))
+        return CLI_FAILED;
     if (code == CLI_OK && options->replication != NULL)
         code = alter_replication_factor(cli, options);
     if (code == CLI_OK && has_settings)

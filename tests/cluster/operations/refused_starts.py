@@ -238,12 +238,12 @@ def refused_brokers_start_after_the_printed_command(cluster: Cluster) -> list[st
         expect_start(node)
     for node.settings in ({}, {"metadata.log.dir": str(metadata)}):
         expect_start(node)
-        require("is fetched again" in node.log(), "a missing log is fetched, and so is the outdated one that returns")
+        require("is fetched again from the active controller" in node.log(), "a missing log is fetched, and so is the outdated one that returns")
     expect_start(node)
-    require("is fetched again" not in node.log(), "an older copy is ignored")
+    require("is fetched again from the active controller" not in node.log(), "an older copy is ignored")
     node.settings = {}
     expect_start(node)
-    require("is fetched again" in node.log(), "that copy is not used when the drive is missing a second time")
+    require("is fetched again from the active controller" in node.log(), "that copy is not used when the drive is missing a second time")
     return []
 
 

@@ -132,8 +132,13 @@ static bool move_choose_dirs(struct cli *cli, const struct cluster_move *move)
                                                                            .topics = {&topic, 1}};
         const struct alter_replica_log_dirs_request request = {.dirs = {&dir, 1}};
         struct alter_replica_log_dirs_response response;
-        if (slice_is_null(dir.path) || client_peer(&cli->client, move->wanted.items[k]) == NULL)
+        if (slice_is_null(dir.path))
             continue;
+        if (client_peer(&cli->client, move->wanted.items[k]) == NULL) {
+            if (cli->client.interrupts > 0)
+                return false;
+            continue;
+        }
         if (!cli_call(cli, move->wanted.items[k], API_ALTER_REPLICA_LOG_DIRS, &request, &response))
             return false;
         if (response.results.count != 1 || response.results.items[0].partitions.count != 1)

@@ -73,12 +73,14 @@ bool cluster_set_default(struct cli *cli, const char *key, const char *value)
 
 /* ---- throttles --------------------------------------------------------------------------------------------------- */
 
-/* A broker may have stopped since the view was read, and the connection to one that hangs stays open. */
+/* A broker may have stopped since the view was read, and the connection to one that hangs stays open. One that
+ * rejects the login is running, so that stays an error. */
 static bool settings_is_reachable(struct cli *cli, int32_t id)
 {
     const struct describe_log_dirs_request request = {0};
     struct describe_log_dirs_response response;
-    return client_call(&cli->client, id, API_DESCRIBE_LOG_DIRS, &request, &response, &cli->arena) == ERR_OK;
+    return client_call(&cli->client, id, API_DESCRIBE_LOG_DIRS, &request, &response, &cli->arena) == ERR_OK ||
+           cli->client.is_rejected;
 }
 
 bool cluster_throttle_brokers(const struct cluster_view *view, int64_t bytes_per_second)
@@ -98,8 +100,9 @@ bool cluster_throttle_brokers(const struct cluster_view *view, int64_t bytes_per
             return false;
         else if (view->brokers[i].state != CLUSTER_GONE && bytes_per_second == 0)
             cli_error(
-                "Warning: Broker %d is down and keeps any throttle. Run `ringmain cluster cancel` when it is back.",
-                view->brokers[i].id);
+                "Warning: Broker %d is down and keeps any throttle. Run `ringmain cluster cancel` when it is back.%s%s",
+                view->brokers[i].id, view->brokers[i].state == CLUSTER_UP ? " " : "",
+                view->brokers[i].state == CLUSTER_UP ? view->cli->client.why : "");
     return ok;
 }
 

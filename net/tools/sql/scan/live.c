@@ -214,6 +214,7 @@ bool sql_live_open(struct sql_query *query, struct sql_source *source, struct sq
                               .source = source,
                               .bounds = bounds,
                               .closed_until_ms = INT64_MIN,
+                              ._silent_node = -1,
                               ._metadata.done = sql_live_metadata_done};
     query->live = live;
     source->topic = topic;
@@ -287,7 +288,7 @@ static struct metadata_response *sql_live_fetch_metadata(struct sql_live *live, 
     struct metadata_request_metadata_request_topic topic = {.name = name};
     struct metadata_request request = {.topics = {&topic, 1}};
     call->done = sql_live_metadata_done;
-    call->timeout_ms = node == NETWORK_ANY_BROKER ? 0 : network_attempt_ms(query->network->timeout_ms);
+    call->timeout_ms = node == NETWORK_ANY_BROKER ? 0 : network_attempt_ms(query->network->timeout_ms, 0);
     if (network_send(&query->network->shared, call, node, API_METADATA, &request) != ERR_OK)
         sql_fail_memory(query);
     while (network_is_in_flight(call))
@@ -323,20 +324,29 @@ bool sql_live_confirm_leaders(struct sql_live *live)
     const struct metadata_response *metadata = sql_live_fetch_metadata(live, &listing, NETWORK_ANY_BROKER);
     bool is_current = metadata != NULL && !reader_follow_elections(&live->source->reader, metadata);
     int request_count = 0, response_count = 0;
-    for (int32_t i = 0; is_current && live->query->outcome == SQL_DONE && i < metadata->brokers.count; i++) {
-        int32_t node = metadata->brokers.items[i].node_id;
-        if (!sql_live_is_witness(live, metadata, node))
+    int32_t count = is_current ? metadata->brokers.count : 0, silent_node = live->_silent_node;
+    /* The broker that last failed to respond comes after the others, and only if they are too few. */
+    for (int32_t i = 0; is_current && live->query->outcome == SQL_DONE && i < 2 * count; i++) {
+        int32_t node = metadata->brokers.items[i % count].node_id;
+        if ((node == silent_node) != (i >= count) || (i >= count && response_count >= 2) ||
+            !sql_live_is_witness(live, metadata, node))
             continue;
         const struct metadata_response *response = sql_live_fetch_metadata(live, &call, node);
         request_count++;
         response_count += response != NULL;
+        live->_silent_node = response == NULL ? node : live->_silent_node;
         is_current = response == NULL || !reader_follow_elections(&live->source->reader, response);
         if (!is_current)
             network_prefer(live->query->network, node);
     }
     network_release(&call);
     network_release(&listing);
-    return is_current && live->query->outcome == SQL_DONE && response_count >= MIN(request_count, 2);
+    bool lacks_witness = is_current && response_count < MIN(request_count, 2);
+    if (lacks_witness && !live->_lacks_witness && live->query->outcome == SQL_DONE)
+        sql_notice(live->query, "Windows stay open until broker %d responds, because it may lead a partition by now.",
+                   live->_silent_node);
+    live->_lacks_witness = lacks_witness;
+    return is_current && live->query->outcome == SQL_DONE && !lacks_witness;
 }
 
 /* Positions only grow, so their sum tells whether one has moved. */

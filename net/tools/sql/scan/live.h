@@ -28,6 +28,8 @@ struct sql_live {
     int64_t closed_until_ms; /* windows that start before it have been emitted; it is committed with the positions */
     struct network_call _metadata;
     int64_t _requested_ms, _committed_ms, _committed_sum;
+    int32_t _silent_node; /* the last that did not respond to sql_live_confirm_leaders; -1: none */
+    bool _lacks_witness;
 };
 
 enum sql_start_clause sql_start_clause_of(const struct sql_syntax *syntax);
