@@ -74,13 +74,15 @@ bool cluster_set_default(struct cli *cli, const char *key, const char *value)
 /* ---- throttles --------------------------------------------------------------------------------------------------- */
 
 /* A broker may have stopped since the view was read, and the connection to one that hangs stays open. One that
- * rejects the login is running, so that stays an error. */
-static bool settings_is_reachable(struct cli *cli, int32_t id)
+ * rejects the login is running, and one that was listed as up but did not respond even then may be, so those stay
+ * errors. */
+static bool settings_has_stopped(struct cli *cli, const struct cluster_broker *broker)
 {
     const struct describe_log_dirs_request request = {0};
     struct describe_log_dirs_response response;
-    return client_call(&cli->client, id, API_DESCRIBE_LOG_DIRS, &request, &response, &cli->arena) == ERR_OK ||
-           cli->client.is_rejected;
+    return broker->failure == NULL &&
+           client_call(&cli->client, broker->id, API_DESCRIBE_LOG_DIRS, &request, &response, &cli->arena) != ERR_OK &&
+           !cli->client.is_rejected;
 }
 
 bool cluster_throttle_brokers(const struct cluster_view *view, int64_t bytes_per_second)
@@ -93,7 +95,7 @@ bool cluster_throttle_brokers(const struct cluster_view *view, int64_t bytes_per
     bool ok = true;
     for (int32_t i = 0; i < view->broker_count; i++)
         if (view->brokers[i].state == CLUSTER_UP &&
-            (bytes_per_second > 0 || settings_is_reachable(view->cli, view->brokers[i].id)))
+            (bytes_per_second > 0 || !settings_has_stopped(view->cli, &view->brokers[i])))
             ok &= settings_send_to_broker(view->cli, view->brokers[i].id, "Cannot change the throttle of broker",
                                           changes, COUNT_OF(changes));
         else if (view->cli->client.interrupts > 0)
