@@ -414,9 +414,9 @@ static bool plan_check_cluster(struct plan *plan, int32_t node)
     if (!cluster_require_whole_view(&plan->view))
         return false;
     plan->target = cluster_find_broker(&plan->view, node);
-    if (plan->goal == PLAN_ADD && plan->target != NULL && plan->target->state != CLUSTER_UP)
-        return cli_error("Broker %d is known, but is not up. Start it, or wait until it has started.", node);
-    if (plan->goal == PLAN_ADD && plan->target == NULL)
+    if (plan->goal == PLAN_ADD && plan->target != NULL && plan->target->state == CLUSTER_FENCED)
+        return cli_error("Broker %d is registered, but is not up. Start it, or wait until it has started.", node);
+    if (plan->goal == PLAN_ADD && (plan->target == NULL || plan->target->state == CLUSTER_GONE))
         return cli_error("Broker %d is not running. Start a new broker with `ringmain start --join HOST:PORT`.", node);
     if (plan->goal == PLAN_DRAIN && plan->target == NULL)
         return cli_error("There is no broker %d.", node);
