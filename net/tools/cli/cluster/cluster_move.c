@@ -121,9 +121,10 @@ static bool move_elect(struct cli *cli, struct cluster_move *const *moves, int32
 }
 
 /* A broker that does not have the replica yet says so, and remembers the directory. One that is down chooses it
- * by itself. */
-static bool move_choose_dirs(struct cli *cli, const struct cluster_move *move)
+ * by itself. is_down: by index in view->brokers, so that a batch waits only once for each. */
+static bool move_choose_dirs(const struct cluster_view *view, const struct cluster_move *move, bool *is_down)
 {
+    struct cli *cli = view->cli;
     int32_t index = move->partition->index;
     struct alter_replica_log_dirs_request_alter_replica_log_dir_topic topic = {.name = move->partition->topic,
                                                                                .partitions = {&index, 1}};
@@ -132,11 +133,13 @@ static bool move_choose_dirs(struct cli *cli, const struct cluster_move *move)
                                                                            .topics = {&topic, 1}};
         const struct alter_replica_log_dirs_request request = {.dirs = {&dir, 1}};
         struct alter_replica_log_dirs_response response;
-        if (slice_is_null(dir.path))
+        const struct cluster_broker *broker = cluster_find_broker(view, move->wanted.items[k]);
+        if (slice_is_null(dir.path) || broker == NULL || is_down[broker - view->brokers])
             continue;
         if (client_peer(&cli->client, move->wanted.items[k]) == NULL) {
             if (cli->client.interrupts > 0)
                 return false;
+            is_down[broker - view->brokers] = true;
             continue;
         }
         if (!cli_call(cli, move->wanted.items[k], API_ALTER_REPLICA_LOG_DIRS, &request, &response))
@@ -460,8 +463,9 @@ static bool move_start_more(struct move_run *run)
 {
     struct cluster_moves *moves = run->moves;
     struct move_load *loads = ARENA_ARRAY(&run->cli->arena, struct move_load, (size_t)moves->view->broker_count + 1);
+    bool *is_down = ARENA_ARRAY(&run->cli->arena, bool, (size_t)moves->view->broker_count + 1);
     int32_t count = 0;
-    if (loads == NULL)
+    if (loads == NULL || is_down == NULL)
         return cli_out_of_memory();
     for (int32_t i = 0; i < moves->count; i++)
         if (moves->items[i].state == MOVE_RUNNING)
@@ -477,7 +481,7 @@ static bool move_start_more(struct move_run *run)
     if (count > 0 && !move_skip_outdated(run, &count))
         return false;
     for (int32_t i = 0; i < count; i++)
-        if (!move_choose_dirs(run->cli, run->batch[i]))
+        if (!move_choose_dirs(moves->view, run->batch[i], is_down))
             return false;
     if ((moves->throttle > 0 && !cluster_throttle_topics(moves, run->batch, count)) ||
         !move_in_pieces(run->cli, run->batch, count, move_reassign))
