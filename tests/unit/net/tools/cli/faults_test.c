@@ -665,6 +665,10 @@ static void added_partitions_are_placed_as_assigned(void **state)
     expect_done("topic create grows", NULL);
     run_here("topic alter grows --partitions 2 --replica-assignment 1,7", NULL);
     assert_non_null(strstr(got->err, "INVALID_REPLICA_ASSIGNMENT"));
+    run_here("topic alter grows --partitions 2 --replica-assignment 1,7 --config max.message.bytes=765432", NULL);
+    assert_non_null(strstr(got->err, "INVALID_REPLICA_ASSIGNMENT"));
+    expect_done("topic describe grows", NULL);
+    assert_null(strstr(got->out, "765432"));
     expect_done("topic alter grows --partitions 3 --replica-assignment 7,1,1", NULL);
 }
 
