@@ -88,14 +88,19 @@ static void saturation_judge_journal(struct journal_saturation *saturation, int6
     const struct journal_saturation_window *window = &saturation->_window;
     bool is_saturated = window->queued_ns >= SATURATED_DEPTH * window->elapsed_ns &&
                         window->journaled_bytes * 100 >= window_bytes(window) * JOURNALED_MIN_PERCENT;
-    saturation->_streak = is_saturated ? saturation->_streak + 1 : 0;
+    /* A journal that overflows has a shorter queue in every other window. */
+    if (is_saturated)
+        saturation->_streak = MIN(saturation->_streak + 1, SATURATED_WINDOWS);
+    else if (window->queued_ns < window->elapsed_ns)
+        saturation->_streak = MAX(saturation->_streak - 1, 0);
     saturation->_delay_windows = MAX(saturation->_delay_windows - 1, 0);
-    if (saturation->_streak < SATURATED_WINDOWS)
+    if (!is_saturated || saturation->_streak < SATURATED_WINDOWS)
         return;
     /* A failed trial says nothing about a drive that is saturated at a much lower rate. */
     struct journal_saturation_window recent = window_sum(saturation->_previous, window);
     if (saturation->_delay_windows > 0 && window_reaches(&recent, OTHER_LOAD_PERCENT, &saturation->_baseline))
         return;
+    saturation->_backoff = saturation->_delay_windows > 0 ? 0 : saturation->_backoff;
     saturation->_baseline = recent;
     saturation->_switched_ns = now_ns;
     saturation_enter(saturation, SATURATION_LEAVING);

@@ -32,7 +32,7 @@ struct journal_saturation {
     struct journal_saturation_window _baseline; /* the last two windows before the switch */
     int64_t _window_began_ns, _switched_ns;
     int64_t _fastest_ns; /* of all writes; that much of each is the drive's latency, and no queue */
-    int _streak;         /* windows in a row that have spoken for the next state */
+    int _streak;         /* recent windows that have spoken for the next state */
     int _backoff, _delay_windows;
 };
 

@@ -17,9 +17,10 @@ struct log_load {                    /* log_journal.c, log_evict.c: decides on j
     int64_t previous_window_bytes;
     struct log_bypassed {
         int64_t bytes, first_ns;
-    } bypassed, flushing;  /* what only the next fsync makes durable, and the running one */
-    bool has_large_fsyncs; /* the last one that had such bytes had many */
-    bool is_follower;      /* the last append came from a leader */
+        int64_t pending_bytes; /* before those, which were still waiting for the journal */
+    } bypassed, flushing;      /* what only the next fsync makes durable, and the running one */
+    bool has_large_fsyncs;     /* the last one that had such bytes had many */
+    bool is_follower;          /* the last append came from a leader */
 };
 
 struct log_epoch_cache { /* log_epochs.c */

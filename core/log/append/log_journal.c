@@ -151,7 +151,8 @@ void log_journal_add(struct log *log, const struct log_piece *pieces, int count,
         return;
     if (log->load.bypassed.bytes == 0)
         log->load.bypassed.first_ns = now_ns;
-    log->load.bypassed.bytes += bytes + (log->journaled.end_offset == from ? log->journaled.source.pending_bytes : 0);
+    log->load.bypassed.bytes += bytes;
+    log->load.bypassed.pending_bytes += log->journaled.end_offset == from ? log->journaled.source.pending_bytes : 0;
 }
 
 int64_t log_bytes_per_second(const struct log *log)
@@ -212,9 +213,10 @@ void log_journal_flush_begins(struct log *log)
         return;
     journal_flush_begins(log->journal, &log->journaled.source);
     log->load.flushing = log->load.bypassed;
-    log->load.bypassed.bytes = 0;
+    log->load.bypassed = (struct log_bypassed){0};
     if (log->load.flushing.bytes > 0)
-        log->load.has_large_fsyncs = log->load.flushing.bytes >= journal_bypass_bytes(log->journal) / 2;
+        log->load.has_large_fsyncs =
+            log->load.flushing.bytes + log->load.flushing.pending_bytes >= journal_bypass_bytes(log->journal) / 2;
 }
 
 void log_journal_flush_ended(struct log *log, bool whole)

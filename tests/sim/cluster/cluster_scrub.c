@@ -264,12 +264,14 @@ static void flips_precede_copy(const struct flips *flips)
         flips_change(flips, &flipped, at, 1 << cluster_between(cluster, 0, at == 15 ? 3 : 7));
     }
     flips_await_repairs(flips);
-    /* The follower may have got the batch from the write buffer, so that only a pass finds the flip. */
+    /* The follower may have got the batch from the write buffer, so that only a pass finds the flip. Other
+     * replicas may not have written theirs yet. */
     for (int k = 0; has_flipped && k < cluster->hosts[leader].broker->data_shards; k++)
         if (scrub_request(cluster->hosts[leader].broker->shards[k].data, SLICE_NULL))
             sim_node_wake(cluster->hosts[leader].node);
-    for (int ms = 0; has_flipped && ms < TWO_PASSES_MS && !flips_has_batch(flips, leader, &flipped.header); ms += 250)
-        cluster_wait_ms(cluster, 250);
+    for (int i = 0; has_flipped && i < cluster->count; i++)
+        for (int ms = 0; ms < TWO_PASSES_MS && !flips_has_batch(flips, i, &flipped.header); ms += 250)
+            cluster_wait_ms(cluster, 250);
     flips_await_repairs(flips);
     for (int i = 0; has_flipped && i < cluster->count; i++)
         if (!flips_has_batch(flips, i, &flipped.header))

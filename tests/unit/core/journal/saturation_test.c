@@ -103,6 +103,18 @@ static void a_load_that_varies_around_the_limit_switches_once(void **state)
     assert_int_equal(model.switch_count, 1);
 }
 
+static void a_queue_that_shrinks_in_every_other_window_is_saturation(void **state)
+{
+    model_open(0, 0);
+    for (int step = 0; step < 300; step++) {
+        model.now_ns += STEP_MS * NS_PER_MS;
+        int64_t write_ns = STEP_MS * NS_PER_MS * (step / 25 % 2 == 0 ? 30 : 12) / 10;
+        journal_saturation_add_block(&model.saturation, model_step_bytes(500), write_ns, write_ns);
+        model_update();
+    }
+    assert_int_equal(model.switch_count, 1);
+}
+
 static void a_load_below_the_limit_stays_in_the_journal(void **state)
 {
     model_open(550, 900);
@@ -226,6 +238,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_saturated_drive_switches_once_and_stays),
         cmocka_unit_test(a_load_that_varies_around_the_limit_switches_once),
+        cmocka_unit_test(a_queue_that_shrinks_in_every_other_window_is_saturation),
         cmocka_unit_test(a_load_below_the_limit_stays_in_the_journal),
         cmocka_unit_test(pauses_of_the_drive_are_no_saturation),
         cmocka_unit_test(busy_cores_are_no_saturation),
