@@ -266,9 +266,8 @@ static void flips_precede_copy(const struct flips *flips)
     flips_await_repairs(flips);
     /* The follower may have got the batch from the write buffer, so that only a pass finds the flip. Other
      * replicas may not have written theirs yet. */
-    for (int k = 0; has_flipped && k < cluster->hosts[leader].broker->data_shards; k++)
-        if (scrub_request(cluster->hosts[leader].broker->shards[k].data, SLICE_NULL))
-            sim_node_wake(cluster->hosts[leader].node);
+    if (has_flipped && scrub_request(cluster->hosts[leader].broker->shards[0].data, SLICE_NULL))
+        sim_node_wake(cluster->hosts[leader].node);
     for (int i = 0; has_flipped && i < cluster->count; i++)
         for (int ms = 0; ms < TWO_PASSES_MS && !flips_has_batch(flips, i, &flipped.header); ms += 250)
             cluster_wait_ms(cluster, 250);

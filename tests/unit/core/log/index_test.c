@@ -228,7 +228,7 @@ static void an_entry_that_points_too_far_hides_no_records(void **state)
     struct log *log = open_filled();
     assert_int_equal(fs_read_file(io_fs(io), io_mem(io), path_of(".index"), 1 << 24, &bytes, &length), ERR_OK);
     for (int i = 100; i < 1000; i++)
-        overwrite(".index", i * INDEX_ENTRY_BYTES + 4, (uint8_t *)bytes + (i + 1) * INDEX_ENTRY_BYTES + 4, 4);
+        overwrite(".index", i * INDEX_ENTRY_BYTES + 4, (uint8_t *)bytes + (i + 2) * INDEX_ENTRY_BYTES + 4, 4);
     mem_free(io_mem(io), bytes, length + 1);
     assert_int_equal(read_at(log, 300 * PER_BATCH + 1, 1, &read).base_offset, 300 * PER_BATCH);
     assert_files_are_complete(log, BATCHES);

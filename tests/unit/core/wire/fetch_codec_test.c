@@ -159,6 +159,7 @@ static void make_answer_usual(struct fetch_response *message, struct prng *prng)
             answer->diverging_epoch.epoch = answer->current_leader.leader_id = answer->snapshot_id.epoch = -1;
             answer->diverging_epoch.end_offset = answer->snapshot_id.end_offset = -1;
             answer->current_leader.leader_epoch = -1;
+            answer->ringmain_lacks_nothing = false;
             answer->records = (struct wire_records){.data = SLICE_LITERAL("")};
             if (prng_below(prng, 2) == 1)
                 answer->records = (struct wire_records){.data = SLICE_NULL, .ranges = range, .range_count = 1};

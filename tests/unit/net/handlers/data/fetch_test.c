@@ -110,7 +110,9 @@ static void what_somebody_has_read_survives_a_power_cut(void **state)
         sim_run_for(handler.host.sim, 300000000); /* the journal is there */
         for (int i = 0; i < RECORDS; i++)
             assert_int_equal(handler_produce(&topic, 0, handler_text("some text"), 1)->error_code, KAFKA_ERROR_NONE);
-        int64_t seen = handler_fetch(&topic, 0, 0, 0)->high_watermark;
+        size_t read_bytes = handler_fetch(&topic, 0, 0, cut % 2 * WAIT_MS)->records.data.length;
+        int64_t seen = (int64_t)(read_bytes / handler_text("some text").length);
+        assert_true(seen > 0 || cut == 0);
         client_close(&handler.client);
         sim_node_crash(handler.host.node, SIM_POWER_CUT);
         sim_broker_boot(&handler.host);
