@@ -135,6 +135,10 @@ static enum err scan_walk(struct log *log, struct segment *segment, struct log_s
         if ((header.base_offset > expected_offset && (pos == 0 || pos > scan->from_pos)) ||
             (header.magic == BATCH_MAGIC && header.record_count <= header.last_offset_delta))
             scan->compacted_offset = header.base_offset;
+        scan->gap_offset = pos > 0 && pos == scan->from_pos
+                               ? MAX(scan->indexed_offset - header.last_offset_delta, expected_offset)
+                               : expected_offset;
+        scan->ends_after_gap = header.magic == BATCH_MAGIC && header.base_offset > scan->gap_offset;
         if (header.leader_epoch >= 0 && header.base_offset >= log_last_epoch_start(log))
             log->recovery.has_wrong_epochs |= header.leader_epoch < log_last_epoch(log);
         if (scan->note)
@@ -192,8 +196,10 @@ static void skip_by_index(struct log *log, struct fs *fs, struct segment *segmen
     if (log_segment_file(log, segment) != ERR_OK ||
         index_file_load(fs, log->mem, log->directory, segment, trusted_offset) != ERR_OK)
         return;
-    if (segment->index_count > 0)
+    if (segment->index_count > 0) {
         scan->from_pos = segment->index[segment->index_count - 1].pos;
+        scan->indexed_offset = segment->base_offset + segment->index[segment->index_count - 1].relative_offset;
+    }
     if (segment->index_count > 1) /* the batch there begins behind the one of the entry before */
         scan->next_offset = segment->base_offset + segment->index[segment->index_count - 2].relative_offset + 1;
 }
@@ -340,7 +346,11 @@ static enum err recover_segment(struct log *log, struct fs *fs, const struct log
     log->recovery.has_compacted_batches |= scan.compacted_offset > options->recovery_point;
     if (!options->clean)
         give_back_blocks(fs, segment);
-    return recover_end(log, fs, segment, &scan, cut);
+    /* No later batch shows whether a bit of its base offset has flipped, but another replica does. */
+    bool is_suspect = last && !options->clean && options->has_replicas && scan.ends_after_gap &&
+                      !log_may_be_compacted(log, scan.gap_offset);
+    err = is_suspect ? log_mark_damaged(log, fs, scan.gap_offset) : ERR_OK;
+    return err == ERR_OK ? recover_end(log, fs, segment, &scan, cut) : err;
 }
 
 /* A tiered log normally begins above its start offset, so only the manifest shows that segments were removed. */

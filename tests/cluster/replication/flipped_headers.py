@@ -76,3 +76,19 @@ def a_replica_is_repaired_from_a_leader_that_had_compacted_further(cluster: Clus
     must(cluster, "scrub", "--broker", "2")
     cluster.wait_for_isr("t", 2)
     return compare(cluster, "t")
+
+
+@scenario(Tier.CI, settings=STABLE_LEADERS | {"ringmain.journal.bytes": "0"})
+def a_killed_follower_skips_no_records_after_a_flip_in_its_last_batch(cluster: Cluster) -> list[str]:
+    """Without a journal, whose replay would overwrite the bit."""
+    follower, more = cluster.node(3), [f"more-{number}" for number in range(40)]
+    cluster.assign("t", [1, 2, 3])
+    fill(cluster, "t")
+    follower.kill()
+    flip(follower.data / f"t-0/{0:020}.log", len(RECORDS) - 1, OFFSET_LOW_POS, 16)
+    cluster.wait_for_isr("t", 2)
+    for record in more:
+        must(cluster, "produce", "t", text=f"{record}\n")
+    follower.start()
+    cluster.wait_for_isr("t", 3)
+    return compare(cluster, "t")
