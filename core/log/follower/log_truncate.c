@@ -224,6 +224,7 @@ static enum err truncate_scan(struct log_truncation *truncation, struct fs *fs, 
                         .size = segment->size,
                         .pos = from_pos,
                         .next_offset = segment->base_offset,
+                        .crc = true, /* a corrupt last offset would end the log before intact batches */
                         .bytes = bytes,
                         .capacity = WALK_BYTES};
     truncation->_pos = from_pos;
