@@ -214,7 +214,9 @@ static void repair_check_from(struct partition *partition, int64_t offset)
         repair_note_source(partition, partition->image->leader, range, range.offset);
     }
     repair_enter(repair, REPAIR_RESTING);
-    repair->resume_ns = io_now_ns(partition_io(partition)) + REPAIR_REST_MS * NS_PER_MS;
+    /* With equal times, two replicas that cannot repair each other would always be elected before the third. */
+    int64_t rest_ms = REPAIR_REST_MS + (int64_t)(io_random(partition_io(partition)) % REPAIR_REST_MS);
+    repair->resume_ns = io_now_ns(partition_io(partition)) + rest_ms * NS_PER_MS;
     DIAG(partition_io(partition), DIAG_WARN,
          "a corrupt replica is not repaired yet, because its leader lacks records too",
          "topic=%s partition=%d leader=%d offset=%lld", partition->topic, partition->index,
