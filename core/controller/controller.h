@@ -29,6 +29,12 @@ struct controller_quota {
     int32_t throttle_ms; /* set by admit, for the response */
 };
 
+/* After a restart, a DNS cache may keep a broker's previous address. Its followers could not fetch from it. */
+struct controller_reach {
+    /* The broker was unfenced a moment ago, and this controller has not reached it yet. */
+    bool (*is_pending)(const struct controller_reach *reach, int32_t broker_id);
+};
+
 struct recovery;
 struct sessions;
 
@@ -45,6 +51,7 @@ struct controller {
     int validated_count;         /* out, with validate_only: so many records would have been written; they are kept */
     const struct sessions *sessions; /* only for placement: the cordons that brokers have reported; may be NULL */
     const struct recovery *recovery; /* only for unclean elections: what the replicas have reported; may be NULL */
+    const struct controller_reach *reach; /* only for the choice among eligible leaders; may be NULL */
 };
 
 /* The topics in which coordinators keep their records. */

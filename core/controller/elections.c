@@ -136,7 +136,8 @@ enum err controller_balance_leaders(struct controller *controller, bool *more)
             const struct image_partition *partition = &image->topics[t]->partitions[p];
             struct partition_change change;
             const struct partition_change_record *record;
-            if (partition->replica_count == 0 || partition->leader == partition->replicas[0])
+            if (partition->replica_count == 0 || partition->leader == partition->replicas[0] ||
+                controller_is_unreached(controller, partition->replicas[0]))
                 continue;
             if (changed == ELECTIONS_AT_ONCE) {
                 *more = true;

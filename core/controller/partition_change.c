@@ -98,6 +98,11 @@ bool controller_is_acceptable(const struct image *image, const struct image_part
     return controller_replica_is_online(broker, partition) && !broker->in_controlled_shutdown;
 }
 
+bool controller_is_unreached(const struct controller *controller, int32_t id)
+{
+    return controller->reach != NULL && controller->reach->is_pending(controller->reach, id);
+}
+
 /* Without the ELR feature the last member stays in the ISR. */
 bool controller_was_in_sync(const struct image_partition *partition, int32_t id)
 {
@@ -112,6 +117,7 @@ bool controller_is_being_filled(const struct image_partition *partition, int32_t
 }
 
 struct choosing {
+    const struct controller *controller;
     const struct partition_change *change;
     const struct image *image;
     const struct image_partition *now;
@@ -134,6 +140,11 @@ static bool is_valid(const struct choosing *choosing, int32_t id)
     bool has_all = id_list_has(&choosing->isr, id) ||
                    (choosing->has_elr && choosing->isr.count == 0 && id_list_has(&choosing->elr, id));
     return has_all && is_acceptable(choosing, id);
+}
+
+static bool is_valid_and_reached(const struct choosing *choosing, int32_t id)
+{
+    return is_valid(choosing, id) && !controller_is_unreached(choosing->controller, id);
 }
 
 static bool is_established(const struct choosing *choosing, int32_t id)
@@ -181,7 +192,8 @@ static void elect_leader(struct choosing *choosing)
     if (is_valid(choosing, choosing->leader))
         return;
     choosing->leader = now->leader;
-    if (is_valid(choosing, now->leader) || choose_first(choosing, is_valid))
+    if (is_valid(choosing, now->leader) || choose_first(choosing, is_valid_and_reached) ||
+        choose_first(choosing, is_valid))
         return;
     choosing->is_unclean = true;
     /* Kafka elects the last known leader whatever its log holds. Here only if there is no other log to compare. */
@@ -379,7 +391,8 @@ enum err partition_change_write(const struct partition_change *change, struct co
                                 const struct partition_change_record **result)
 {
     const struct image *image = controller->image;
-    struct choosing choosing = {.change = change,
+    struct choosing choosing = {.controller = controller,
+                                .change = change,
                                 .image = image,
                                 .now = &change->topic->partitions[change->index],
                                 .isr = change->isr,

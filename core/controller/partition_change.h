@@ -50,6 +50,8 @@ enum err partition_change_write(const struct partition_change *change, struct co
 bool controller_has_directory_of(const struct image_broker *broker, const struct image_partition *partition);
 /* Whether the broker may lead or be in sync: it is registered, not fenced or stopping, and its directory is online. */
 bool controller_is_acceptable(const struct image *image, const struct image_partition *partition, int32_t id);
+/* Whether the broker should lead only if no other replica can (struct controller_reach). */
+bool controller_is_unreached(const struct controller *controller, int32_t id);
 /* Whether the replica is in the ISR, the ELR or the last known ELR. Without a leader, these are the last known ISR. */
 bool controller_was_in_sync(const struct image_partition *partition, int32_t id);
 /* Whether a reassignment adds the replica, and it has not caught up. Only an operator may elect it. */

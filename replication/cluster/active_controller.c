@@ -195,8 +195,10 @@ static void active_run(struct io_hook *hook)
     if (has_sessions)
         active_probe_late(active, image, now_ms);
     arena_init(&active->_arena, io_mem(active_io(active)), ACTIVE_ARENA_BYTES);
-    struct controller controller = {
-        .image = image, .arena = &active->_arena, .next_offset = quorum_end_offset(metadata_quorum(metadata))};
+    struct controller controller = {.image = image,
+                                    .arena = &active->_arena,
+                                    .reach = &active->_probes.reach,
+                                    .next_offset = quorum_end_offset(metadata_quorum(metadata))};
     enum err err = has_sessions ? active_decide(active, &controller, now_ms) : ERR_NO_MEMORY;
     if (err == ERR_OK && controller.records.count > 0) {
         active->_change = (struct metadata_change){.done = active_changed,

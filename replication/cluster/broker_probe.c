@@ -16,6 +16,7 @@ enum {
     PROBE_ROUTINE_INTERVAL_MS = 10000,
     PROBE_ROUTINE_FAILURES_MAX = 2, /* one may be the failure that the next election is about */
     PROBE_QUEUED_HANDSHAKES = 4,    /* after an election, those of votes, fetches and heartbeats come first */
+    PROBE_PENDING_MS = 120000,      /* longer than usual DNS caches; after that a firewall is the likely cause */
     KAFKA_HEARTBEAT_INTERVAL_MS = 2000,
 };
 
@@ -26,15 +27,17 @@ struct probe {
     int32_t broker_id;
     int64_t broker_epoch;
     struct peer peer;
-    struct io_timer timer; /* until the next attempt */
-    bool has_response;     /* in this attempt */
-    bool is_reachable;     /* a failure counts */
-    bool is_ringmain;      /* by its last response */
-    bool has_logged_tls;   /* that TLS fails, or that this node has no settings for it */
-    bool is_obsolete;      /* it is freed when its connection has closed */
-    int32_t round_trip_ms; /* of the network, at the last response */
-    int32_t handshake_ms;  /* from the connection to the last response */
-    int failure_count;     /* in a row */
+    struct io_timer timer;    /* until the next attempt */
+    bool has_response;        /* in this attempt */
+    bool is_reachable;        /* a failure counts */
+    bool is_ringmain;         /* by its last response */
+    bool has_logged_tls;      /* that TLS fails, or that this node has no settings for it */
+    bool is_obsolete;         /* it is freed when its connection has closed */
+    int32_t round_trip_ms;    /* of the network, at the last response */
+    int32_t handshake_ms;     /* from the connection to the last response */
+    int failure_count;        /* in a row */
+    int64_t pending_until_ms; /* 0: it has responded */
+    bool was_refused;         /* the last attempt; a broker opens its listener only after it is unfenced */
     struct probe_suspicion {
         bool is_open;
         int64_t begun_ms, counts_from_ms;
@@ -201,6 +204,7 @@ static void probe_responded(struct peer *peer)
     probe->round_trip_ms = (int32_t)peer_round_trip_ms(peer);
     probe->handshake_ms = (int32_t)(probe_now_ms(probe) - peer->dialer.connected_ns / NS_PER_MS);
     probe->failure_count = 0;
+    probe->pending_until_ms = 0;
     if (probe_is_suspect(probe)) {
         sessions_confirm(&probe->all->_active->_sessions, probe->broker_id, probe_now_ms(probe));
         active_controller_check(probe->all->_active);
@@ -235,6 +239,7 @@ static void probe_closed(struct peer *peer, enum err why)
         return;
     }
     probe_log_tls(probe, why);
+    probe->was_refused = why == ERR_REFUSED;
     probe->suspicion.is_open = probe_is_suspect(probe);
     if (probe->suspicion.is_open) {
         probe_evaluate(probe, why);
@@ -269,6 +274,7 @@ static void broker_probes_add(struct broker_probes *probes, const struct image *
         return;
     *probe = (struct probe){
         .all = probes, .broker_id = broker->id, .broker_epoch = broker->epoch, .timer.fire = probe_timer_fired};
+    probe->pending_until_ms = probe_now_ms(probe) + PROBE_PENDING_MS;
     peer_init(&probe->peer, node->io);
     probe->peer.up = probe_responded;
     probe->peer.down = probe_closed;
@@ -371,9 +377,16 @@ void broker_probes_note_registration(struct broker_probes *probes, const struct 
 
 /* ---- start and stop ---------------------------------------------------------------------------------------------- */
 
+static bool broker_probes_is_pending(const struct controller_reach *reach, int32_t broker_id)
+{
+    const struct probe *probe = broker_probes_find(CONTAINER_OF(reach, const struct broker_probes, reach), broker_id);
+    return probe != NULL && !probe->was_refused && !probe->has_logged_tls &&
+           probe_now_ms(probe) < probe->pending_until_ms;
+}
+
 void broker_probes_init(struct broker_probes *probes, struct active_controller *active)
 {
-    *probes = (struct broker_probes){._active = active, ._previous_leader = -1};
+    *probes = (struct broker_probes){.reach = {broker_probes_is_pending}, ._active = active, ._previous_leader = -1};
     list_init(&probes->_list);
 }
 

@@ -12,17 +12,21 @@
  * the last probe. A suspect that responds is probed again for about a second, because a process that is being killed
  * closes its sockets one after the other.
  *
+ * The same probes tell elections which brokers have not been reached since they were unfenced (controller_reach).
+ *
  * Core: control shard. Memory: one entry per unfenced broker; without it the session decides.
  */
 #ifndef RINGMAIN_REPLICATION_CLUSTER_BROKER_PROBE_H
 #define RINGMAIN_REPLICATION_CLUSTER_BROKER_PROBE_H
 
+#include "core/controller/controller.h"
 #include "io/reactor/io.h"
 
 struct active_controller;
 struct broker_registration_request;
 
 struct broker_probes {
+    struct controller_reach reach;
     struct active_controller *_active;
     struct list _list;
     int32_t _previous_leader; /* the last other node that led the quorum; -1: none */

@@ -47,6 +47,7 @@ static enum err controller_call_decide(struct controller_call *call, const struc
                                     .any_broker = call->is_forwarded,
                                     .sessions = call->active->_has_sessions ? &call->active->_sessions : NULL,
                                     .recovery = &call->active->recovery.reports,
+                                    .reach = &call->active->_probes.reach,
                                     .ids = topic_ids_init(&ids, call->active->node->io),
                                     .next_offset = quorum_end_offset(metadata_quorum(call->active->node->metadata))};
     enum err err = call->api->decide(call, &controller, call->request, call->response);
