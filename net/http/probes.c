@@ -3,8 +3,7 @@
 #include "io/base/page.h"
 #include "net/http/health.h"
 
-enum { BODY_BYTES = 16 << 10 };
-_Static_assert((size_t)BODY_BYTES <= HTTP_COPIED_BYTES, "the bodies are on the stack");
+_Static_assert((size_t)PROBES_BODY_BYTES <= HTTP_COPIED_BYTES, "the bodies are on the stack");
 
 static void probes_read_health(const struct probes_node *node, struct health *health)
 {
@@ -38,17 +37,25 @@ static void probes_add_readiness(const struct probes_node *node, struct page *pa
 
 bool probes_has_route(const char *path)
 {
-    return strcmp(path, "/live") == 0 || strcmp(path, "/ready") == 0 || strcmp(path, "/health") == 0;
+    return strcmp(path, "/live") == 0 || strcmp(path, "/ready") == 0 || strcmp(path, "/in-sync") == 0 ||
+           strcmp(path, "/health") == 0;
+}
+
+void probes_add_reasons(const struct probes_node *node, const char *path, struct page *page)
+{
+    if (strcmp(path, "/live") == 0)
+        probes_add_liveness(node, page);
+    else if (strcmp(path, "/health") != 0 || node->monitor == NULL)
+        probes_add_readiness(node, page);
+    if (strcmp(path, "/in-sync") == 0 && node->monitor != NULL)
+        in_sync_add_reasons(&node->monitor->in_sync, page);
 }
 
 void probes_respond_to(const struct probes_node *node, struct http_exchange *exchange, const char *path)
 {
-    char body[BODY_BYTES];
+    char body[PROBES_BODY_BYTES];
     struct page page = {.text = body, .capacity = sizeof body};
-    if (strcmp(path, "/live") == 0)
-        probes_add_liveness(node, &page);
-    else if (strcmp(path, "/ready") == 0 || node->monitor == NULL)
-        probes_add_readiness(node, &page);
+    probes_add_reasons(node, path, &page);
     if (page.length == 0)
         http_exchange_respond_text(exchange, 200, "ok\n");
     else
@@ -73,7 +80,7 @@ void probes_respond_starting(const struct probes_node *node, struct http_exchang
         probes_respond_to(node, exchange, "/ready");
         return;
     }
-    char body[BODY_BYTES];
+    char body[PROBES_BODY_BYTES];
     struct health health;
     probes_read_health(node, &health);
     const struct metrics_view view = {.version = RINGMAIN_VERSION,

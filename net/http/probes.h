@@ -1,5 +1,5 @@
-/* net/http/probes.h -- the routes that work in every state of the node: /live, /ready, /health, and /metrics before
- * the node has started.
+/* net/http/probes.h -- the routes that work in every state of the node: /live, /ready, /in-sync, /health, and
+ * /metrics before the node has started.
  *
  * Threads: control shard; any thread while `control` is NULL.
  */
@@ -16,7 +16,11 @@ struct probes_node {
     const struct monitor *monitor; /* NULL: the node has not been ready yet */
 };
 
-bool probes_has_route(const char *path); /* the three health checks */
+enum { PROBES_BODY_BYTES = 16 << 10 };
+
+bool probes_has_route(const char *path); /* the health checks */
+/* One line for each reason why that check fails. For /in-sync, a node with a monitor has called in_sync_start. */
+void probes_add_reasons(const struct probes_node *node, const char *path, struct page *page);
 void probes_respond(const struct probes_node *node, struct http_exchange *exchange);
 void probes_respond_to(const struct probes_node *node, struct http_exchange *exchange, const char *path);
 /* For any other route of a node without a monitor. */

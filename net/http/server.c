@@ -20,6 +20,7 @@ struct http_request {
     struct http *http;
     bool hides_names;
     struct scrape_request scrape;
+    struct in_sync_check in_sync;
     struct buffer kept; /* the series without names */
     struct api_query *query;
     struct action *action;
@@ -105,6 +106,21 @@ static void http_start_metrics(struct http_request *request)
     request->scrape.done = http_scrape_done;
     buffer_init(&request->kept, &request->http->monitor->memory.mem, SIZE_MAX);
     scrape_start(request->http->monitor->scrape, &request->scrape);
+}
+
+static void http_probe_done(struct in_sync_check *check)
+{
+    struct http_request *request = CONTAINER_OF(check, struct http_request, in_sync);
+    probes_respond(&request->http->node, &request->base);
+}
+
+static void http_start_probe(struct http_request *request)
+{
+    struct monitor *monitor = request->http->monitor;
+    request->in_sync.done = http_probe_done;
+    if (monitor == NULL || strcmp(request->base.path, "/in-sync") != 0 ||
+        in_sync_start(&monitor->in_sync, &request->in_sync))
+        http_probe_done(&request->in_sync);
 }
 
 static void http_query_done(struct api_query *query)
@@ -203,7 +219,7 @@ static void http_route(struct http_exchange *exchange)
     if (!is_options && !http_exchange_has_method(exchange, "GET") && !http_exchange_has_method(exchange, "HEAD"))
         http_exchange_respond_text(exchange, 405, "The route does not support this method.\n");
     else if (probes_has_route(path))
-        probes_respond(&http->node, exchange);
+        http_start_probe(CONTAINER_OF(exchange, struct http_request, base));
     else if (is_options && (has_route || strcmp(path, "/") == 0 || strcmp(path, "*") == 0))
         probes_respond_to(&http->node, exchange, "/health");
     else if (has_route)

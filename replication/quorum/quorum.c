@@ -455,6 +455,11 @@ int64_t quorum_majority_heard_ms(const struct quorum *quorum)
     return raft_majority_fetched_ms(&quorum->raft);
 }
 
+bool quorum_is_catching_up(const struct quorum *quorum)
+{
+    return !quorum->is_alone && raft_is_catching_up(&quorum->raft);
+}
+
 int64_t quorum_leader_high_watermark(const struct quorum *quorum)
 {
     return quorum->is_alone ? quorum->committed + 1 : raft_leader_watermark(&quorum->raft);

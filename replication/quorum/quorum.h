@@ -147,6 +147,8 @@ enum quorum_refusal quorum_refusal(const struct quorum *quorum, const char **tex
 int64_t quorum_discarded_ms(const struct quorum *quorum); /* the latest such time; 0: there is none */
 /* A start replays the log up to its checkpoint. This starts a pending one before its interval is over. */
 void quorum_checkpoint_now(struct quorum *quorum);
+/* This controller has started with an empty log, and its vote is restricted until it has copied the leader's. */
+bool quorum_is_catching_up(const struct quorum *quorum);
 bool quorum_is_only_voter(const struct quorum *quorum);
 void quorum_fail(struct quorum *quorum); /* what it has told could not be kept: it takes no part any more */
 

@@ -15,6 +15,7 @@
 
 #include "net/http/status/advice.h"
 #include "net/http/status/history.h"
+#include "net/http/status/in_sync.h"
 #include "net/http/status/lag.h"
 #include "net/http/scrape.h"
 
@@ -26,6 +27,7 @@ struct monitor {
     struct node_client action_client; /* its requests may wait, and must not delay the reports */
     struct lag_tracker lags;
     struct advice advice;
+    struct in_sync in_sync;
     struct history *history; /* both are NULL with ringmain.metrics.enable=false */
     struct scrape *scrape;
     _Atomic(bool) is_stopping; /* for the jobs of searches */

@@ -10,6 +10,7 @@ struct report_view {
     enum acl_resource resource; /* of the subject, or the cluster, which the viewer must be allowed to describe */
     void (*write)(struct report *report, const struct scrape_facts *facts);
     bool (*start)(struct report *report); /* of a view that needs no scrape */
+    bool needs_cluster_action;
 };
 
 /* The node's report checks each of its parts. */
@@ -23,6 +24,8 @@ static const struct report_view views[] = {
     {"clients", ACL_CLUSTER, .start = report_clients},
     {"balancer", ACL_CLUSTER, .start = report_balancer},
     {"balancer-dry-run", ACL_CLUSTER, .start = report_dry_run},
+    {IN_SYNC_VIEW, ACL_CLUSTER, .start = report_in_sync},
+    {IN_SYNC_REACHABLE_VIEW, ACL_CLUSTER, .start = report_reachable, .needs_cluster_action = true},
 };
 
 static const struct report_view *report_find_view(struct slice name)
@@ -33,15 +36,17 @@ static const struct report_view *report_find_view(struct slice name)
     return NULL;
 }
 
-static int16_t report_authorize(const struct report *report, enum acl_resource resource)
+static int16_t report_authorize(const struct report *report, const struct report_view *view)
 {
     struct shard *shard = report->monitor->control->shard;
+    enum acl_resource resource = view->resource;
+    enum acl_operation operation = view->needs_cluster_action ? ACL_CLUSTER_ACTION : ACL_DESCRIBE;
     if (resource == 0) {
         viewer_audit_overview(shard, report->viewer, "node overview");
         return KAFKA_ERROR_NONE;
     }
     if (resource == ACL_CLUSTER)
-        return viewer_authorize(shard, report->viewer, ACL_CLUSTER, ACL_DESCRIBE, SLICE_NULL)
+        return viewer_authorize(shard, report->viewer, ACL_CLUSTER, operation, SLICE_NULL)
                    ? KAFKA_ERROR_NONE
                    : KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED;
     if (slice_is_null(report->subject))
@@ -133,7 +138,7 @@ bool report_start(struct report *report)
     report->error = KAFKA_ERROR_INVALID_REQUEST;
     if (view == NULL)
         return true;
-    report->error = report_authorize(report, view->resource);
+    report->error = report_authorize(report, view);
     if (report->error != KAFKA_ERROR_NONE)
         return true;
     if (view->start != NULL)

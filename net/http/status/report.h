@@ -17,6 +17,8 @@
  *   metrics             the text of /metrics, not JSON
  *   balancer            the balancer's status, which any node gets from the active controller, also without metrics
  *   balancer-dry-run    the same for a new plan, with all of its moves
+ *   in-sync             the reasons of /in-sync as text, also without metrics
+ *   reachable a node    nothing, or BROKER_NOT_AVAILABLE if this node does not reach it; needs ClusterAction
  *
  * A report has only what the viewer may describe. Naming another principal needs ClusterAction.
  *
@@ -45,6 +47,7 @@ struct report {
     struct json_writer json;
     struct scrape_request _scrape;
     struct balancer_dry_run _dry_run;
+    struct in_sync_check _in_sync;
     struct arena _arena; /* the rest is for a request to another node */
     struct node_query _call;
     struct describe_cluster_request _request;
@@ -71,7 +74,9 @@ void report_tier(struct report *report, const struct scrape_facts *facts); /* re
 bool report_balancer(struct report *report); /* report_balancer.c */
 bool report_dry_run(struct report *report);
 bool report_clients(struct report *report); /* report_clients.c */
-bool report_end(struct report *report);     /* closes the JSON object, which becomes the body */
+bool report_in_sync(struct report *report); /* report_in_sync.c */
+bool report_reachable(struct report *report);
+bool report_end(struct report *report); /* closes the JSON object, which becomes the body */
 /* Requests the report from report->node_id. `done` calls report_take_response, which sets the error and the body. */
 enum err report_request(struct report *report, int32_t wait_ms, void (*done)(struct node_query *call)) MUST_CHECK;
 struct report *report_take_response(struct node_query *call);

@@ -17,6 +17,7 @@ enum { CLI_ERROR_SIZE = 64 << 10 };
 static bool cli_lost_document; /* a JSON document that could not be printed */
 
 static const struct cli_ground *cli_ground;
+static struct page *cli_collected;
 
 void cli_begin(const struct console_calls *calls, const struct cli_ground *ground)
 {
@@ -82,7 +83,15 @@ static PRINTF_LIKE(1, 0) void cli_print_error(const char *format, va_list args)
         at += MAX(length, 1);
     }
     *kept = '\0';
-    fprintf(stderr, "ringmain: %s%s\n", text, is_whole ? "" : "...");
+    if (cli_collected != NULL)
+        page_add(cli_collected, "%s%s\n", text, is_whole ? "" : "...");
+    else
+        fprintf(stderr, "ringmain: %s%s\n", text, is_whole ? "" : "...");
+}
+
+void cli_collect_errors(struct page *page)
+{
+    cli_collected = page;
 }
 
 bool cli_error(const char *format, ...)

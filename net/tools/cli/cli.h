@@ -7,6 +7,7 @@
 #define RINGMAIN_NET_TOOLS_CLI_CLI_H
 
 #include "io/base/array.h"
+#include "io/base/page.h"
 #include "io/real/console.h"
 #include "net/client/coordinator.h"
 #include "net/tools/cli/cli_json.h"
@@ -103,7 +104,9 @@ bool cli_accepted(const char *what, struct slice name, int16_t error, struct sli
 /* Prints "ringmain: ", the sentence and a newline to standard error. Other control characters become '?'. Always
  * false. */
 bool cli_error(const char *format, ...) PRINTF_LIKE(1, 2);
-/* The same for a function that returns an exit code. Returns `code`. */
+/* Until it is called with NULL, errors are added to the page as lines, for a command that tries again. */
+void cli_collect_errors(struct page *page);
+/* The same as cli_error for a function that returns an exit code. Returns `code`. */
 int cli_exit_with(enum cli_exit code, const char *format, ...) PRINTF_LIKE(2, 3);
 /* For commands that report on the cluster's health: --timeout if it was given, otherwise CLIENT_SLOW_MS. */
 int cli_status_timeout_ms(const struct cli *cli);

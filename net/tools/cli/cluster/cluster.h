@@ -36,5 +36,7 @@ int cluster_unregister_controller(struct cli *cli, const struct cluster_options 
 int cluster_preflight(struct cli *cli, const struct cluster_options *options);
 int cluster_balancer_command(int argc, char **argv);
 int cluster_elect_command(int argc, char **argv);
+int cluster_wait_command(int argc, char **argv);
+int cluster_ok_to_stop_command(int argc, char **argv);
 
 #endif

@@ -72,6 +72,7 @@ struct cluster_partition {
     int32_t index, leader;
     bool is_leader_hidden; /* it has a leader, which lacks the listener that the command uses; `leader` is -1 */
     struct cluster_ids replicas, isr;
+    int32_t min_isr;                     /* 0: unknown (cluster_min_isr.h) */
     struct cluster_ids adding, removing; /* empty: it is not moving */
     int64_t bytes;                       /* of its largest replica */
     int64_t traffic, incoming_rate;      /* bytes per second, in and out, and in only (cluster_traffic.h) */

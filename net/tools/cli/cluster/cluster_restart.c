@@ -1,0 +1,248 @@
+#include "net/tools/cli/cluster/cluster_restart.h"
+
+#include "core/wire/error.h"
+#include "io/base/duration.h"
+#include "io/base/host_port.h"
+#include "net/client/probe.h"
+#include "net/http/status/in_sync.h"
+#include "net/tools/cli/cluster/cluster_health.h"
+#include "net/tools/cli/cluster/cluster_hidden.h"
+#include "net/tools/cli/cluster/cluster_min_isr.h"
+
+enum { RESTART_STEP_MS = 5, RESTART_REPORT_MS = 10000, RESTART_CAUGHT_UP_MS = 1500 };
+
+struct restart_partitions {
+    int32_t count;
+    const struct cluster_partition *first;
+};
+
+#define RESTART_PARTITIONS "%d partition%s, such as %.*s-%d"
+#define RESTART_PARTITIONS_ARG(found)                                                                                  \
+    (found).count, (found).count == 1 ? "" : "s", SLICE_ARG((found).first->topic), (found).first->index
+
+static void restart_count(struct restart_partitions *found, const struct cluster_partition *partition)
+{
+    if (found->count++ == 0)
+        found->first = partition;
+}
+
+static bool restart_has_replica(const struct cluster_partition *partition, int32_t id)
+{
+    return cluster_has(partition->replicas, id) && !cluster_has(partition->adding, id);
+}
+
+/* ---- the quorum -------------------------------------------------------------------------------------------------- */
+
+/* NULL: the node is neither a voter nor an observer, or the quorum is hidden. */
+static const cluster_member *restart_find_member(const struct cluster_view *view, int32_t id)
+{
+    if (view->quorum_leader < 0)
+        return NULL;
+    const struct describe_quorum_response_partition_data *quorum = cluster_quorum(view);
+    for (int32_t i = 0; i < quorum->current_voters.count; i++)
+        if (quorum->current_voters.items[i].replica_id == id)
+            return &quorum->current_voters.items[i];
+    for (int32_t i = 0; i < quorum->observers.count; i++)
+        if (quorum->observers.items[i].replica_id == id)
+            return &quorum->observers.items[i];
+    return NULL;
+}
+
+static bool restart_is_caught_up(const struct cluster_view *view, const cluster_member *member)
+{
+    bool was_recently = member->last_caught_up_timestamp >= 0 &&
+                        member->last_fetch_timestamp - member->last_caught_up_timestamp <= RESTART_CAUGHT_UP_MS;
+    return !cluster_member_is_down(view, member) &&
+           (was_recently || member->log_end_offset >= cluster_quorum(view)->high_watermark);
+}
+
+static bool restart_require_controller(const struct cluster_view *view, int32_t id)
+{
+    const cluster_member *member = restart_find_member(view, id);
+    if (member == NULL)
+        return cli_error("Node %d has not joined the cluster.", id);
+    if (cluster_member_is_down(view, member))
+        return cli_error("Controller %d does not fetch the metadata log. `ringmain cluster describe` shows more.", id);
+    return restart_is_caught_up(view, member) || cli_error("Controller %d is catching up with the metadata log.", id);
+}
+
+/* ---- what the brokers report ------------------------------------------------------------------------------------- */
+
+static bool restart_is_serving(const struct cluster_broker *broker)
+{
+    return broker->state == CLUSTER_UP && broker->failure == NULL;
+}
+
+/* `prefix` selects the reasons. */
+static bool restart_require_report(const struct cluster_view *view, const struct cluster_broker *broker,
+                                   const struct client_probe *probe, const char *prefix)
+{
+    if (probe == NULL)
+        return cli_out_of_memory();
+    const struct describe_cluster_response *response = probe->response;
+    if (probe->err != ERR_OK)
+        return cli_error("Broker %d has not reported whether it is in sync: %s.", broker->id,
+                         client_probe_failure(probe));
+    if (response->error_code == KAFKA_ERROR_INVALID_REQUEST ||
+        (response->error_code == KAFKA_ERROR_NONE && slice_is_null(response->ringmain_report)))
+        return cluster_hidden_require_none(view, broker); /* Apache Kafka or an older release: the view decides */
+    if (response->error_code != KAFKA_ERROR_NONE)
+        return cli_error("Broker %d has not reported whether it is in sync: %s.", broker->id,
+                         kafka_error_name(response->error_code));
+    bool ok = true;
+    for (struct slice rest = response->ringmain_report; rest.length > 0;) {
+        const uint8_t *end = memchr(rest.data, '\n', rest.length);
+        struct slice line = slice_of(rest.data, end == NULL ? rest.length : (size_t)(end - rest.data));
+        if (line.length >= strlen(prefix) && memcmp(line.data, prefix, strlen(prefix)) == 0)
+            ok = cli_error("Broker %d reports \"%.*s\".", broker->id, SLICE_ARG(line));
+        rest = slice_of(rest.data + line.length + (end != NULL), rest.length - line.length - (end != NULL));
+    }
+    return ok;
+}
+
+/* Of the brokers that serve, `only` or all others than `except`. */
+static bool restart_require_reports(const struct cluster_view *view, int32_t only, int32_t except, const char *prefix)
+{
+    struct cli *cli = view->cli;
+    const struct describe_cluster_request request = cli_cluster_request(IN_SYNC_VIEW);
+    struct client_probes probes = {.client = &cli->client, .arena = &cli->arena};
+    struct {
+        const struct cluster_broker *broker;
+        const struct client_probe *probe;
+    } *sent = ARENA_ARRAY(&cli->arena, __typeof__(*sent), (size_t)view->broker_count + 1);
+    int32_t count = 0;
+    if (sent == NULL)
+        return cli_out_of_memory();
+    for (const struct cluster_broker *broker = view->brokers; broker < view->brokers + view->broker_count; broker++)
+        if (restart_is_serving(broker) && broker->id != except && (only == CLUSTER_ALL_NODES || broker->id == only)) {
+            sent[count].broker = broker;
+            sent[count++].probe =
+                client_probes_start(&probes, broker->host, broker->port, API_DESCRIBE_CLUSTER, &request);
+        }
+    int64_t until_ns = io_now_ns(cli->client.io) + RESTART_REPORT_MS * NS_PER_MS;
+    for (int32_t i = 0; i < count; i++)
+        while (sent[i].probe != NULL && !sent[i].probe->is_done && !client_gives_up(&cli->client, until_ns))
+            client_pause(&cli->client, RESTART_STEP_MS);
+    client_probes_stop(&probes);
+    bool ok = true;
+    for (int32_t i = 0; i < count; i++)
+        ok &= restart_require_report(view, sent[i].broker, sent[i].probe, prefix);
+    return ok;
+}
+
+/* ---- is it in sync? ---------------------------------------------------------------------------------------------- */
+
+static bool restart_require_reachable(const struct cluster_broker *broker)
+{
+    return broker->state != CLUSTER_UP || broker->failure == NULL ||
+           cli_error("Broker %d cannot be queried at %s: %s.", broker->id,
+                     host_port_format(broker->host, broker->port).text, broker->failure);
+}
+
+static bool restart_require_broker(const struct cluster_view *view, const struct cluster_broker *broker)
+{
+    if (broker->state != CLUSTER_UP)
+        return cli_error("Broker %d is %s.", broker->id, broker->state == CLUSTER_FENCED ? "fenced" : "not registered");
+    struct restart_partitions lagging = {0};
+    for (const struct cluster_partition *at = view->partitions; at < view->partitions + view->partition_count; at++)
+        if (restart_has_replica(at, broker->id) && !cluster_has(at->isr, broker->id))
+            restart_count(&lagging, at);
+    if (lagging.count > 0)
+        return cli_error("Broker %d is not in the ISR of " RESTART_PARTITIONS ".", broker->id,
+                         RESTART_PARTITIONS_ARG(lagging));
+    return restart_require_reachable(broker);
+}
+
+bool cluster_require_in_sync(const struct cluster_view *view, int32_t node)
+{
+    if (!cluster_require_quorum(view))
+        return false;
+    bool is_all = node == CLUSTER_ALL_NODES, ok = true;
+    for (int32_t i = 0; i < view->voters.count; i++)
+        if (is_all || view->voters.items[i] == node)
+            ok &= restart_require_controller(view, view->voters.items[i]);
+    if (!is_all && cluster_find_broker(view, node) == NULL && !cluster_has(view->voters, node))
+        return restart_require_controller(view, node);
+    for (const struct cluster_broker *broker = view->brokers; broker < view->brokers + view->broker_count; broker++) {
+        bool is_retired =
+            broker->state != CLUSTER_UP && broker->replicas == 0 && !cluster_has(view->voters, broker->id);
+        if (is_all ? !is_retired : broker->id == node)
+            ok &= restart_require_broker(view, broker);
+    }
+    return ok && restart_require_reports(view, node, -1, "");
+}
+
+/* ---- may it be stopped? ------------------------------------------------------------------------------------------ */
+
+static bool restart_keeps_majority(const struct cluster_view *view, int32_t node, struct page *warnings)
+{
+    if (!cluster_has(view->voters, node))
+        return true;
+    int32_t remaining = 0;
+    for (int32_t i = 0; i < view->voters.count; i++)
+        remaining += view->voters.items[i] != node &&
+                     restart_is_caught_up(view, restart_find_member(view, view->voters.items[i]));
+    if (2 * remaining > view->voters.count)
+        return true;
+    if (remaining < view->voters.count - 1)
+        return cli_error("The controller quorum would lose its majority: only %d of its %d voters would be up and "
+                         "caught up.",
+                         remaining, view->voters.count);
+    page_add(warnings, "There is no active controller while node %d is stopped, because the quorum has only %s.\n",
+             node, view->voters.count == 1 ? "one voter" : "two voters");
+    return true;
+}
+
+static bool restart_is_any(const struct cluster_partition *partition)
+{
+    return true;
+}
+
+/* Where min.insync.replicas cannot be read, all replicas have to be in sync. */
+static bool restart_keeps_min_isr(const struct cluster_view *view, int32_t node, struct page *warnings)
+{
+    struct restart_partitions at_risk = {0}, offline = {0}, read_only = {0};
+    cluster_read_min_isr(view, restart_is_any);
+    for (const struct cluster_partition *at = view->partitions; at < view->partitions + view->partition_count; at++) {
+        int32_t remaining = at->isr.count - cluster_has(at->isr, node);
+        if (!cluster_has(at->replicas, node) || (at->min_isr > 0 && remaining >= at->min_isr))
+            continue;
+        if (cluster_is_under_replicated(at))
+            restart_count(&at_risk, at);
+        else if (remaining == 0)
+            restart_count(&offline, at);
+        else if (remaining < at->min_isr && cluster_has(at->isr, node))
+            restart_count(&read_only, at);
+    }
+    if (offline.count > 0)
+        page_add(warnings, "Broker %d has the only replica of " RESTART_PARTITIONS ", which will be offline.\n", node,
+                 RESTART_PARTITIONS_ARG(offline));
+    if (read_only.count > 0)
+        page_add(warnings,
+                 "Producers with acks=all will be refused by " RESTART_PARTITIONS
+                 ", whose min.insync.replicas needs every replica.\n",
+                 RESTART_PARTITIONS_ARG(read_only));
+    return at_risk.count == 0 ||
+           cli_error("Without broker %d, too few replicas would be in sync for the min.insync.replicas "
+                     "of " RESTART_PARTITIONS ".",
+                     node, RESTART_PARTITIONS_ARG(at_risk));
+}
+
+bool cluster_require_ok_to_stop(const struct cluster_view *view, int32_t node, struct page *warnings)
+{
+    if (!cluster_require_quorum(view))
+        return false;
+    const struct cluster_broker *own = cluster_find_broker(view, node);
+    const cluster_member *member = restart_find_member(view, node);
+    if (own == NULL && member == NULL)
+        return cli_error("There is no node %d.", node);
+    if (member != NULL && !cluster_member_is_down(view, member) && !restart_keeps_majority(view, node, warnings))
+        return false;
+    if (own == NULL || own->state != CLUSTER_UP)
+        return true;
+    bool ok = true;
+    for (const struct cluster_broker *broker = view->brokers; broker < view->brokers + view->broker_count; broker++)
+        ok &= broker == own || restart_require_reachable(broker);
+    return ok && cluster_hidden_require_none(view, own) && restart_keeps_min_isr(view, node, warnings) &&
+           restart_require_reports(view, CLUSTER_ALL_NODES, node, IN_SYNC_UNREACHABLE);
+}

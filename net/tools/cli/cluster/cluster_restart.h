@@ -1,0 +1,20 @@
+/* net/tools/cli/cluster/cluster_restart.h -- the two questions of a rolling restart: is a node in sync again, and may
+ * one be stopped?
+ *
+ * The view answers both for any Kafka cluster. A Ringmain broker adds the reasons of its /in-sync
+ * (net/http/status/in_sync.h).
+ *
+ * Memory: cli->arena. Errors: a function that returns false has printed each reason with cli_error.
+ */
+#ifndef RINGMAIN_NET_TOOLS_CLI_CLUSTER_CLUSTER_RESTART_H
+#define RINGMAIN_NET_TOOLS_CLI_CLUSTER_CLUSTER_RESTART_H
+
+#include "net/tools/cli/cluster/cluster_view.h"
+
+enum { CLUSTER_ALL_NODES = -1 };
+
+bool cluster_require_in_sync(const struct cluster_view *view, int32_t node);
+/* What cannot outlast the stop however long one waits is no reason. It is added to `warnings`, as lines. */
+bool cluster_require_ok_to_stop(const struct cluster_view *view, int32_t node, struct page *warnings);
+
+#endif

@@ -1,0 +1,172 @@
+/* `ringmain cluster wait|ok-to-stop`: repeat a question of cluster_restart.h until the answer is yes. */
+#include "io/base/duration.h"
+#include "net/tools/cli/cluster/cluster.h"
+#include "net/tools/cli/cluster/cluster_restart.h"
+#include "net/tools/cli/options/values.h"
+
+enum { WAIT_TEXT_BYTES = 16 << 10, WAIT_PAUSE_MS = 500, WAIT_CONFIRM_MS = 100, WAIT_PRINT_MS = 5000 };
+
+struct wait {
+    struct cli *cli;
+    bool (*check)(struct wait *wait, const struct cluster_view *view);
+    int32_t node;
+    int64_t broker_count, limit_ms;
+    struct page reasons, warnings; /* of the last reading */
+    char reasons_text[WAIT_TEXT_BYTES], warnings_text[WAIT_TEXT_BYTES], printed[WAIT_TEXT_BYTES];
+};
+
+static bool wait_read(struct wait *wait)
+{
+    struct cluster_view view;
+    wait->reasons = (struct page){.text = wait->reasons_text, .capacity = sizeof wait->reasons_text};
+    wait->warnings = (struct page){.text = wait->warnings_text, .capacity = sizeof wait->warnings_text};
+    wait->reasons_text[0] = wait->warnings_text[0] = '\0';
+    arena_reset(&wait->cli->arena);
+    cli_collect_errors(&wait->reasons);
+    bool ok = cluster_view_read_patiently(&view, wait->cli) && wait->check(wait, &view);
+    cli_collect_errors(NULL);
+    return ok;
+}
+
+/* A view takes several requests, between which a broker can fail and return. So a yes has to be repeated. */
+static bool wait_read_twice(struct wait *wait)
+{
+    if (!wait_read(wait))
+        return false;
+    client_pause(&wait->cli->client, WAIT_CONFIRM_MS);
+    return wait_read(wait);
+}
+
+static void wait_print_lines(const char *before, const char *text)
+{
+    for (size_t length; *text != '\0'; text += length + (text[length] == '\n')) {
+        length = strcspn(text, "\n");
+        cli_error("%s%.*s", before, (int)length, text);
+    }
+}
+
+static struct json *wait_json_lines(const char *text)
+{
+    struct json *lines = cli_json_array();
+    for (size_t length; *text != '\0'; text += length + (text[length] == '\n')) {
+        length = strcspn(text, "\n");
+        json_push(lines, cli_json_text(slice_of(text, length)));
+    }
+    return lines;
+}
+
+static bool wait_repeat(struct wait *wait)
+{
+    struct client *client = &wait->cli->client;
+    int64_t until_ns = io_now_ns(client->io) + wait->limit_ms * NS_PER_MS, print_ns = 0;
+    client->on_slow = NULL;
+    client->on_retrying = NULL;
+    while (!wait_read_twice(wait)) {
+        if (client_gives_up(client, until_ns))
+            return false;
+        if (io_now_ns(client->io) >= print_ns && strcmp(wait->printed, wait->reasons_text) != 0) {
+            wait_print_lines("Waiting: ", wait->reasons_text);
+            memcpy(wait->printed, wait->reasons_text, sizeof wait->printed);
+            print_ns = io_now_ns(client->io) + WAIT_PRINT_MS * NS_PER_MS;
+        }
+        client_pause(client, WAIT_PAUSE_MS);
+    }
+    return true;
+}
+
+/* `yes` and `no` are the sentences for the result. */
+static int wait_run(struct wait *wait, const char *limit, const char *yes, const char *no)
+{
+    enum { LIMIT_DAYS = 365 };
+    if (limit != NULL && strcmp(limit, "0") == 0)
+        wait->limit_ms = 0;
+    else if (limit != NULL &&
+             (!cli_value_duration(limit, &wait->limit_ms) || wait->limit_ms > LIMIT_DAYS * INT64_C(86400000)))
+        return cli_exit_with(CLI_USAGE, "--max-wait needs a duration of up to 365d, such as 90s, not '%s'.", limit);
+    if (!cli_connect(wait->cli))
+        return CLI_FAILED;
+    bool ok = wait_repeat(wait);
+    if (wait->cli->json) {
+        cli_print_json(CLI_JSON_OBJECT({"ok", json_new_bool(ok)}, {"reasons", wait_json_lines(wait->reasons_text)},
+                                       {"warnings", wait_json_lines(wait->warnings_text)}));
+    } else if (ok) {
+        wait_print_lines("Warning: ", wait->warnings_text);
+        printf("%s\n", yes);
+    }
+    if (!ok) {
+        wait_print_lines("", wait->reasons_text);
+        cli_error("%s", no);
+    }
+    return cli_finish(wait->cli, ok);
+}
+
+static bool wait_check_in_sync(struct wait *wait, const struct cluster_view *view)
+{
+    int32_t up_count = 0;
+    for (int32_t i = 0; i < view->broker_count; i++)
+        up_count += view->brokers[i].state == CLUSTER_UP;
+    return cluster_require_in_sync(view, wait->node) &&
+           (up_count >= wait->broker_count ||
+            cli_error("Only %d of %lld brokers are up.", up_count, (long long)wait->broker_count));
+}
+
+int cluster_wait_command(int argc, char **argv)
+{
+    enum { DEFAULT_MS = 10 * 60 * 1000 };
+    const char *limit = NULL, *node_text = NULL, *brokers = NULL;
+    const struct cli_option options[] = {
+        {"--node", "ID", "Wait only for this node.", .texts = &node_text},
+        {"--brokers", "N", "Also wait until at least N brokers are up, as in a new cluster.", .texts = &brokers},
+        {"--max-wait", "DURATION", "Exit with 1 after this time (default 10m).", .texts = &limit},
+    };
+    struct cli cli = {.usage = "ringmain cluster wait [OPTION]...\n\n"
+                               "Wait until all voters have caught up, and every broker that has replicas is up,\n"
+                               "in their ISRs, and reached by the other brokers.",
+                      .examples = "  ringmain cluster wait\n"
+                                  "  ringmain cluster wait --node 2 --max-wait 2h\n",
+                      CLI_OPTIONS(options)};
+    struct wait wait = {.cli = &cli, .check = wait_check_in_sync, .limit_ms = DEFAULT_MS};
+    int64_t node = CLUSTER_ALL_NODES;
+    int code = cli_parse(&cli, argc, argv);
+    if (code >= 0)
+        return code;
+    if (cli.word_count != 1 || strcmp(cli.words[0], "wait") != 0)
+        return cli_misused(&cli);
+    if (!cli_number_in("--node", node_text, 0, INT32_MAX, &node) ||
+        !cli_number_in("--brokers", brokers, 1, INT32_MAX, &wait.broker_count))
+        return CLI_USAGE;
+    wait.node = (int32_t)node;
+    if (node == CLUSTER_ALL_NODES)
+        return wait_run(&wait, limit, "The cluster is in sync.", "The cluster is not in sync.");
+    return wait_run(&wait, limit, "The node is in sync.", "The node is not in sync.");
+}
+
+static bool wait_check_ok_to_stop(struct wait *wait, const struct cluster_view *view)
+{
+    return cluster_require_ok_to_stop(view, wait->node, &wait->warnings);
+}
+
+int cluster_ok_to_stop_command(int argc, char **argv)
+{
+    const char *limit = NULL;
+    const struct cli_option options[] = {
+        {"--max-wait", "DURATION", "Ask again for this long until it may (default 0).", .texts = &limit}};
+    struct cli cli = {.usage = "ringmain cluster ok-to-stop NODE [OPTION]...\n\n"
+                               "Exit with 0 if the controller quorum keeps its majority without this node, and every\n"
+                               "partition its min.insync.replicas. What has too few replicas for that even when\n"
+                               "all are in sync gives only a warning. The command stops nothing.",
+                      .examples = "  ringmain cluster ok-to-stop 2\n"
+                                  "  ringmain cluster ok-to-stop 2 --max-wait 10m\n",
+                      CLI_OPTIONS(options)};
+    struct wait wait = {.cli = &cli, .check = wait_check_ok_to_stop};
+    int64_t node;
+    int code = cli_parse(&cli, argc, argv);
+    if (code >= 0)
+        return code;
+    if (cli.word_count != 2 || strcmp(cli.words[0], "ok-to-stop") != 0)
+        return cli_misused(&cli);
+    if (!cli_number_in("ok-to-stop", cli.words[1], 0, INT32_MAX, &node))
+        return CLI_USAGE;
+    wait.node = (int32_t)node;
+    return wait_run(&wait, limit, "The node may be stopped.", "The node should not be stopped now.");
+}
