@@ -23,6 +23,7 @@ sys.path[0] = str(Path(__file__).resolve().parents[2])
 from tests.ci import commands
 from tests.ci.rotation import FAILED, RECORD, Rotation, share_of
 from tests.cluster import run as cluster
+from tests.engines import run as engines
 from tests.harness import costs
 from tests.harness.nodes import TOP
 from tests.harness.results import Results
@@ -36,7 +37,7 @@ class Catalog:
 
     def __init__(self, build: str, folder: str) -> None:
         binary = f"{build}/ringmain"
-        scenarios = [*cluster.cases(binary), *peers.cases(binary), *packaging.cases(binary, folder)]
+        scenarios = [*cluster.cases(binary), *peers.cases(binary), *packaging.cases(binary, folder), *engines.cases(binary)]
         self.every_run = [*commands.every_run(build), *(case for case in scenarios if case.tier == Tier.CI)]
         self.in_rotation = [*commands.in_rotation(build), *(case for case in scenarios if case.tier == Tier.ALL)]
         self.on_request = list(commands.on_request(build))

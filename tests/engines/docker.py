@@ -1,0 +1,86 @@
+"""Docker on a host of its own, and the image, built from the unchanged Dockerfile around the binary under test."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+from tests.engines import host, programs
+from tests.engines.host import Host
+from tests.engines.programs import output
+from tests.packaging.support import require
+
+BASE = "debian:12-slim"
+BRIDGE = "172.17.0.1"
+
+
+def prepare() -> None:
+    host.require_support()
+    require("dh")
+    programs.engines()
+    programs.base_image()
+
+
+def build_package(binary: Path, folder: Path) -> None:
+    """Without compression and debug symbols, which take most of the time. A debug build's library is added to the package."""
+    quick = {"DEB_BUILD_OPTIONS": "noautodbgsym", "DPKG_DEB_COMPRESSOR_TYPE": "none", "MAKEFLAGS": ""}
+    output("make", "-s", "-o", binary, "deb", f"BINARY={binary}", f"DEBDIR={folder}", variables=os.environ | quick)
+    if (library := binary.with_name("libringmain.so")).exists():
+        (package,), tree = folder.glob("*.deb"), folder / "tree"
+        output("dpkg-deb", "--raw-extract", package, tree)
+        output("strip", "--strip-debug", "-o", tree / "usr/lib" / library.name, library)
+        output("dpkg-deb", "-Znone", "--build", tree, package)
+        shutil.rmtree(tree)
+
+
+class Docker:
+    def __init__(self, machine: Host) -> None:
+        self.host, self.folder = machine, machine.folder
+        self.first_stage = self.folder / "first-stage"  # A named context with the package replaces the stage that compiles.
+        self.variables = {"DOCKER_HOST": f"unix://{machine.root}/run/docker.sock", "DOCKER_CONFIG": str(self.folder / "client"),
+                          "PATH": f"{programs.engines()}/bin:{os.environ['PATH']}"}
+
+    def docker(self, *words: str | Path, text: str = "") -> str:
+        """The client runs in the host's network too, because it would contact an image registry itself."""
+        return output(*self.host.in_network("docker", *words), text=text, variables=os.environ | self.variables)
+
+    def start(self) -> None:
+        (self.folder / "client").mkdir()
+        plugins = [str(programs.engines() / "libexec/docker/cli-plugins")]
+        (self.folder / "client/config.json").write_text(json.dumps({"cliPluginsExtraDirs": plugins}))
+        # Without "dns", the containers would get public name servers.
+        settings = {"bip": f"{BRIDGE}/16", "dns": [BRIDGE], "exec-opts": ["native.cgroupdriver=cgroupfs"]}
+        self.host.write("/etc/docker/daemon.json", json.dumps(settings))
+        # Layers in memory are written and removed much faster. The volumes stay on the disk.
+        self.host.run("sh", "-ec", """mkdir /var/lib/docker /volumes
+                                      mount -t tmpfs tmpfs /var/lib/docker
+                                      mkdir /var/lib/docker/volumes
+                                      mount --bind /volumes /var/lib/docker/volumes""")
+        self.host.start("dockerd", "dockerd")
+
+    def build_image(self, binary: str) -> None:
+        """Its name is ringmain. A failed import of the base raises an error, so that the build never looks for it in a registry."""
+        build_package(Path(binary).resolve(), self.first_stage / "packages")
+        self.host.wait_until(lambda: "API listen on" in (self.host.root / "var/log/dockerd.log").read_text(), "Docker has started")
+        self.docker("import", "--change", "ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", programs.base_image(), BASE)
+        self.docker("build", "-t", "ringmain", "-f", programs.DOCKERFILE, "--build-context", f"build={self.first_stage}", ".")
+
+    def enter(self) -> None:
+        """From now on this process is a user of the Docker host: it has `docker`, and reaches the published ports on localhost."""
+        self.host.enter("nameserver 127.0.0.1\n")
+        os.environ.update(self.variables)
+
+
+@contextlib.contextmanager
+def running(binary: str) -> Iterator[Docker]:
+    """Docker with the image `ringmain`."""
+    prepare()
+    with host.running("docker") as machine:
+        docker = Docker(machine)
+        docker.start()
+        docker.build_image(binary)
+        yield docker
