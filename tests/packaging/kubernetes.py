@@ -37,11 +37,11 @@ class StatefulSet:
     def host(self, index: int) -> str:
         return f"{self.name}-{index}.{self.spec['serviceName']}.{NAMESPACE}.svc.cluster.local"
 
-    def variables(self, index: int) -> dict[str, str]:
+    def variables(self, container: Any, index: int) -> dict[str, str]:
         fields = {"metadata.name": f"{self.name}-{index}", "metadata.namespace": NAMESPACE,
                   "metadata.labels['apps.kubernetes.io/pod-index']": str(index)}
         variables: dict[str, str] = {}
-        for entry in self.container["env"]:
+        for entry in container["env"]:
             value = entry["value"] if "value" in entry else fields[entry["valueFrom"]["fieldRef"]["fieldPath"]]
             variables[entry["name"]] = re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], value)
         return variables
@@ -57,9 +57,16 @@ class StatefulSet:
         return volume
 
     def create_pod(self, index: int) -> None:
-        pod = self.engine.create(f"pod{len(self.engine.network.spaces)}", self.variables(index))
+        name, (first,) = f"pod{len(self.engine.network.spaces)}", self.pod_spec["initContainers"]
+        config = self.engine.work / f"{name}-config"
+        config.mkdir()
+        config.chmod(0o777)
+        init = self.engine.create(f"{name}-init", self.variables(first, index), entrypoint=first["command"])
+        init.mount(first["volumeMounts"][0]["mountPath"], config)
+        assert init.exit_code() == 0, init.log()
+        pod = self.engine.create(name, self.variables(self.container, index))
         for entry in self.container["volumeMounts"]:
-            pod.mount(entry["mountPath"], self.claim(entry["name"], index))
+            pod.mount(entry["mountPath"], config if entry["name"] == "config" else self.claim(entry["name"], index))
         if self.container["securityContext"]["readOnlyRootFilesystem"]:
             mount("-o", "remount,bind,ro", pod.root)
         self.pods[index] = pod
@@ -106,12 +113,11 @@ def check_references(checks: Results, manifest: dict[tuple[str, str], Any], node
 
 
 def update(checks: Results, nodes: StatefulSet) -> None:
-    """It does not wait for minReadySeconds, so a node may stop while the previous one is still catching up."""
     nodes.container["env"].append({"name": "KAFKA_NUM_PARTITIONS", "value": "5"})
     for index in sorted(nodes.pods, reverse=True):
         checks.check(f"pod {index} stops cleanly", nodes.delete_pod(index), nodes.pods[index].log_tail())
         nodes.create_pod(index)
-        checks.check(f"pod {index} is ready again", nodes.wait_until(index, "readinessProbe"), nodes.pods[index].log())
+        checks.check(f"pod {index} is in sync again", nodes.wait_until(index, "startupProbe"), nodes.pods[index].log())
         checks.check("it has found its volume", not nodes.pods[index].logged("formatted the directories"))
         checks.check("all pods are live", all(nodes.wait_until(other, "livenessProbe") for other in nodes.pods))
 
@@ -127,7 +133,7 @@ def kubernetes_example_survives_a_rolling_update(checks: Results, binary: str, w
     for index in range(1, nodes.spec["replicas"]):
         nodes.create_pod(index)
     for index, pod in nodes.pods.items():
-        checks.check(f"pod {index} is ready", nodes.wait_until(index, "readinessProbe"), pod.log())
+        checks.check(f"pod {index} is in sync", nodes.wait_until(index, "startupProbe"), pod.log())
         checks.check("all of its variables have an effect", not pod.logged("no effect"), pod.log())
 
     bootstrap = "--bootstrap " + ",".join(f"{nodes.host(index)}:9092" for index in nodes.pods)

@@ -1,0 +1,199 @@
+"""The Helm chart on a real kubelet."""
+
+from __future__ import annotations
+
+import base64
+import http.client
+import json
+import socket
+import ssl
+import time
+from pathlib import Path
+from typing import Any
+
+from tests.engines import kubernetes
+from tests.engines.kubernetes import Clients, Kubernetes
+from tests.engines.kubernetes_node import ADDRESS, NODE
+from tests.engines.programs import output
+from tests.engines.scenario import scenario
+from tests.harness.checks import must, require, require_equal
+from tests.harness.load import Load
+from tests.harness.manual import code_blocks
+from tests.harness.requirements import Need
+
+CHART = "tuning/helm/ringmain"
+DOMAIN = "ringmain-nodes.default.svc.cluster.local"
+PODS = ("ringmain-0", "ringmain-1", "ringmain-2")
+PASSWORD = "a $(password) with \\ and $$"
+THROTTLES = ("leader.replication.throttled", "follower.replication.throttled")
+LARGE_COUNT, THROTTLE_BYTES = 30000, 1000000  # with records of 1 kB, a new volume takes half a minute to fill
+VALUES = {
+    "shards": 1,
+    "resources": {"requests": {"cpu": "100m", "memory": "256Mi"}, "limits": {"memory": "256Mi"}},
+    "antiAffinity": "preferred",
+    "podSecurityContext": {"runAsUser": 54321, "runAsGroup": 0, "fsGroup": 54321},  # as OpenShift assigns them
+    "external": {"enabled": True},
+    "monitoring": {"passwordSecret": {"name": "app"}},
+    "auth": {"superUsers": ["User:admin"]},
+}
+
+
+class Release:
+    """The production values, those of the manual, and VALUES."""
+
+    def __init__(self, cluster: Kubernetes, clients: Clients) -> None:
+        self.cluster, self.clients, self.folder = cluster, clients, clients.folder
+        self.authority = self.folder / "ca.crt"
+        self.settings: dict[str, str] = {}
+        (self.folder / "manual.yaml").write_text(code_blocks("docs/kubernetes.md", "yaml")[0])
+        (self.folder / "test.yaml").write_text(json.dumps(VALUES))
+        self._openssl("-subj", "/CN=authority", "-keyout", self.folder / "ca.key", "-out", self.authority)
+
+    @staticmethod
+    def _openssl(*words: str | Path) -> None:
+        output("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "90", *words)
+
+    def put_secret(self, name: str, values: dict[str, str]) -> None:
+        secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": values}
+        self.cluster.kubectl("apply", "-f", "-", text=json.dumps(secret))
+
+    def issue_certificate(self) -> bytes:
+        """As cert-manager does. Returns it in DER."""
+        key, chain = self.folder / "tls.key", self.folder / "tls.crt"
+        self._openssl("-CA", self.authority, "-CAkey", self.folder / "ca.key", "-subj", "/CN=ringmain", "-keyout", key, "-out", chain,
+                      "-addext", "basicConstraints=CA:FALSE", "-addext", f"subjectAltName=DNS:*.{DOMAIN},DNS:ringmain,IP:{ADDRESS}")
+        self.put_secret("ringmain-tls", {path.name: path.read_text() for path in (key, chain, self.authority)})
+        return ssl.PEM_cert_to_DER_cert(chain.read_text())
+
+    def log_in(self) -> None:
+        self.clients.client_settings = {"security.protocol": "SASL_SSL", "ssl.ca.location": str(self.authority),
+                                        "sasl.mechanism": "SCRAM-SHA-512", "sasl.username": "app", "sasl.password": PASSWORD}
+        lines = (f"{key}={value}\n".replace("\\", "\\\\") for key, value in self.clients.client_settings.items())
+        (self.folder / "app.properties").write_text("".join(lines))
+        self.clients.client_options = ["--command-config", str(self.folder / "app.properties")]
+
+    def upgrade(self, **settings: str) -> None:
+        """Two underscores stand for a dot."""
+        self.settings |= {key.replace("__", "."): value for key, value in settings.items()}
+        files = (f"{CHART}/values-production.yaml", self.folder / "manual.yaml", self.folder / "test.yaml")
+        self.cluster.helm("upgrade", "--install", "ringmain", CHART, "--wait", "--timeout=10m", *(f"--values={file}" for file in files),
+                          *(f"--set={key}={value}" for key, value in self.settings.items()))
+
+    def expect_refusal(self, reason: str, **settings: str) -> None:
+        before = dict(self.settings)
+        try:
+            self.upgrade(**settings)
+        except RuntimeError as error:
+            self.settings = before
+            require(reason in str(error), f"helm says {reason!r}: {error}")
+        else:
+            require(False, f"{settings} is refused")
+
+    def run(self, *words: str, pod: str = PODS[0], text: str = "") -> str:
+        return self.cluster.kubectl("exec", "-i", pod, "--", "ringmain", *words, text=text)
+
+    def describe(self, pod: str = PODS[0]) -> Any:
+        return json.loads(self.run("cluster", "describe", "--json", "--timeout=30s", pod=pod))
+
+    def connect(self, pod: str, port: int) -> ssl.SSLSocket:
+        plain = socket.create_connection((self.cluster.pod(pod)["status"]["podIP"], port), 30)
+        return ssl.create_default_context(cafile=self.authority).wrap_socket(plain, server_hostname=f"{pod}.{DOMAIN}")
+
+    def scrape(self, user: str) -> int:
+        connection = http.client.HTTPConnection(PODS[0])
+        with self.connect(PODS[0], 9404) as connection.sock:
+            connection.request("GET", "/metrics", headers={"Authorization": "Basic " + base64.b64encode(f"{user}:{PASSWORD}".encode()).decode()})
+            return connection.getresponse().status
+
+
+def install(release: Release) -> None:
+    release.issue_certificate()
+    release.put_secret("app", {"password": PASSWORD})
+    release.upgrade()
+    stranger = release.clients.run("topic", "list", "--timeout=5s")
+    require(stranger.returncode != 0, "a client without a login is refused")
+    release.log_in()
+    zone = release.cluster.get(f"/api/v1/nodes/{NODE}")["metadata"]["labels"]["topology.kubernetes.io/zone"]
+    require_equal("the racks", [broker["rack"] for broker in release.describe()["brokers"]], [zone] * 3)
+    require_equal("the statuses of the metrics", [release.scrape("prometheus"), release.scrape("app")], [200, 403])
+    outside = output(release.clients.binary, "topic", "describe", "orders", "--json", f"--bootstrap={ADDRESS}:31091", *release.clients.client_options)
+    require_equal("the number of partitions, seen from outside", len(json.loads(outside)[0]["partitions"]), 3)
+
+
+def upgrade(release: Release) -> None:
+    image = release.cluster.tag_image("next")
+    release.upgrade(image__tag="next")
+    require_equal("the images", [release.cluster.pod(pod)["spec"]["containers"][0]["image"] for pod in PODS], [image] * 3)
+    release.expect_refusal("cannot change", controllers="1")
+
+
+def replace_volumes(release: Release) -> None:
+    """As an upgrade of machines with local drives does: each eviction is tried again until the disruption budget allows it."""
+    cluster = release.cluster
+    release.run("topic", "create", "large", *(f"--config={key}.replicas=*" for key in THROTTLES))
+    release.run("produce", "large", text=("x" * 1000 + "\n") * LARGE_COUNT)
+    release.run("config", "alter", "broker", "", *(f"--set={key}.rate={THROTTLE_BYTES}" for key in THROTTLES))
+    evicted_at = []
+    for pod in PODS:
+        volume = cluster.get(f"/api/v1/namespaces/default/persistentvolumeclaims/data-{pod}")["spec"]["volumeName"]
+        cluster.kubectl("delete", "pvc", f"data-{pod}", "--wait=false")  # it goes with the pod
+        cluster.wait_until(lambda pod=pod: cluster.evict(pod), f"{pod} may be evicted")  # type: ignore[misc]
+        evicted_at.append(time.monotonic())
+        require((cluster.host.root / f"volumes/{volume}/log/large-0").exists(), f"{pod} had a replica")
+    cluster.wait_until(lambda: all(map(cluster.is_ready, PODS)), "all pods are ready")
+    pause = min(later - earlier for earlier, later in zip(evicted_at, evicted_at[1:], strict=False))
+    require(pause > LARGE_COUNT * 1000 / THROTTLE_BYTES / 2, f"the evictions wait for the throttled copies, and not just {pause:.0f} s")
+    release.run("config", "alter", "broker", "", *(f"--delete={key}.rate" for key in THROTTLES))
+    require_equal("the number of large records", len(release.run("consume", "large", "--exit", "--format=%o\\n").split()), LARGE_COUNT)
+
+
+def scale(release: Release) -> None:
+    release.upgrade(replicas="4")
+    release.run("cluster", "add", "3", "--execute")
+    release.expect_refusal("ringmain cluster drain 3 --execute", replicas="3")
+    require(release.cluster.is_ready("ringmain-3"), "the fourth pod stays")
+    release.run("cluster", "drain", "3", "--execute")
+    release.upgrade(replicas="3")
+    state = release.describe()
+    require_equal("the brokers and the problems", ([broker["id"] for broker in state["brokers"]], state["problems"]), ([0, 1, 2], []))
+
+
+def renew_certificate(release: Release) -> None:
+    certificate = release.issue_certificate()
+
+    def is_served(pod: str, port: int) -> bool:
+        with release.connect(pod, port) as connection:
+            return connection.getpeercert(binary_form=True) == certificate
+
+    release.cluster.wait_until(lambda: all(is_served(pod, port) for pod in PODS for port in (9092, 9095, 9404)), "the new certificate is served")
+    require_equal("the restarts", [release.cluster.pod(pod)["status"]["containerStatuses"][0]["restartCount"] for pod in PODS], [0] * 3)
+
+
+@scenario("kubernetes", [Need.LIBRDKAFKA], seconds=2400)
+def chart_keeps_every_record_through_its_procedures(binary: str) -> list[str]:
+    with kubernetes.running(binary) as cluster, cluster.clients("ringmain:9092") as clients:
+        release = Release(cluster, clients)
+        install(release)
+        load = Load(clients, "orders", 3, environment={"PRODUCER_PAUSE_MS": "5"})
+        for step in (upgrade, replace_volumes, scale, renew_certificate):
+            load.wait_for_records(200)
+            began = time.monotonic()
+            step(release)
+            print(f"{step.__name__} took {time.monotonic() - began:.0f} s", flush=True)
+        load.wait_for_records(200)
+        return load.stop()
+
+
+@scenario("kubernetes")
+def chart_installs_three_nodes_or_one(binary: str) -> list[str]:
+    with kubernetes.running(binary) as cluster:
+        for command in code_blocks("docs/kubernetes.md", "sh")[0].splitlines():
+            printed = output("bash", "-ec", command)
+        require_equal("the record", printed.strip(), "hello")
+        cluster.helm("install", "one", CHART, "--wait", f"--values={CHART}/values-single.yaml", "--set=clusterDomain=,topics[0].name=orders")
+        with cluster.clients("one-ringmain:9092") as clients:
+            must(clients, "produce", "orders", text="hello\n")
+            require_equal("a group's record", must(clients, "consume", "orders", "--group=g", "--beginning", "--count=1").strip(), "hello")
+        listed = output("bash", "-ec", "set -o pipefail; kubectl exec one-ringmain-0 -- ringmain bundle --output - | tar -tz")
+        require("storage/" in listed, f"the bundle describes the log directory: {listed}")
+    return []

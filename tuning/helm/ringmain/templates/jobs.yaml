@@ -1,0 +1,27 @@
+{{- $v := .Values }}
+{{- include "ringmain.job" (dict "context" . "suffix" "check-size" "hooks" "pre-upgrade,pre-rollback" "script" "check_size" "retries" 0) }}
+---
+{{- $users := $v.users }}
+{{- $acls := $v.acls }}
+{{- if and $v.auth.enabled $v.monitoring.passwordSecret.name }}
+{{- $users = append $users (dict "name" "prometheus" "passwordSecret" $v.monitoring.passwordSecret) }}
+{{- $acls = append $acls (dict "principal" "User:prometheus" "cluster" true "operations" (list "Describe")) }}
+{{- end }}
+{{- $env := list (dict "name" "MAX_WAIT" "value" (ternary "4m" "30s" .Release.IsInstall)) }}
+{{- $declared := list }}
+{{- range $index, $user := $users }}
+{{- $variable := printf "PASSWORD_%d" $index }}
+{{- with $user.passwordSecret }}
+{{- $env = append $env (dict "name" $variable "valueFrom" (dict "secretKeyRef" (dict "name" .name "key" (.key | default "password")))) }}
+{{- $user = merge (dict "passwordEnv" $variable) (omit $user "passwordSecret") }}
+{{- end }}
+{{- $declared = append $declared $user }}
+{{- end }}
+{{- $file := dict "topics" $v.topics "users" $declared "acls" $acls "quotas" $v.quotas }}
+{{- $env = append $env (dict "name" "FILE" "value" (toPrettyJson $file | include "ringmain.literal")) }}
+{{- $job := dict "context" . "suffix" "apply" "retries" 2 }}
+{{- if or $v.topics $users $acls $v.quotas $v.applyOptions }}
+{{ include "ringmain.job" (merge $job (dict "hooks" "post-install,post-upgrade,post-rollback" "script" "unregister_surplus; apply_file \"$@\"" "env" $env "args" $v.applyOptions)) }}
+{{- else }}
+{{ include "ringmain.job" (merge $job (dict "hooks" "post-upgrade,post-rollback" "script" "unregister_surplus; true")) }}
+{{- end }}

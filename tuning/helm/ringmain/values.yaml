@@ -1,0 +1,114 @@
+# The defaults are three nodes that fit a laptop, without encryption or authentication. See docs/kubernetes.md.
+
+# The number of pods. Each is a broker.
+replicas: 3
+# So many of them, from pod 0 on, are also controllers. It cannot change after the installation.
+controllers: 3
+
+image:
+  # Build the image, push it to your registry, and put its name here.
+  repository: ringmain
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# The name of the objects. The default is the release's, followed by -ringmain unless it contains that word.
+fullnameOverride: ""
+# From `ringmain format random-uuid`. The default follows from the namespace and the name. It cannot change.
+clusterId: ""
+# With "", the pods' names end in .svc.
+clusterDomain: cluster.local
+
+# Threads for partitions in each pod. One more runs the controller and the coordinators.
+shards: 1
+# The broker fits its buffers to the memory limit, which also counts its page cache.
+resources:
+  requests: {cpu: 250m, memory: 512Mi}
+  limits: {memory: 512Mi}
+storage:
+  # Kubernetes does not let these two change.
+  size: 10Gi
+  className: ""
+
+# Keys of docs/configuration.md, such as `log.retention.hours: 48`. They override those of the chart.
+config: {}
+
+tls:
+  enabled: false
+  # A Secret with tls.crt, tls.key and ca.crt. The default is NAME-tls.
+  secret: ""
+  # With a name here, cert-manager creates and renews that Secret.
+  issuerRef: {name: "", kind: Issuer, group: cert-manager.io}
+  # The subject of the certificate, by which the nodes know each other. The default is CN=NAME.
+  subject: ""
+
+# Clients log in with SCRAM, and may do what the ACLs allow. It needs TLS.
+auth:
+  enabled: false
+  superUsers: []
+
+# The four lists of `ringmain apply` (docs/apply.md), which runs after each installation and upgrade.
+topics: []
+# A user names its password as `passwordSecret: {name: SECRET, key: KEY}`.
+users: []
+acls: []
+quotas: []
+# Further options of that command, such as --prune.
+applyOptions: []
+
+# A Service for each pod, for clients outside the cluster.
+external:
+  enabled: false
+  type: NodePort
+  # With NodePort, pod N gets this port plus N. With LoadBalancer, every pod has port 9095.
+  firstNodePort: 31090
+  # Pods advertise POD.DOMAIN. LoadBalancer needs it, and its Services are annotated for ExternalDNS.
+  domain: ""
+  # Or, with NodePort, this name for all pods. Without either, each advertises the address of its machine.
+  host: ""
+  annotations: {}
+  loadBalancerSourceRanges: []
+
+# Only the release's pods reach the ports between nodes.
+networkPolicy:
+  enabled: false
+  # Who may reach the Kafka port and the HTTP port, as the `from` of a rule. Empty means everybody.
+  clients: []
+  http: []
+
+zones:
+  # Spreads the pods evenly over the zones, and makes each pod's zone its broker.rack. It adds a ClusterRole to read nodes.
+  enabled: false
+  label: topology.kubernetes.io/zone
+# Whether pods run on separate machines: preferred or required.
+antiAffinity: preferred
+
+monitoring:
+  # These two need the Prometheus Operator.
+  podMonitor: false
+  rules: false
+  # A ConfigMap for Grafana's sidecar.
+  dashboard: false
+  labels: {}
+  # With auth, the password of the user `prometheus`, which the chart creates.
+  passwordSecret: {name: "", key: password}
+
+# Where the cluster assigns user ids, as OpenShift does, set runAsUser and fsGroup to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  # If the runtime's profile forbids io_uring, the brokers use epoll.
+  seccompProfile: {type: RuntimeDefault}
+
+terminationGracePeriodSeconds: 30
+podAnnotations: {}
+podLabels: {}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+# Of the broker's container, for example with the credentials of tiered storage.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
