@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import hashlib
 import json
 import os
 import shutil
@@ -12,6 +13,8 @@ from pathlib import Path
 from tests.engines import host, programs
 from tests.engines.host import Host
 from tests.engines.programs import output
+from tests.harness.cache import cached
+from tests.harness.nodes import TOP
 from tests.packaging.support import require
 
 BASE = "debian:12-slim"
@@ -25,16 +28,24 @@ def prepare() -> None:
     programs.base_image()
 
 
-def build_package(binary: Path, folder: Path) -> None:
-    """Without compression and debug symbols, which take most of the time. A debug build's library is added to the package."""
-    quick = {"DEB_BUILD_OPTIONS": "noautodbgsym", "DPKG_DEB_COMPRESSOR_TYPE": "none", "MAKEFLAGS": ""}
-    output("make", "-s", "-o", binary, "deb", f"BINARY={binary}", f"DEBDIR={folder}", variables=os.environ | quick)
-    if (library := binary.with_name("libringmain.so")).exists():
-        (package,), tree = folder.glob("*.deb"), folder / "tree"
-        output("dpkg-deb", "--raw-extract", package, tree)
-        output("strip", "--strip-debug", "-o", tree / "usr/lib" / library.name, library)
-        output("dpkg-deb", "-Znone", "--build", tree, package)
-        shutil.rmtree(tree)
+def package_of(binary: Path, machine: Host) -> Path:
+    """A folder with packages/ringmain_*.deb, without compression and debug symbols. A debug build's library is added to it.
+
+    The image has no documentation, so a change of the manual makes no new package."""
+    libraries = list(binary.parent.glob("libringmain.so"))
+
+    def build(folder: Path) -> None:
+        packages, tree = folder / "packages", machine.folder / "package"
+        machine.compute("env", "DEB_BUILD_OPTIONS=noautodbgsym", "DPKG_DEB_COMPRESSOR_TYPE=none", "MAKEFLAGS=",
+                        "make", "-s", "-o", binary, "deb", f"BINARY={binary}", f"DEBDIR={packages}")
+        for library in libraries:
+            (package,) = packages.glob("*.deb")
+            machine.compute("dpkg-deb", "--raw-extract", package, tree)
+            machine.compute("strip", "--strip-debug", "-o", tree / "usr/lib" / library.name, library)
+            machine.compute("dpkg-deb", "-Znone", "--build", tree, package)
+
+    recipe = sorted(path for pattern in ("tuning/*", "tuning/debian/**/*") for path in TOP.glob(pattern) if path.is_file())
+    return cached("package", [hashlib.sha256(path.read_bytes()).hexdigest() for path in (binary, *libraries, *recipe)], build)
 
 
 class Docker:
@@ -64,7 +75,7 @@ class Docker:
 
     def build_image(self, binary: str) -> None:
         """Its name is ringmain. A failed import of the base raises an error, so that the build never looks for it in a registry."""
-        build_package(Path(binary).resolve(), self.first_stage / "packages")
+        shutil.copytree(package_of(Path(binary).resolve(), self.host), self.first_stage)
         self.host.wait_until(lambda: "API listen on" in (self.host.root / "var/log/dockerd.log").read_text(), "Docker has started")
         self.docker("import", "--change", "ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", programs.base_image(), BASE)
         self.docker("build", "-t", "ringmain", "-f", programs.DOCKERFILE, "--build-context", f"build={self.first_stage}", ".")

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -70,16 +71,18 @@ class Host:
         """The command line that runs a program of this machine in the host's network."""
         return ["nsenter", f"--target={self.init}", "--net", *command]
 
+    def _in_cgroups(self, *command: str | Path) -> list[str | Path]:
+        files = [cgroup / "cgroup.procs" for cgroup in keeper.cgroups_of(self.init).values()]
+        return ["sh", "-ec", "".join(f"echo 0 >{shlex.quote(str(file))}; " for file in files) + 'exec "$@"', "sh", *command]
+
+    def compute(self, *command: str | Path) -> str:
+        """Runs a program with this machine's files, but with the host's share of the CPU time. It ends with the host."""
+        return programs.output(*self._in_cgroups(*self.in_network("--pid", "unshare", "--mount-proc", "env", f"TMPDIR={self.folder}", *command)))
+
     def start(self, name: str, *command: str) -> None:
         """A daemon, whose output is in /var/log/NAME.log. The command may begin with variables."""
-        cgroups = keeper.cgroups_of(self.init).values()
-
-        def join() -> None:
-            for cgroup in cgroups:
-                (cgroup / "cgroup.procs").write_text("0")
-
         with (self.root / f"var/log/{name}.log").open("ab") as log:
-            self.daemons[name] = subprocess.Popen(self._inside(*command), stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=join,
+            self.daemons[name] = subprocess.Popen(self._in_cgroups(*self._inside(*command)), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                                   start_new_session=True)
 
     def wait_until(self, condition: Callable[[], object], what: str, seconds: float = START_SECONDS) -> None:
