@@ -9,3 +9,9 @@ from tests.harness.nodes import TOP
 
 def code_blocks(page: str, language: str) -> list[str]:
     return re.findall(rf"^```{language}\n(.*?)^```", (TOP / page).read_text(), re.M | re.S)
+
+
+def printed(page: str, pattern: str) -> str:
+    """The only match, or its group."""
+    (found,) = re.findall(pattern, (TOP / page).read_text(), re.M)
+    return str(found)
