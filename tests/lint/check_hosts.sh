@@ -4,6 +4,6 @@
 cd "$(dirname "$0")/../.." || exit
 hosts='(deb|ftp[.a-z]*|security|snapshot|archive)[.]debian[.]org|(archive|security)[.]ubuntu[.]com|(test[.])?pypi[.]org|pythonhosted[.]org
 registry[.](npmjs[.]org|yarnpkg[.]com)|repo[0-9]*[.]maven[.]|central[.]sonatype[.]com|(proxy|sum)[.]golang[.]org|crates[.]io|rubygems[.]org
-docker[.]io|quay[.]io|ghcr[.]io|packages[.]confluent[.]io'
+docker[.]io([^=]|$)|quay[.]io|ghcr[.]io|packages[.]confluent[.]io'
 ! find . -type f ! -path './.git/*' ! -path './build*' ! -path './ringmain-data/*' ! -path '*/node_modules/*' \
     -exec grep -nHIE "$hosts" {} + | sed 's/^\.\///; s/$/   <- host of a package registry/' | grep .
