@@ -213,6 +213,15 @@ static void truncate_drain(struct log_truncation *truncation)
 
 /* ---- finding the new end ----------------------------------------------------------------------------------------- */
 
+/* Corrupt batches below the offset stay, or an in-sync replica would lose committed offsets without a repair. */
+static void truncate_pass_corruption(struct log_truncation *truncation, int64_t end_offset, int64_t end_pos)
+{
+    if (end_offset > truncation->offset || end_offset <= truncation->_end_offset)
+        return;
+    truncation->_end_offset = end_offset;
+    truncation->_pos = end_pos;
+}
+
 /* Scans from an index entry. ERR_CORRUPT: no batch that stays begins there, so the caller scans the whole segment. */
 static enum err truncate_scan(struct log_truncation *truncation, struct fs *fs, uint8_t *bytes, int64_t from_pos)
 {
@@ -233,8 +242,12 @@ static enum err truncate_scan(struct log_truncation *truncation, struct fs *fs, 
         enum err err = walk_next(&walk, &header, &pos);
         if (err == ERR_CORRUPT && walk.pos == from_pos && from_pos > 0)
             return err;
-        if (err == ERR_CORRUPT) { /* corruption at the end is truncated too; the leader has those records */
+        if (err == ERR_CORRUPT) {
             err = walk_resync(&walk, segment->end_offset);
+            if (err == ERR_OK)
+                truncate_pass_corruption(truncation, walk.next_offset, walk.pos);
+            else if (err == ERR_NOT_FOUND)
+                truncate_pass_corruption(truncation, segment->end_offset, segment->size);
             if (err == ERR_OK)
                 continue;
         }

@@ -97,24 +97,25 @@ static void a_truncation_forgets_a_deferred_find_only_if_it_removes_that_batch(v
 }
 
 /* A repair truncates at a later corrupt range while this log has the only copy of the batches before it. */
-static void a_corrupt_header_does_not_make_a_truncation_remove_intact_batches(void **state)
+static void a_corrupt_batch_does_not_make_a_truncation_end_earlier(void **state)
 {
-    enum { FIFTH_BATCH_OFFSET = 7 };
+    static const int64_t offsets[] = {3, 7}; /* right after the second batch, and two batches later */
     int64_t end;
     char path[SEGMENT_PATH_MAX];
     struct batch_header first;
-    for (int at = 0; at < BATCH_HEADER_BYTES; at++) {
-        room_open(1);
-        config.index_interval_bytes = 4096; /* the search begins before the corrupt batch */
-        struct log *log = filled(&end);
-        assert_true(log_segment_of(log, 0)->end_offset > FIFTH_BATCH_OFFSET);
-        assert_true(log_peek(log, &(struct log_peek){0}, 0, &first));
-        assert_true(segment_path(log_directory(log), 0, ".log", path));
-        assert_true(sim_disk_rot(sim_node_disk(node), path, (int64_t)first.size + at, 0x10));
-        assert_int_equal(cut(node, log, FIFTH_BATCH_OFFSET, false), ERR_OK);
-        assert_int_equal(log_end_offset(log), FIFTH_BATCH_OFFSET);
-        close_all(log);
-    }
+    for (size_t i = 0; i < COUNT_OF(offsets); i++)
+        for (int at = 0; at <= BATCH_HEADER_BYTES; at++) {
+            room_open(1);
+            config.index_interval_bytes = 4096; /* the search begins before the corrupt batch */
+            struct log *log = filled(&end);
+            assert_true(log_segment_of(log, 0)->end_offset > offsets[i]);
+            assert_true(log_peek(log, &(struct log_peek){0}, 0, &first));
+            assert_true(segment_path(log_directory(log), 0, ".log", path));
+            assert_true(sim_disk_rot(sim_node_disk(node), path, (int64_t)first.size + at, 0x10));
+            assert_int_equal(cut(node, log, offsets[i], false), ERR_OK);
+            assert_int_equal(log_end_offset(log), offsets[i]);
+            close_all(log);
+        }
 }
 
 static void a_peek_finds_the_same_batch_as_a_read_also_before_the_index_is_loaded(void **state)
@@ -480,7 +481,7 @@ int main(void)
         cmocka_unit_test(a_truncation_can_set_aside_every_byte_that_it_removes),
         cmocka_unit_test(a_cut_at_or_behind_the_end_only_forgets_epochs),
         cmocka_unit_test(a_truncation_forgets_a_deferred_find_only_if_it_removes_that_batch),
-        cmocka_unit_test(a_corrupt_header_does_not_make_a_truncation_remove_intact_batches),
+        cmocka_unit_test(a_corrupt_batch_does_not_make_a_truncation_end_earlier),
         cmocka_unit_test(a_peek_finds_the_same_batch_as_a_read_also_before_the_index_is_loaded),
         cmocka_unit_test(an_empty_log_begins_where_it_is_told_to),
         cmocka_unit_test(readers_keep_the_bytes_that_are_cut),
