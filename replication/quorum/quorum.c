@@ -460,6 +460,15 @@ bool quorum_is_catching_up(const struct quorum *quorum)
     return !quorum->is_alone && raft_is_catching_up(&quorum->raft);
 }
 
+bool quorum_has_lost_vote(const struct quorum *quorum)
+{
+    const struct raft *raft = &quorum->raft;
+    for (int32_t i = 0; !quorum->is_alone && i < raft->voters.count; i++)
+        if (raft->voters.keys[i].id == raft->self.id)
+            return !raft_is_voter(raft);
+    return false;
+}
+
 int64_t quorum_leader_high_watermark(const struct quorum *quorum)
 {
     return quorum->is_alone ? quorum->committed + 1 : raft_leader_watermark(&quorum->raft);

@@ -149,6 +149,8 @@ int64_t quorum_discarded_ms(const struct quorum *quorum); /* the latest such tim
 void quorum_checkpoint_now(struct quorum *quorum);
 /* This controller has started with an empty log, and its vote is restricted until it has copied the leader's. */
 bool quorum_is_catching_up(const struct quorum *quorum);
+/* The voters have this node's id with another directory id, as after a new disk in a dynamic quorum. */
+bool quorum_has_lost_vote(const struct quorum *quorum);
 bool quorum_is_only_voter(const struct quorum *quorum);
 void quorum_fail(struct quorum *quorum); /* what it has told could not be kept: it takes no part any more */
 

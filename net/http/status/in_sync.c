@@ -16,53 +16,58 @@ static const struct image *in_sync_image(const struct in_sync *in_sync)
 
 /* ---- asking the other brokers ------------------------------------------------------------------------------------ */
 
-/* -1: all have confirmed. */
-static int32_t in_sync_next_broker(const struct in_sync *in_sync)
+/* The unfenced broker with the lowest id above after_id. -1: there is none. */
+static int32_t in_sync_next_broker(const struct in_sync *in_sync, int32_t after_id)
 {
     const struct image *image = in_sync_image(in_sync);
     int32_t next = -1;
     for (const struct image_broker *broker = image->brokers; broker < image->brokers + image->broker_count; broker++)
-        if (broker->id >= in_sync->_next_id && broker->id != image->node_id && !broker->fenced &&
-            (next < 0 || broker->id < next))
+        if (broker->id > after_id && broker->id != image->node_id && !broker->fenced && (next < 0 || broker->id < next))
             next = broker->id;
     return next;
 }
 
+static void in_sync_note_failure(struct in_sync *in_sync, int32_t broker_id, bool has_responded)
+{
+    struct in_sync_failures *failures = &in_sync->_running;
+    failures->items[failures->count].broker_id = broker_id;
+    failures->items[failures->count++].has_responded = has_responded;
+}
+
 static void in_sync_query_done(struct node_query *query);
 
-/* False: no request is in flight. */
-static bool in_sync_query(struct in_sync *in_sync)
+/* False: the round has ended. */
+static bool in_sync_query(struct in_sync *in_sync, int32_t after_id)
 {
-    int32_t id = in_sync_next_broker(in_sync);
-    in_sync->_is_confirmed = id < 0;
-    if (in_sync->_is_confirmed)
-        return false;
-    in_sync->_next_id = id;
-    in_sync->_query = (struct node_query){.done = in_sync_query_done,
-                                          .node_id = id,
-                                          .api_key = API_DESCRIBE_CLUSTER,
-                                          .version = DESCRIBE_CLUSTER_VERSION,
-                                          .request = &in_sync->_request,
-                                          .arena = &in_sync->_arena,
-                                          .wait_ms = CONFIRMATION_WAIT_MS};
-    in_sync->_had_no_response = node_query_start(&in_sync->querying, &in_sync->_query) != ERR_OK;
-    return !in_sync->_had_no_response;
+    int32_t id = in_sync_next_broker(in_sync, after_id);
+    for (; id >= 0 && in_sync->_running.count < IN_SYNC_FAILURES_MAX; id = in_sync_next_broker(in_sync, id)) {
+        in_sync->_query = (struct node_query){.done = in_sync_query_done,
+                                              .node_id = id,
+                                              .api_key = API_DESCRIBE_CLUSTER,
+                                              .version = DESCRIBE_CLUSTER_VERSION,
+                                              .request = &in_sync->_request,
+                                              .arena = &in_sync->_arena,
+                                              .wait_ms = CONFIRMATION_WAIT_MS};
+        if (node_query_start(&in_sync->querying, &in_sync->_query) == ERR_OK)
+            return true;
+        in_sync_note_failure(in_sync, id, false);
+    }
+    in_sync->_ended = in_sync->_running;
+    in_sync->_running.count = 0;
+    in_sync->_is_confirmed = in_sync->_ended.count == 0;
+    return false;
 }
 
 static void in_sync_query_done(struct node_query *query)
 {
     struct in_sync *in_sync = CONTAINER_OF(query, struct in_sync, _query);
     const struct describe_cluster_response *response = query->response;
-    bool has_failed = query->err == ERR_OK && response->error_code == KAFKA_ERROR_BROKER_NOT_AVAILABLE;
-    in_sync->_had_no_response = query->err != ERR_OK && query->err != ERR_UNSUPPORTED;
+    if (query->err == ERR_OK ? response->error_code == KAFKA_ERROR_BROKER_NOT_AVAILABLE : query->err != ERR_UNSUPPORTED)
+        in_sync_note_failure(in_sync, query->node_id, query->err == ERR_OK);
     node_query_close(query);
     arena_reset(&in_sync->_arena);
-    if (!has_failed && !in_sync->_had_no_response) {
-        in_sync->_is_confirmed = query->node_id == INT32_MAX;
-        in_sync->_next_id += !in_sync->_is_confirmed;
-        if (!in_sync->_is_confirmed && in_sync_query(in_sync))
-            return;
-    }
+    if (in_sync_query(in_sync, query->node_id))
+        return;
     struct list checks;
     list_init(&checks);
     list_splice(&checks, &in_sync->_checks);
@@ -75,7 +80,7 @@ bool in_sync_start(struct in_sync *in_sync, struct in_sync_check *check)
     const struct control *control = in_sync->querying.control;
     if (in_sync->_is_confirmed || !health_is_running(control))
         return true;
-    if (list_empty(&in_sync->_checks) && !in_sync_query(in_sync))
+    if (list_empty(&in_sync->_checks) && !in_sync_query(in_sync, -1))
         return true;
     list_push_back(&in_sync->_checks, &check->_link);
     return false;
@@ -83,11 +88,16 @@ bool in_sync_start(struct in_sync *in_sync, struct in_sync_check *check)
 
 /* ---- the reasons ------------------------------------------------------------------------------------------------- */
 
+/* A broker is unfenced only when it has caught up. */
 static void in_sync_add_metadata(const struct control *control, struct page *page)
 {
     const struct quorum *quorum = metadata_quorum(control->metadata);
-    if (quorum_is_catching_up(quorum))
+    int64_t high_watermark = quorum_leader_high_watermark(quorum);
+    bool is_behind = high_watermark <= 0 || quorum_end_offset(quorum) < high_watermark;
+    if (quorum_is_catching_up(quorum) || (is_behind && !control->shard->image->config->is_broker))
         page_add(page, "catching-up: the controller is copying the metadata log\n");
+    if (quorum_has_lost_vote(quorum))
+        page_add(page, "not-a-voter: the quorum still counts on this node's previous metadata directory\n");
 }
 
 static void in_sync_add_replicas(const struct image *image, struct page *page)
@@ -117,12 +127,13 @@ static void in_sync_add_reachability(const struct in_sync *in_sync, struct page 
     const struct image *image = in_sync_image(in_sync);
     const struct image_broker *own = image_broker_by_id(image, image->node_id);
     const struct image_endpoint *endpoint = own == NULL ? NULL : image_broker_endpoint(image, own);
-    if (in_sync->_had_no_response || endpoint == NULL)
-        page_add(page, IN_SYNC_UNREACHABLE "broker %d does not respond to this broker, and is not fenced\n",
-                 in_sync->_next_id);
-    else
-        page_add(page, IN_SYNC_UNREACHABLE "broker %d does not reach this broker at %s\n", in_sync->_next_id,
-                 HOST_PORT(endpoint->host, endpoint->port));
+    for (int i = 0; i < in_sync->_ended.count; i++)
+        if (in_sync->_ended.items[i].has_responded && endpoint != NULL)
+            page_add(page, IN_SYNC_UNREACHABLE "broker %d does not reach this broker at %s\n",
+                     in_sync->_ended.items[i].broker_id, HOST_PORT(endpoint->host, endpoint->port));
+        else
+            page_add(page, IN_SYNC_UNREACHABLE "broker %d does not respond to this broker, and is not fenced\n",
+                     in_sync->_ended.items[i].broker_id);
 }
 
 void in_sync_add_reasons(const struct in_sync *in_sync, struct page *page)
@@ -134,8 +145,7 @@ void in_sync_add_reasons(const struct in_sync *in_sync, struct page *page)
     if (!in_sync_image(in_sync)->config->is_broker)
         return;
     in_sync_add_replicas(in_sync_image(in_sync), page);
-    if (!in_sync->_is_confirmed)
-        in_sync_add_reachability(in_sync, page);
+    in_sync_add_reachability(in_sync, page);
 }
 
 /* ---- start and stop ---------------------------------------------------------------------------------------------- */

@@ -4,7 +4,7 @@
  * brokers reach it. Replicas that a reassignment is adding do not count, and neither do fenced brokers.
  *
  * Only the others can tell where the advertised name leads, because a DNS cache may still have the address of the
- * previous process. So each is asked, one after the other, until all have confirmed it once:
+ * previous process. So all are asked, one after the other, until all have confirmed it in one round:
  *
  *   this node   -- DescribeCluster, view "reachable" -->   another broker
  *               <------- Metadata, by the name ---------
@@ -25,13 +25,23 @@
 #define IN_SYNC_REACHABLE_VIEW "reachable"
 #define IN_SYNC_UNREACHABLE    "unreachable: " /* begins that reason */
 
+/* Two are enough to show whether a given broker is the only one. */
+enum { IN_SYNC_FAILURES_MAX = 2 };
+
+struct in_sync_failures {
+    int count;
+    struct {
+        int32_t broker_id;
+        bool has_responded;
+    } items[IN_SYNC_FAILURES_MAX];
+};
+
 struct in_sync {
     /* Two, because a connection runs one request at a time and two nodes may ask each other at once. */
     struct node_client querying, confirming;
     struct list _checks;
-    int32_t _next_id;      /* the brokers with lower ids have confirmed */
-    bool _is_confirmed;    /* by all */
-    bool _had_no_response; /* the last round has ended because broker _next_id did not respond */
+    struct in_sync_failures _running, _ended; /* of this round, and of the last one */
+    bool _is_confirmed;
     struct node_query _query;
     struct describe_cluster_request _request;
     struct arena _arena;
@@ -48,7 +58,7 @@ void in_sync_stop(struct in_sync *in_sync);
 bool in_sync_is_idle(const struct in_sync *in_sync);
 void in_sync_fini(struct in_sync *in_sync);
 
-/* Asks the brokers that have not confirmed. True: there is nothing to wait for. False: done() follows. */
+/* Starts or joins a round, unless one has succeeded. True: there is nothing to wait for. False: done() follows. */
 bool in_sync_start(struct in_sync *in_sync, struct in_sync_check *check) MUST_CHECK;
 /* After that: one line for each reason beyond those of health.h. */
 void in_sync_add_reasons(const struct in_sync *in_sync, struct page *page);

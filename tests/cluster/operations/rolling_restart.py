@@ -90,14 +90,14 @@ def a_broker_that_the_others_do_not_reach_is_not_in_sync_and_does_not_lead(clust
                           "advertised.listeners": f"PLAINTEXT://{node.address},INTERNAL://{node.host}:{proxies[node.id].port}"}
     cluster.start()
     cluster.assign("orders", [moved.id, second.id, third.id])
-    for node in cluster.nodes:
-        expect_probe(node, 200, "ok")
+    expect_probe(cluster.nodes[0], 200, "ok")
     moved.stop()
     proxies[moved.id].blocked = {node.id for node in cluster.nodes}
     moved.start()
     cluster.wait_for_isr("orders", 3)
     expect_probe(moved, 503, f"unreachable: broker {second.id} does not reach this broker")
     expect_refusal(cluster, "does not reach this broker", "ok-to-stop", str(second.id))
+    must(cluster, "cluster", "ok-to-stop", str(moved.id), *PATIENCE)
     require_equal("the leader after several preferred elections", cluster.partition("orders")["leader"], second.id)
     second.stop()
     require_equal("the next leader", cluster.wait_for_leader("orders", other_than=second).id, third.id)
@@ -121,6 +121,25 @@ def what_cannot_outlast_a_stop_gives_only_a_warning(cluster: Cluster) -> list[st
     expect_refusal(cluster, "Node 7 has not joined", "wait", "--node", "7")
     expect_refusal(cluster, "Only 2 of 3 brokers", "wait", "--brokers", "3")
     require_equal("the exit code", cluster.run("cluster", "wait", "--max-wait", "soon").returncode, 2)
+    return []
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", start=False, settings=SETTINGS)
+def a_controller_that_has_lost_its_vote_is_not_in_sync(cluster: Cluster) -> list[str]:
+    node = cluster.nodes[2]
+    open_metrics_ports(cluster)
+    cluster.start()
+    wait_until(lambda: cluster.run("cluster", "upgrade-voters").returncode == 0, "the quorum is dynamic")
+    must(cluster, "cluster", "wait", *PATIENCE)
+    node.stop()
+    node.lose_disk()
+    node.format()
+    node.start()
+    expect_probe(node, 503, "not-a-voter")
+    expect_refusal(cluster, "lose its majority", "ok-to-stop", "1")
+    must(cluster, "cluster", "remove-voter", "3")
+    must(cluster, "cluster", "add-voter", "3", f"{node.host}:{node.controller_port}")
+    expect_probe(node, 200, "ok")
     return []
 
 

@@ -9,7 +9,8 @@
 #include "net/tools/cli/cluster/cluster_hidden.h"
 #include "net/tools/cli/cluster/cluster_min_isr.h"
 
-enum { RESTART_STEP_MS = 5, RESTART_REPORT_MS = 10000, RESTART_CAUGHT_UP_MS = 1500 };
+enum { RESTART_NOBODY = -1 };
+enum { RESTART_STEP_MS = 5, RESTART_REPORT_MS = 20000, RESTART_CAUGHT_UP_MS = 1500 };
 
 struct restart_partitions {
     int32_t count;
@@ -73,9 +74,22 @@ static bool restart_is_serving(const struct cluster_broker *broker)
     return broker->state == CLUSTER_UP && broker->failure == NULL;
 }
 
-/* `prefix` selects the reasons. */
+static bool restart_begins_with(struct slice line, const char *prefix)
+{
+    return line.length >= strlen(prefix) && memcmp(line.data, prefix, strlen(prefix)) == 0;
+}
+
+/* Before a stop it matters only that the remaining brokers reach each other. `stopping` may be RESTART_NOBODY. */
+static bool restart_reason_counts(struct slice line, int32_t stopping)
+{
+    char by_stopping[64];
+    snprintf(by_stopping, sizeof by_stopping, IN_SYNC_UNREACHABLE "broker %d ", stopping);
+    return stopping == RESTART_NOBODY ||
+           (restart_begins_with(line, IN_SYNC_UNREACHABLE) && !restart_begins_with(line, by_stopping));
+}
+
 static bool restart_require_report(const struct cluster_view *view, const struct cluster_broker *broker,
-                                   const struct client_probe *probe, const char *prefix)
+                                   const struct client_probe *probe, int32_t stopping)
 {
     if (probe == NULL)
         return cli_out_of_memory();
@@ -93,15 +107,15 @@ static bool restart_require_report(const struct cluster_view *view, const struct
     for (struct slice rest = response->ringmain_report; rest.length > 0;) {
         const uint8_t *end = memchr(rest.data, '\n', rest.length);
         struct slice line = slice_of(rest.data, end == NULL ? rest.length : (size_t)(end - rest.data));
-        if (line.length >= strlen(prefix) && memcmp(line.data, prefix, strlen(prefix)) == 0)
+        if (restart_reason_counts(line, stopping))
             ok = cli_error("Broker %d reports \"%.*s\".", broker->id, SLICE_ARG(line));
         rest = slice_of(rest.data + line.length + (end != NULL), rest.length - line.length - (end != NULL));
     }
     return ok;
 }
 
-/* Of the brokers that serve, `only` or all others than `except`. */
-static bool restart_require_reports(const struct cluster_view *view, int32_t only, int32_t except, const char *prefix)
+/* Of the brokers that serve, `only` or all others than `stopping`. */
+static bool restart_require_reports(const struct cluster_view *view, int32_t only, int32_t stopping)
 {
     struct cli *cli = view->cli;
     const struct describe_cluster_request request = cli_cluster_request(IN_SYNC_VIEW);
@@ -114,7 +128,7 @@ static bool restart_require_reports(const struct cluster_view *view, int32_t onl
     if (sent == NULL)
         return cli_out_of_memory();
     for (const struct cluster_broker *broker = view->brokers; broker < view->brokers + view->broker_count; broker++)
-        if (restart_is_serving(broker) && broker->id != except && (only == CLUSTER_ALL_NODES || broker->id == only)) {
+        if (restart_is_serving(broker) && broker->id != stopping && (only == CLUSTER_ALL_NODES || broker->id == only)) {
             sent[count].broker = broker;
             sent[count++].probe =
                 client_probes_start(&probes, broker->host, broker->port, API_DESCRIBE_CLUSTER, &request);
@@ -126,7 +140,7 @@ static bool restart_require_reports(const struct cluster_view *view, int32_t onl
     client_probes_stop(&probes);
     bool ok = true;
     for (int32_t i = 0; i < count; i++)
-        ok &= restart_require_report(view, sent[i].broker, sent[i].probe, prefix);
+        ok &= restart_require_report(view, sent[i].broker, sent[i].probe, stopping);
     return ok;
 }
 
@@ -169,7 +183,7 @@ bool cluster_require_in_sync(const struct cluster_view *view, int32_t node)
         if (is_all ? !is_retired : broker->id == node)
             ok &= restart_require_broker(view, broker);
     }
-    return ok && restart_require_reports(view, node, -1, "");
+    return ok && restart_require_reports(view, node, RESTART_NOBODY);
 }
 
 /* ---- may it be stopped? ------------------------------------------------------------------------------------------ */
@@ -244,5 +258,5 @@ bool cluster_require_ok_to_stop(const struct cluster_view *view, int32_t node, s
     for (const struct cluster_broker *broker = view->brokers; broker < view->brokers + view->broker_count; broker++)
         ok &= broker == own || restart_require_reachable(broker);
     return ok && cluster_hidden_require_none(view, own) && restart_keeps_min_isr(view, node, warnings) &&
-           restart_require_reports(view, CLUSTER_ALL_NODES, node, IN_SYNC_UNREACHABLE);
+           restart_require_reports(view, CLUSTER_ALL_NODES, node);
 }
