@@ -33,7 +33,7 @@ VALUES = {
     "antiAffinity": "preferred",
     "podSecurityContext": {"runAsUser": 54321, "runAsGroup": 0, "fsGroup": 54321},  # as OpenShift assigns them
     "external": {"enabled": True},
-    "monitoring": {"passwordSecret": {"name": "app"}},
+    "monitoring": {"passwordSecret": {"name": "prometheus"}},
     "auth": {"superUsers": ["User:admin"]},
 }
 
@@ -99,16 +99,17 @@ class Release:
         plain = socket.create_connection((self.cluster.pod(pod)["status"]["podIP"], port), 30)
         return ssl.create_default_context(cafile=self.authority).wrap_socket(plain, server_hostname=f"{pod}.{DOMAIN}")
 
-    def scrape(self, user: str) -> int:
+    def scrape(self, user: str, password: str = PASSWORD) -> int:
         connection = http.client.HTTPConnection(PODS[0])
         with self.connect(PODS[0], 9404) as connection.sock:
-            connection.request("GET", "/metrics", headers={"Authorization": "Basic " + base64.b64encode(f"{user}:{PASSWORD}".encode()).decode()})
+            connection.request("GET", "/metrics", headers={"Authorization": "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()})
             return connection.getresponse().status
 
 
 def install(release: Release) -> None:
     release.issue_certificate()
-    release.put_secret("app", {"password": PASSWORD})
+    for user in ("app", "prometheus"):
+        release.put_secret(user, {"password": PASSWORD})
     release.upgrade()
     stranger = release.clients.run("topic", "list", "--timeout=5s")
     require(stranger.returncode != 0, "a client without a login is refused")
@@ -122,7 +123,9 @@ def install(release: Release) -> None:
 
 def upgrade(release: Release) -> None:
     image = release.cluster.tag_image("next")
+    release.put_secret("prometheus", {"password": "another"})
     release.upgrade(image__tag="next")
+    require_equal("the statuses with both passwords", [release.scrape("prometheus", "another"), release.scrape("prometheus")], [200, 401])
     require_equal("the images", [release.cluster.pod(pod)["spec"]["containers"][0]["image"] for pod in PODS], [image] * 3)
     release.expect_refusal("cannot change", controllers="1")
 

@@ -20,6 +20,7 @@ REFUSALS = {
     "auth.enabled=true": "needs tls.enabled",
     "users[0].name=app": "need auth.enabled",
     "external.enabled=true,external.type=LoadBalancer": "needs external.domain",
+    "external.loadBalancerSourceRanges[0]=10.0.0.0/8": "needs external.type",
     "config.listeners=A://:1": "must not have listeners",
 }
 EVERYTHING = ("--values", f"{CHART}/values-production.yaml", "--namespace", "shop", "--set", "monitoring.podMonitor=true,monitoring.rules=true,"

@@ -58,15 +58,17 @@ class StatefulSet:
 
     def create_pod(self, index: int) -> None:
         name, (first,) = f"pod{len(self.engine.network.spaces)}", self.pod_spec["initContainers"]
-        config = self.engine.work / f"{name}-config"
-        config.mkdir()
-        config.chmod(0o777)
+        empty = {volume["name"]: self.engine.work / f"{name}-{volume['name']}" for volume in self.pod_spec["volumes"]}
+        for folder in empty.values():
+            folder.mkdir()
+            folder.chmod(0o777)
         init = self.engine.create(f"{name}-init", self.variables(first, index), entrypoint=first["command"])
-        init.mount(first["volumeMounts"][0]["mountPath"], config)
+        for entry in first["volumeMounts"]:
+            init.mount(entry["mountPath"], empty[entry["name"]])
         assert init.exit_code() == 0, init.log()
         pod = self.engine.create(name, self.variables(self.container, index))
         for entry in self.container["volumeMounts"]:
-            pod.mount(entry["mountPath"], config if entry["name"] == "config" else self.claim(entry["name"], index))
+            pod.mount(entry["mountPath"], empty.get(entry["name"]) or self.claim(entry["name"], index))
         if self.container["securityContext"]["readOnlyRootFilesystem"]:
             mount("-o", "remount,bind,ro", pod.root)
         self.pods[index] = pod

@@ -30,7 +30,8 @@ storage:
   size: 10Gi
   className: ""
 
-# Keys of docs/configuration.md, such as `log.retention.hours: 48`. They override those of the chart.
+# Keys of docs/configuration.md, such as `log.retention.hours: 48`. They override those of the chart. The first start
+# stores min.insync.replicas in the cluster, so change that later with `ringmain config alter`.
 config: {}
 
 tls:
@@ -53,7 +54,7 @@ topics: []
 users: []
 acls: []
 quotas: []
-# Further options of that command, such as --prune.
+# Further options of that command, such as ["--prune=users,acls"].
 applyOptions: []
 
 # A Service for each pod, for clients outside the cluster.
@@ -67,6 +68,7 @@ external:
   # Or, with NodePort, this name for all pods. Without either, each advertises the address of its machine.
   host: ""
   annotations: {}
+  # Only with LoadBalancer.
   loadBalancerSourceRanges: []
 
 # Only the release's pods reach the ports between nodes.

@@ -41,10 +41,12 @@ unregister_surplus() {
     while read -r id state count; do
         [[ $state != fenced || $count != 0 ]] || call cluster remove "$id"
     done <<<"$brokers"
+    return 0
 }
 
-# During a rolling update the cluster may be in sync only much later, and is usable meanwhile.
+# During a rolling update the cluster may be in sync only much later, and is usable meanwhile. The listener of the
+# nodes has no SCRAM, so the passwords cannot be checked and are set each time.
 apply_file() {
     call cluster wait --brokers "$REPLICAS" --max-wait "$MAX_WAIT"
-    call apply - "$@" <<<"$FILE"
+    call apply - --reset-passwords "$@" <<<"$FILE"
 }

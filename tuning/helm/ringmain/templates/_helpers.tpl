@@ -81,6 +81,9 @@ controllers={{ .Values.controllers }} clusterId={{ include "ringmain.clusterId" 
 {{- if and $v.external.enabled (eq $v.external.type "LoadBalancer") (not $v.external.domain) -}}
 {{- fail "external.type=LoadBalancer needs external.domain." -}}
 {{- end -}}
+{{- if and $v.external.loadBalancerSourceRanges (ne $v.external.type "LoadBalancer") -}}
+{{- fail "external.loadBalancerSourceRanges needs external.type=LoadBalancer. A NodePort would be open to everybody." -}}
+{{- end -}}
 {{- if and $v.external.enabled $v.tls.enabled $v.tls.issuerRef.name (not (or $v.external.domain $v.external.host)) -}}
 {{- fail "The certificate needs the external name. Set external.domain or external.host." -}}
 {{- end -}}

@@ -57,6 +57,6 @@ spec:
         - {name: tmp, emptyDir: {}}
         {{- if $c.Values.tls.enabled }}
         - name: tls
-          secret: {secretName: {{ include "ringmain.tlsSecret" $c | quote }}, optional: {{ eq .suffix "check-size" }}}
+          secret: {secretName: {{ include "ringmain.tlsSecret" $c | quote }}, defaultMode: 0440, optional: {{ eq .suffix "check-size" }}}
         {{- end }}
 {{- end }}

@@ -1,6 +1,7 @@
 {{- $v := .Values }}
 {{- include "ringmain.job" (dict "context" . "suffix" "check-size" "hooks" "pre-upgrade,pre-rollback" "script" "check_size" "retries" 0) }}
 ---
+{{ include "ringmain.job" (dict "context" . "suffix" "unregister" "hooks" "post-upgrade,post-rollback" "script" "unregister_surplus" "retries" 2) }}
 {{- $users := $v.users }}
 {{- $acls := $v.acls }}
 {{- if and $v.auth.enabled $v.monitoring.passwordSecret.name }}
@@ -19,9 +20,8 @@
 {{- end }}
 {{- $file := dict "topics" $v.topics "users" $declared "acls" $acls "quotas" $v.quotas }}
 {{- $env = append $env (dict "name" "FILE" "value" (toPrettyJson $file | include "ringmain.literal")) }}
-{{- $job := dict "context" . "suffix" "apply" "retries" 2 }}
-{{- if or $v.topics $users $acls $v.quotas $v.applyOptions }}
-{{ include "ringmain.job" (merge $job (dict "hooks" "post-install,post-upgrade,post-rollback" "script" "unregister_surplus; apply_file \"$@\"" "env" $env "args" $v.applyOptions)) }}
-{{- else }}
-{{ include "ringmain.job" (merge $job (dict "hooks" "post-upgrade,post-rollback" "script" "unregister_surplus; true")) }}
+{{- /* Not after a rollback, where older lists would prune topics or ask for fewer partitions. */}}
+{{- if or $v.topics $users $acls $v.quotas }}
+---
+{{ include "ringmain.job" (dict "context" . "suffix" "apply" "hooks" "post-install,post-upgrade" "script" "apply_file \"$@\"" "retries" 2 "env" $env "args" $v.applyOptions) }}
 {{- end }}

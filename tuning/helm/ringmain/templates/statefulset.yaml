@@ -157,15 +157,17 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka/data}
             - {name: config, mountPath: /mnt/shared/config, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
             {{- if $v.tls.enabled }}
             - {name: tls, mountPath: /etc/kafka/tls, readOnly: true}
             {{- end }}
             {{- with $v.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - {name: config, emptyDir: {}}
+        - {name: tmp, emptyDir: {}}
         {{- if $v.tls.enabled }}
         - name: tls
-          secret: {secretName: {{ include "ringmain.tlsSecret" . | quote }}}
+          secret: {secretName: {{ include "ringmain.tlsSecret" . | quote }}, defaultMode: 0440}
         {{- end }}
         {{- if $v.zones.enabled }}
         - name: api
