@@ -86,20 +86,11 @@ static bool tls_profile_digest_store(EVP_MD_CTX *digest, const struct key_store 
 
 static enum err tls_profile_digest(struct tls_builder *builder)
 {
-    const char *const values[] = {
-#define S(field, key) builder->settings->field.value,
-        TLS_SETTING_TABLE(S)
-#undef S
-    };
     EVP_MD_CTX *digest = EVP_MD_CTX_new();
-    bool is_done = digest != NULL && EVP_DigestInit(digest, EVP_sha256()) == 1;
-    for (size_t i = 0; is_done && i < COUNT_OF(values); i++) {
-        const char *value = values[i] != NULL ? values[i] : "";
-        is_done = EVP_DigestUpdate(digest, value, strlen(value) + 1) == 1;
-    }
-    is_done = is_done && tls_profile_digest_store(digest, &builder->keys) &&
-              tls_profile_digest_store(digest, &builder->trusted) &&
-              EVP_DigestFinal(digest, builder->profile->digest, NULL) == 1;
+    bool is_done = digest != NULL && EVP_DigestInit(digest, EVP_sha256()) == 1 &&
+                   tls_stores_digest(digest, builder->settings) && tls_profile_digest_store(digest, &builder->keys) &&
+                   tls_profile_digest_store(digest, &builder->trusted) &&
+                   EVP_DigestFinal(digest, builder->profile->digest, NULL) == 1;
     EVP_MD_CTX_free(digest);
     return is_done ? ERR_OK : tls_explain(builder->why, WHY_SIZE, "out of memory");
 }

@@ -4,11 +4,12 @@
 #include "io/reactor/user_file.h"
 
 #include <openssl/crypto.h>
+#include <openssl/evp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <strings.h>
 
-enum { TLS_STORE_MAX_BYTES = 8 << 20, TLS_PASSWORD_SIZE = 1024 };
+enum { TLS_PASSWORD_SIZE = 1024 };
 
 enum err tls_explain(char *why, size_t size, const char *format, ...)
 {
@@ -148,4 +149,19 @@ enum err tls_stores_load_trusted(const struct tls_settings *settings, struct fs 
     if (err == ERR_OK && sk_X509_num(store->trusted) <= 0)
         return tls_stores_blame(location, pem, "it contains no trusted certificate", why);
     return err;
+}
+
+bool tls_stores_digest(EVP_MD_CTX *digest, const struct tls_settings *settings)
+{
+    const char *const values[] = {
+#define S(field, key) settings->field.value,
+        TLS_SETTING_TABLE(S)
+#undef S
+    };
+    for (size_t i = 0; i < COUNT_OF(values); i++) {
+        const char *value = values[i] != NULL ? values[i] : "";
+        if (EVP_DigestUpdate(digest, value, strlen(value) + 1) != 1)
+            return false;
+    }
+    return true;
 }

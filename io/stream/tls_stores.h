@@ -10,11 +10,16 @@
 #include "io/certs/key_store.h"
 #include "io/reactor/fs.h"
 
+enum { TLS_STORE_MAX_BYTES = 8 << 20 };
+
 /* If no such store is configured, they succeed and the store is empty. */
 enum err tls_stores_load_keys(const struct tls_settings *settings, struct fs *fs, struct mem *mem,
                               struct key_store *store, char why[WHY_SIZE]) MUST_CHECK;
 enum err tls_stores_load_trusted(const struct tls_settings *settings, struct fs *fs, struct mem *mem,
                                  struct key_store *store, char why[WHY_SIZE]) MUST_CHECK;
+
+/* Adds the values of all settings, which include inline stores. False: out of memory. */
+bool tls_stores_digest(EVP_MD_CTX *digest, const struct tls_settings *settings);
 
 /* Writes "key=file: text" about the key store, and returns ERR_TLS. */
 enum err tls_stores_blame_keys(const struct tls_settings *settings, const char *text, char why[WHY_SIZE]);

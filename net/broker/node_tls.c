@@ -2,12 +2,16 @@
 
 #include "core/config/listener_keys.h"
 #include "core/auth/login/config_providers.h"
+#include "io/base/duration.h"
 #include "io/reactor/diag.h"
 #include "io/stream/tls_stores.h"
+#include "io/stream/tls_watch.h"
 #include "net/broker/shard.h"
 
 #include <stdio.h>
 #include <strings.h>
+
+#define NODE_TLS_NOT_RELOADED "TLS certificates were not reloaded; the current ones stay in use"
 
 enum { NODE_TLS_SETTINGS_MAX_BYTES = 16 << 20 };
 
@@ -21,6 +25,8 @@ struct node_tls_listener {
     bool is_optional;                /* the node starts even if its settings do not work; it is the last listener */
     bool is_closed;
     uint64_t admission_hash; /* of the dynamic settings in use, but for the key store */
+    uint64_t dynamic_hash;   /* of all dynamic settings that were tried last */
+    struct tls_watch watch;
 };
 
 struct node_tls {
@@ -33,6 +39,8 @@ struct node_tls {
     struct tls_context **servers; /* by the index in the configuration */
     struct tls_context *inter_broker, *controller;
     const struct broker_config *applied; /* only compared */
+    struct io_timer check_timer;
+    int check_interval_ms; /* 0: the stores are not watched */
     int job_count;
     bool is_loaded, is_reloading, must_reload_again;
 };
@@ -48,7 +56,9 @@ enum node_tls_outcome {
 struct node_tls_candidate {
     struct tls_settings settings; /* only during the checks */
     struct tls_context *contexts[2];
-    uint64_t admission_hash;
+    uint64_t admission_hash, dynamic_hash;
+    struct tls_watch watch;
+    enum tls_watch_action action;
     bool has_predecessor, may_fall_back, trusts_itself;
     bool keeps_trust; /* like its predecessor, it must trust itself */
     enum node_tls_outcome outcome;
@@ -60,6 +70,7 @@ struct node_tls_renewal {
     struct io_job job;
     struct node_tls *tls;
     struct node_tls_trial *trial; /* NULL: they are to be used */
+    bool is_check;                /* only stores with new content are loaded */
     struct config_layers layers;
     struct config_settings dynamic; /* layers.broker */
     struct arena arena;
@@ -179,6 +190,7 @@ enum err node_tls_open(struct shard *control, const struct broker_config *config
     if (*tls != NULL) {
         (*tls)->control = control;
         (*tls)->unresolved = unresolved;
+        (*tls)->check_interval_ms = config->ringmain_ssl_reload_interval_ms;
     }
     return err;
 }
@@ -418,6 +430,21 @@ static enum node_tls_outcome node_tls_decide(struct node_tls_checks *checks, int
                : NODE_TLS_PASSED;
 }
 
+static enum node_tls_outcome node_tls_decide_if_due(struct node_tls_checks *checks, int index)
+{
+    const struct node_tls_renewal *renewal = checks->renewal;
+    struct node_tls_candidate *candidate = &checks->renewal->candidates[index];
+    if (config_tls_settings(&checks->resolved.layers, renewal->tls->listeners[index].name, &checks->arena,
+                            &candidate->settings) != ERR_OK)
+        return NODE_TLS_FAILED;
+    uint64_t fingerprint = tls_watch_fingerprint(&candidate->settings, checks->fs, checks->arena.mem);
+    if (renewal->is_check && (candidate->action = tls_watch_check(&candidate->watch, fingerprint)) == TLS_WATCH_WAIT)
+        return NODE_TLS_UNCHANGED;
+    enum node_tls_outcome outcome = node_tls_decide(checks, index);
+    tls_watch_note_load(&candidate->watch, fingerprint, outcome != NODE_TLS_PASSED && outcome != NODE_TLS_UNCHANGED);
+    return outcome;
+}
+
 static void node_tls_examine_all(struct node_tls_renewal *renewal, struct fs *fs, struct mem *mem)
 {
     struct node_tls_checks checks = {.renewal = renewal, .fs = fs};
@@ -426,7 +453,7 @@ static void node_tls_examine_all(struct node_tls_renewal *renewal, struct fs *fs
                                                    &checks.resolved);
     for (int i = 0; i < renewal->tls->listener_count; i++) {
         tls_explain(renewal->candidates[i].why, WHY_SIZE, "out of memory");
-        renewal->candidates[i].outcome = err == ERR_OK ? node_tls_decide(&checks, i) : NODE_TLS_FAILED;
+        renewal->candidates[i].outcome = err == ERR_OK ? node_tls_decide_if_due(&checks, i) : NODE_TLS_FAILED;
     }
     arena_fini(&checks.arena);
 }
@@ -468,11 +495,12 @@ static struct node_tls_renewal *node_tls_renewal_new(struct node_tls *tls, const
         const struct node_tls_listener *listener = &tls->listeners[i];
         struct node_tls_candidate *candidate = &renewal->candidates[i];
         candidate->admission_hash = config_listener_hash(&admission, listener->name, "ssl.");
+        candidate->dynamic_hash = config_listener_hash(&renewal->dynamic, listener->name, "ssl.");
+        candidate->watch = listener->watch;
         candidate->has_predecessor = tls->is_loaded && !listener->is_closed;
         candidate->keeps_trust = has_peers && listener->trusts_itself;
-        candidate->may_fall_back = candidate->has_predecessor
-                                       ? candidate->admission_hash != listener->admission_hash
-                                       : config_listener_hash(layers->broker, listener->name, "ssl.") != 0;
+        candidate->may_fall_back = candidate->has_predecessor ? candidate->admission_hash != listener->admission_hash
+                                                              : candidate->dynamic_hash != 0;
     }
     return renewal;
 }
@@ -500,13 +528,19 @@ static void node_tls_report_use(const struct node_tls *tls, const char *listener
              listener, (long long)((expiry_ms - io_wall_ms(tls->io)) / DAY_MS), subject);
 }
 
-static void node_tls_use(struct node_tls *tls, int index, const struct node_tls_candidate *candidate)
+static void node_tls_use(const struct node_tls_renewal *renewal, int index)
 {
+    struct node_tls *tls = renewal->tls;
+    const struct node_tls_candidate *candidate = &renewal->candidates[index];
     struct node_tls_listener *listener = &tls->listeners[index];
     enum node_tls_outcome outcome = candidate->outcome;
     if (outcome == NODE_TLS_FAILED && !candidate->may_fall_back) {
-        DIAG(tls->io, DIAG_ERROR, "TLS certificates were not reloaded; the current ones stay in use",
-             "listener=%s reason=\"%s\"", listener->name, candidate->why);
+        if (renewal->is_check)
+            DIAG(tls->io, DIAG_WARN, NODE_TLS_NOT_RELOADED, "listener=%s reason=\"%s\"", listener->name,
+                 candidate->why);
+        else
+            DIAG(tls->io, DIAG_ERROR, NODE_TLS_NOT_RELOADED, "listener=%s reason=\"%s\"", listener->name,
+                 candidate->why);
         return;
     }
     listener->admission_hash = candidate->admission_hash;
@@ -530,8 +564,17 @@ static void node_tls_use(struct node_tls *tls, int index, const struct node_tls_
 
 static void node_tls_use_all(const struct node_tls_renewal *renewal)
 {
-    for (int i = 0; i < renewal->tls->listener_count; i++)
-        node_tls_use(renewal->tls, i, &renewal->candidates[i]);
+    for (int i = 0; i < renewal->tls->listener_count; i++) {
+        struct node_tls_listener *listener = &renewal->tls->listeners[i];
+        const struct node_tls_candidate *candidate = &renewal->candidates[i];
+        /* A starting node may have loaded newer settings than those of its image, and a check must not undo them. */
+        if (renewal->is_check && candidate->dynamic_hash != listener->dynamic_hash)
+            continue;
+        listener->dynamic_hash = candidate->dynamic_hash;
+        listener->watch = candidate->watch;
+        if (!renewal->is_check || candidate->action == TLS_WATCH_LOAD || candidate->outcome == NODE_TLS_PASSED)
+            node_tls_use(renewal, i);
+    }
 }
 
 /* ---- the start --------------------------------------------------------------------------------------------------- */
@@ -641,6 +684,34 @@ void node_tls_reload(struct node_tls *tls)
     }
     tls->is_reloading = true;
     node_tls_renewal_start(renewal, node_tls_reload_done);
+}
+
+static void node_tls_check_stores(struct io_timer *timer)
+{
+    struct node_tls *tls = CONTAINER_OF(timer, struct node_tls, check_timer);
+    enum err err = node_tls_watch(tls);
+    ASSERT(err == ERR_OK); /* the timer has just left its place in the heap */
+    if (tls->is_reloading)
+        return;
+    struct node_tls_renewal *renewal = node_tls_renewal_new(tls, &tls->control->image->layers);
+    if (renewal == NULL) /* the next check may have the memory */
+        return;
+    renewal->is_check = tls->is_reloading = true;
+    node_tls_renewal_start(renewal, node_tls_reload_done);
+}
+
+enum err node_tls_watch(struct node_tls *tls)
+{
+    if (tls == NULL || tls->check_interval_ms == 0)
+        return ERR_OK;
+    tls->check_timer.fire = node_tls_check_stores;
+    return io_timer_start(tls->io, &tls->check_timer, io_now_ns(tls->io) + tls->check_interval_ms * NS_PER_MS);
+}
+
+void node_tls_stop(struct node_tls *tls)
+{
+    if (tls != NULL)
+        io_timer_stop(tls->io, &tls->check_timer);
 }
 
 /* Images share their configuration until a record changes the settings of a broker. */

@@ -1,7 +1,8 @@
 /* net/broker/node_tls.h -- the TLS contexts of a node: a server for each TLS listener, and a client each for the
  * connections to brokers and to controllers.
  *
- *   a change of the broker's dynamic settings, or SIGHUP -> copy the settings -> job: read variables and stores
+ *   a change of the broker's dynamic settings, SIGHUP, or a timer (io/stream/tls_watch.h)
+ *      -> copy the settings -> job: read variables and stores
  *      -> replace the contexts of each listener whose settings or certificates have changed, or log why not
  *
  * Dynamic settings that do not work never admit more clients than they would have. At the start, and when they change
@@ -42,6 +43,9 @@ struct tls_context *node_tls_inter_broker(const struct node_tls *tls);
 struct tls_context *node_tls_controller(const struct node_tls *tls);
 int64_t node_tls_expiry_ms(const struct node_tls *tls); /* of the certificate that expires first; 0: none */
 
+/* Reloads the stores that get new content, from now until node_tls_stop, which must precede the close. */
+enum err node_tls_watch(struct node_tls *tls) MUST_CHECK;
+void node_tls_stop(struct node_tls *tls);
 void node_tls_reload(struct node_tls *tls); /* logs what it replaces or refuses */
 void node_tls_apply(struct node_tls *tls);  /* a new image: reloads if it changes any broker's settings */
 

@@ -215,6 +215,8 @@ static void begin(struct io_msg *msg, struct io *io)
         boot_fail(boot, "the log directories cannot be monitored", err);
     else if ((err = authenticator_start(boot->broker.authenticator, &broker_control(&boot->broker)->metrics)) != ERR_OK)
         boot_fail(boot, "the JWKS cannot be refreshed", err);
+    else if ((err = node_tls_watch(boot->broker.tls)) != ERR_OK)
+        boot_fail(boot, "the key stores cannot be monitored", err);
     else
         boot_advance(boot);
 }

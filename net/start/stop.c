@@ -5,6 +5,7 @@
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns.h"
 #include "io/reactor/diag.h"
+#include "net/broker/node_tls.h"
 #include "net/broker/share/service.h"
 #include "net/auth/authenticator.h"
 #include "net/registry/service.h"
@@ -26,6 +27,7 @@ void boot_end(struct boot *boot)
     boot->stage = BOOT_ENDED;
     io_timer_stop(boot_io(boot), &boot->deadline);
     io_timer_stop(boot_io(boot), &boot->poll_timer);
+    node_tls_stop(boot->broker.tls);
     for (int i = 0; i <= boot->broker.data_shards; i++) {
         boot->shard_calls[i].end.run = end_loop;
         io_post(boot_io(boot), i, &boot->shard_calls[i].end);
@@ -255,6 +257,7 @@ void boot_stop(struct boot *boot)
     control_stop(&boot->control);
     if (boot->is_joining) /* before its connections end: the other controllers need not wait for a time-out */
         quorum_stop(metadata_quorum(boot->control.metadata));
+    node_tls_stop(boot->broker.tls);
     authenticator_stop(boot->broker.authenticator);
     txns_stop(boot->control.txns);
     groups_stop(boot->control.groups); /* a request that waits in a group would keep its connection open */

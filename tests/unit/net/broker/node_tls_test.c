@@ -1,5 +1,7 @@
-/* Goal:   a reload does not give the connections to other nodes stores that those nodes would reject.
+/* Goal:   a reload does not give the connections to other nodes stores that those nodes would reject, and
+ *         renewed stores are loaded without a request.
  * Method: the contexts of a node that is not started, with its stores on the disk of a simulated one. */
+#include "io/base/duration.h"
 #include "io/reactor/fs.h"
 #include "io/sim/sim_drive.h"
 #include "net/broker/node_tls.h"
@@ -15,6 +17,9 @@
     "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL\nssl.client.auth=required\n"                    \
     "ssl.keystore.location=/tls/keys\nssl.truststore.location=/tls/trust\n"
 
+enum { CHECK_MS = 5000 };
+
+static int refusal_count;
 static struct sim_broker host;
 static struct config_settings settings, unresolved;
 static struct image image;
@@ -64,8 +69,28 @@ static bool reload_takes_keys(void)
     return node_tls_expiry_ms(tls) != before_ms;
 }
 
+static void count_refusal(const struct sim *sim, int node, const char *line, size_t length)
+{
+    refusal_count += memmem(line, length, "were not reloaded", strlen("were not reloaded")) != NULL;
+}
+
+static void start_checks(void)
+{
+    assert_int_equal(node_tls_watch(tls), ERR_OK);
+    sim_run_for(host.sim, CHECK_MS / 2 * NS_PER_MS);
+}
+
+static bool checks_take_keys(int count)
+{
+    int64_t before_ms = node_tls_expiry_ms(tls);
+    sim_run_for(host.sim, (int64_t)count * CHECK_MS * NS_PER_MS);
+    return node_tls_expiry_ms(tls) != before_ms;
+}
+
 static int set_up(void **state)
 {
+    refusal_count = 0;
+    sim_broker_print = count_refusal;
     sim_broker_open(&host, 1, NULL, 0);
     unresolved = (struct config_settings){0};
     control = (struct shard){.io = broker_control(host.broker)->io, .image = &image};
@@ -79,6 +104,7 @@ static int set_up(void **state)
 
 static int tear_down(void **state)
 {
+    node_tls_stop(tls);
     node_tls_close(tls);
     sim_broker_close(&host);
     return 0;
@@ -144,6 +170,54 @@ static void a_variable_that_has_lost_its_value_requires_no_certificates(void **s
     assert_false(reload_takes_keys());
 }
 
+/* This broker has TLS only on its connections to the controllers. */
+static void new_content_is_loaded_once_two_checks_have_seen_it(void **state)
+{
+    load(BROKER COMMON);
+    start_checks();
+    assert_false(checks_take_keys(3));
+    write_keys(&authority, NULL);
+    assert_false(checks_take_keys(1));
+    assert_true(checks_take_keys(1));
+}
+
+static void a_store_that_is_missing_or_incomplete_for_a_moment_is_not_reported(void **state)
+{
+    load(CONTROLLER COMMON);
+    start_checks();
+    assert_int_equal(fs_unlink(sim_disk_fs(sim_node_disk(host.node)), "/tls/keys"), ERR_OK);
+    assert_false(checks_take_keys(1));
+    write_store("/tls/keys", authority.key, "");
+    assert_false(checks_take_keys(1));
+    write_keys(&authority, NULL);
+    assert_true(checks_take_keys(2));
+    assert_int_equal(refusal_count, 0);
+}
+
+static void a_broken_store_is_reported_once_and_a_later_good_one_is_loaded(void **state)
+{
+    load(CONTROLLER COMMON);
+    start_checks();
+    write_store("/tls/keys", authority.key, "");
+    assert_false(checks_take_keys(10));
+    assert_int_equal(refusal_count, 1);
+    write_keys(&other_authority, NULL);
+    assert_false(reload_takes_keys());
+    assert_false(checks_take_keys(10));
+    assert_int_equal(refusal_count, 2);
+    write_keys(&authority, NULL);
+    assert_true(checks_take_keys(2));
+}
+
+static void the_checks_can_be_turned_off(void **state)
+{
+    load(CONTROLLER COMMON "ringmain.ssl.reload.interval.ms=0\n");
+    start_checks();
+    write_keys(&authority, NULL);
+    assert_false(checks_take_keys(10));
+    assert_true(reload_takes_keys());
+}
+
 #define TLS_TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -154,6 +228,10 @@ int main(void)
         TLS_TEST(stores_that_never_accepted_each_other_are_reloaded),
         TLS_TEST(a_listener_without_client_certificates_needs_no_client_usage),
         TLS_TEST(a_variable_that_has_lost_its_value_requires_no_certificates),
+        TLS_TEST(new_content_is_loaded_once_two_checks_have_seen_it),
+        TLS_TEST(a_store_that_is_missing_or_incomplete_for_a_moment_is_not_reported),
+        TLS_TEST(a_broken_store_is_reported_once_and_a_later_good_one_is_loaded),
+        TLS_TEST(the_checks_can_be_turned_off),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
