@@ -9,31 +9,44 @@
 #include "net/tools/cli/dump/dump_records.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
-enum { FILE_LIMIT = INT32_MAX, INDEX_ENTRY = 8, TIME_INDEX_ENTRY = 12, TXN_INDEX_ENTRY = 34 };
+enum { INDEX_ENTRY = 8, TIME_INDEX_ENTRY = 12, TXN_INDEX_ENTRY = 34 };
 
 struct dump {
     struct cli *cli;
     const char *path;
-    struct slice bytes;
+    struct file_window file;
+    struct slice bytes;        /* the whole file, unless it has batches */
     struct dump_beside beside; /* an index: the log it belongs to, if that is there */
     bool verify, records;
 };
 
+static bool dump_is_readable(const struct dump *dump)
+{
+    if (dump->beside.log.err != ERR_OK)
+        return cli_error("Cannot read the log segment of %s: %s.", dump->path, err_text(dump->beside.log.err));
+    return dump->file.err == ERR_OK || cli_error("Cannot read %s: %s.", dump->path, err_text(dump->file.err));
+}
+
+static bool dump_read_whole(struct dump *dump)
+{
+    dump->bytes = slice_of(file_window_read(&dump->file, 0, dump->file.size), dump->file.size);
+    return dump_is_readable(dump);
+}
+
 static bool broken(const struct dump *dump, size_t pos, const char *what)
 {
-    return cli_error("%s is corrupt at byte %zu: %s.", dump->path, pos, what);
+    return dump_is_readable(dump) && cli_error("%s is corrupt at byte %zu: %s.", dump->path, pos, what);
 }
 
 static bool has_log(const struct dump *dump)
 {
-    return dump->beside.log.length > 0;
+    return dump->beside.log.size > 0;
 }
 
 static bool fits(const struct dump *dump, size_t pos, const char *wrong)
 {
-    return wrong == NULL || broken(dump, pos, wrong);
+    return wrong == NULL ? dump_is_readable(dump) : broken(dump, pos, wrong);
 }
 
 /* The number a segment file is named after; 0 for other names. */
@@ -46,19 +59,22 @@ static int64_t base_offset_of(const char *path)
 
 /* A metadata snapshot is named after the log offset at which it ends. Its own offsets begin at 0, and its first and
  * its last batch are control batches (KIP-630). */
-static bool dump_batches(const struct dump *dump)
+static bool dump_batches(struct dump *dump)
 {
     size_t pos = 0;
     int64_t next = base_offset_of(dump->path);
     bool is_snapshot = next > 0 && string_ends_with(dump->path, ".checkpoint"), has_footer = false;
     next = is_snapshot ? 0 : next;
-    while (pos < dump->bytes.length) {
+    while (pos < dump->file.size) {
         struct batch_header header;
-        const uint8_t *at = dump->bytes.data + pos;
-        if (batch_read_stored(at, dump->bytes.length - pos, &header) != ERR_OK || header.magic < 0)
+        if (!file_window_read_header(&dump->file, pos, &header) || header.magic < 0)
             return broken(dump, pos, "this is not a record batch");
-        if (header.size > dump->bytes.length - pos)
+        if (header.size > dump->file.size - pos)
             return broken(dump, pos, "the last batch is truncated");
+        const uint8_t *at = file_window_read(&dump->file, pos, header.size);
+        if (at == NULL)
+            return cli_error("Cannot read the batch of %zu bytes at byte %zu of %s: %s.", header.size, pos, dump->path,
+                             err_text(dump->file.err));
         bool valid =
             header.magic < BATCH_MAGIC ? old_message_crc_matches(at, &header) : batch_crc_matches(at, &header);
         if (!dump->verify)
@@ -171,7 +187,7 @@ static bool dump_checked(const struct dump *dump, struct slice head)
 
 /* Offsets and epochs by partition: a version, how many lines follow, the lines. Nothing says whether a digit is right.
  */
-static bool dump_checkpoint(const struct dump *dump)
+static bool dump_checkpoint(struct dump *dump)
 {
     const uint8_t *at = dump->bytes.data, *end = at + dump->bytes.length;
     int64_t lines = 0, expected = -1;
@@ -186,21 +202,26 @@ static bool dump_checkpoint(const struct dump *dump)
         if (lines == 0 && (at - line != 1 || *line != '0'))
             return broken(dump, 0, "the format version is unknown");
         if (lines == 1)
-            expected = strtoll((const char *)line, NULL, 10);
+            expected = decimal_parse(slice_trim(slice_of(line, (size_t)(at - line))), INT64_MAX);
         lines++;
         line = at + 1;
     }
-    return dump->bytes.length == 0 /* as Apache Kafka creates it */ || expected == lines - 2 ||
+    return dump->bytes.length == 0 /* as Apache Kafka creates it */ || (expected >= 0 && expected == lines - 2) ||
            broken(dump, dump->bytes.length, "the number of entries differs from the count in the header");
 }
 
 /* A file with another name may be a copy of a segment. */
-static bool dump_other(const struct dump *dump)
+static bool dump_other(struct dump *dump)
 {
     struct batch_header header;
-    if (batch_read_header(dump->bytes.data, dump->bytes.length, &header) == ERR_OK && header.magic == BATCH_MAGIC &&
-        header.size <= dump->bytes.length && batch_crc_matches(dump->bytes.data, &header))
-        return dump_batches(dump);
+    if (file_window_read_header(&dump->file, 0, &header) && header.magic == BATCH_MAGIC &&
+        header.size <= dump->file.size) {
+        const uint8_t *batch = file_window_read(&dump->file, 0, header.size);
+        if (batch != NULL && batch_crc_matches(batch, &header))
+            return dump_batches(dump);
+    }
+    if (!dump_read_whole(dump))
+        return false;
     if (!dump->verify)
         cli_print_bytes(dump->bytes);
     else if (memchr(dump->bytes.data, '\0', dump->bytes.length) != NULL)
@@ -208,57 +229,64 @@ static bool dump_other(const struct dump *dump)
     return true;
 }
 
-/* The log that an index belongs to; *data NULL: there is none. False: said why it cannot be read. */
-static bool read_log(const struct dump *dump, void **data, size_t *length)
+/* The log that an index belongs to, if it is there. False: said why it cannot be read. */
+static bool dump_open_log(struct dump *dump)
 {
     char path[FS_PATH_MAX];
     const char *dot = strrchr(dump->path, '.');
     struct client *client = &dump->cli->client;
-    *data = NULL;
     if (!string_ends_with(dump->path, "index") || dot == NULL ||
         snprintf(path, sizeof(path), "%.*s.log", (int)(dot - dump->path), dump->path) >= (int)sizeof(path))
         return true;
-    enum err err = fs_read_file(io_fs(client->io), client->mem, path, FILE_LIMIT, data, length);
+    enum err err = file_window_open(&dump->beside.log, io_fs(client->io), client->mem, path);
     return err == ERR_OK || err == ERR_NOT_FOUND || cli_error("Cannot read %s: %s.", path, err_text(err));
+}
+
+static bool dump_producer_snapshot(struct dump *dump)
+{
+    return dump_checked(dump, SLICE_LITERAL("\0\1"));
+}
+
+static bool dump_manifest(struct dump *dump)
+{
+    return dump_checked(dump, SLICE_LITERAL("RMMF\0\0\0\1"));
 }
 
 static bool dump_as_named(struct dump *dump)
 {
+    static const struct {
+        const char *ending;
+        bool (*run)(struct dump *dump);
+    } small_files[] = {{".timeindex", dump_time_index},
+                       {".txnindex", dump_txn_index},
+                       {".index", dump_index},
+                       {".snapshot", dump_producer_snapshot},
+                       {"ringmain-manifest", dump_manifest},
+                       {"-checkpoint", dump_checkpoint}};
     const char *path = dump->path, *suffix = strstr(path, ".log.");
     bool is_renamed = suffix != NULL && strchr(suffix, '/') == NULL; /* such as .log.deleted or .log.swap */
     if (is_renamed || string_ends_with(path, ".log") || string_ends_with(path, ".checkpoint") ||
         string_ends_with(path, ".truncated") || string_ends_with(path, ".discarded"))
         return dump_batches(dump);
-    return string_ends_with(path, ".timeindex")          ? dump_time_index(dump)
-           : string_ends_with(path, ".txnindex")         ? dump_txn_index(dump)
-           : string_ends_with(path, ".index")            ? dump_index(dump)
-           : string_ends_with(path, ".snapshot")         ? dump_checked(dump, SLICE_LITERAL("\0\1"))
-           : string_ends_with(path, "ringmain-manifest") ? dump_checked(dump, SLICE_LITERAL("RMMF\0\0\0\1"))
-           : string_ends_with(path, "-checkpoint")       ? dump_checkpoint(dump)
-                                                         : dump_other(dump);
+    for (size_t i = 0; i < COUNT_OF(small_files); i++)
+        if (string_ends_with(path, small_files[i].ending))
+            return dump_read_whole(dump) && small_files[i].run(dump);
+    return dump_other(dump);
 }
 
 static bool dump_file(struct dump *dump)
 {
-    void *data;
-    size_t length;
     struct client *client = &dump->cli->client;
-    enum err err = fs_read_file(io_fs(client->io), client->mem, dump->path, FILE_LIMIT, &data, &length);
+    enum err err = file_window_open(&dump->file, io_fs(client->io), client->mem, dump->path);
     if (err != ERR_OK)
         return cli_error("Cannot read %s: %s.", dump->path, err_text(err));
-    dump->bytes = slice_of(data, length);
     dump->beside = (struct dump_beside){0};
     if (!dump->verify)
         printf("%s\n", dump->path);
-    size_t log_length = 0;
-    void *log;
-    bool ok = read_log(dump, &log, &log_length);
-    if (log != NULL)
-        dump->beside.log = slice_of(log, log_length);
+    bool ok = dump_open_log(dump);
     ok &= dump_as_named(dump);
-    if (log != NULL)
-        mem_free(client->mem, log, log_length + 1);
-    mem_free(client->mem, data, length + 1);
+    file_window_close(&dump->beside.log);
+    file_window_close(&dump->file);
     return ok;
 }
 

@@ -8,16 +8,24 @@
  *               this segment and was not compacted away, a batch of the same transaction
  *
  * Core: the command line's one thread. Memory: `log` is the caller's. NULL: it fits, as far as it can be known.
+ * Errors: the result counts only while log.err is ERR_OK.
  */
 #ifndef RINGMAIN_NET_TOOLS_CLI_DUMP_DUMP_BESIDE_H
 #define RINGMAIN_NET_TOOLS_CLI_DUMP_DUMP_BESIDE_H
 
-#include "io/base/bytes.h"
+#include "net/tools/cli/file_window.h"
+
+enum { DUMP_BESIDE_MARKS_MAX = 2048 };
 
 /* A walk through the log's batches; entries come with rising offsets. Begins zeroed but for `log`. */
 struct dump_beside {
-    struct slice log;
+    struct file_window log;
     size_t pos;
+    struct {
+        int64_t offset;
+        size_t pos;
+    } marks[DUMP_BESIDE_MARKS_MAX]; /* batches that the walk has passed, evenly spread, from which it can look back */
+    size_t mark_count;
 };
 
 const char *dump_beside_index(struct dump_beside *beside, int64_t offset, uint32_t pos);
