@@ -123,8 +123,8 @@ enum err settings_read(struct fs *fs, const struct settings_source *source, stru
     return err == ERR_OK ? config_providers_resolve(fs, arena, settings, problems) : err;
 }
 
-static enum err read_settings(struct io *io, const struct settings_source *source, struct arena *arena,
-                              struct config_settings *settings, struct config_problems *problems)
+enum err settings_read_with_defaults(struct io *io, const struct settings_source *source, struct arena *arena,
+                                     struct config_settings *settings, struct config_problems *problems)
 {
     enum err err = settings_read(io_fs(io), source, arena, settings, problems);
     if (source->as_written != NULL && err == ERR_OK)
@@ -188,7 +188,7 @@ int settings_load(struct io *io, const struct settings_source *source, struct ar
                   struct config_settings *settings, const struct broker_config **config)
 {
     struct config_problems problems = {0};
-    enum err err = read_settings(io, source, arena, settings, &problems);
+    enum err err = settings_read_with_defaults(io, source, arena, settings, &problems);
     if (err == ERR_OK)
         err = resolve(io, source, arena, settings, &problems, config);
     return settings_report(source, err, &problems);
@@ -232,7 +232,7 @@ int settings_show(struct io *io, const struct settings_source *given, struct are
                            overrides = {.overrides = given->overrides, .override_count = given->override_count};
     source.bootstrap = NULL;
     source.unresolved = &written; /* a config provider's values may be secret */
-    enum err err = read_settings(io, &source, arena, &all, &ignored);
+    enum err err = settings_read_with_defaults(io, &source, arena, &all, &ignored);
     if (err == ERR_OK)
         err = directory_check(io_fs(io), &all, arena, &ignored);
     const struct survey survey = survey_of_settings(io, &all);

@@ -24,6 +24,9 @@ struct settings_source {
  * job. ERR_INVALID: see `problems`. */
 enum err settings_read(struct fs *fs, const struct settings_source *source, struct arena *arena,
                        struct config_settings *settings, struct config_problems *problems) MUST_CHECK;
+/* The same with the settings that a start fills in. It blocks the caller's shard. */
+enum err settings_read_with_defaults(struct io *io, const struct settings_source *source, struct arena *arena,
+                                     struct config_settings *settings, struct config_problems *problems) MUST_CHECK;
 /* Prints the errors and returns their number. 0: *config is set. */
 int settings_load(struct io *io, const struct settings_source *source, struct arena *arena,
                   struct config_settings *settings, const struct broker_config **config) MUST_CHECK;

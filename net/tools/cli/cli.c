@@ -3,8 +3,11 @@
 #include "core/wire/error.h"
 #include "io/base/host_port.h"
 #include "io/base/utf8.h"
+#include "io/real/host/container.h"
 #include "net/tools/cli/command_config.h"
+#include "net/tools/cli/local_node.h"
 #include "net/tools/cli/options/parser.h"
+#include "net/tools/cli/options/values.h"
 #include "net/handlers/api.h"
 #include "net/client/configs.h"
 
@@ -12,7 +15,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
-enum { CLI_ERROR_SIZE = 64 << 10 };
+enum { CLI_ERROR_SIZE = 64 << 10, CLI_CONFIG_BYTES = 64 << 20 };
 
 static bool cli_lost_document; /* a JSON document that could not be printed */
 
@@ -112,6 +115,13 @@ int cli_exit_with(enum cli_exit code, const char *format, ...)
     return code;
 }
 
+int64_t cli_default_memory(int64_t wanted_bytes)
+{
+    enum { SHARE = 4, LEAST_BYTES = 16 << 20 };
+    int64_t share_bytes = container_memory() / SHARE;
+    return MIN(wanted_bytes, MAX(share_bytes, LEAST_BYTES));
+}
+
 int cli_status_timeout_ms(const struct cli *cli)
 {
     return cli->timeout != NULL ? cli->client.timeout_ms : CLIENT_SLOW_MS;
@@ -138,6 +148,26 @@ static void cli_report_retrying(const char *reason)
     cli_error("%s Run `ringmain cluster describe` to check the cluster. Still retrying.", reason);
 }
 
+bool cli_use_local_node(struct cli *cli)
+{
+    struct client *client = &cli->client;
+    struct arena arena;
+    if (cli->local || cli->has_bootstrap || parser_default_bootstrap() != NULL || cli_ground != NULL)
+        return true;
+    arena_init(&arena, client->mem, CLI_CONFIG_BYTES);
+    const struct broker_config *config = local_node_config(client->io, &arena);
+    const char *address = NULL;
+    if (config != NULL) {
+        address = local_node_bootstrap(config, (enum config_security)client->security.protocol, cli_value_arena());
+        cli->metrics = local_node_metrics(config, cli_value_arena());
+    }
+    arena_fini(&arena);
+    if (address == NULL)
+        return true;
+    cli->bootstrap = address;
+    return client_set_bootstrap(client, address) == ERR_OK || cli_error("%s", client->why);
+}
+
 bool cli_connect(struct cli *cli)
 {
     int64_t timeout = 30000;
@@ -156,6 +186,10 @@ bool cli_connect(struct cli *cli)
     }
     if (cli->command_config != NULL && parser_default_bootstrap() != NULL)
         cli->has_bootstrap = true; /* the variable counts if the file has no address */
+    if (!cli_use_local_node(cli)) {
+        client_close(&cli->client);
+        return false;
+    }
     cli->client.on_slow = cli_report_slow;
     cli->client.on_retrying = cli_report_retrying;
     arena_init(&cli->arena, cli->client.mem, (size_t)1 << 30);

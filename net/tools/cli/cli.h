@@ -42,6 +42,7 @@ struct cli {
     const char *timeout;
     const char *command_config;
     bool has_bootstrap; /* --bootstrap was given, or after cli_connect, bootstrap.servers */
+    const char *metrics; /* after cli_connect without an address: those of the container's node, or NULL */
     bool json;
     bool local;            /* talks to no broker: has no such options; prints no JSON */
     const char *json_help; /* what --json does; NULL: one document */
@@ -78,6 +79,8 @@ int cli_parse(struct cli *cli, int argc, char **argv);
 int cli_misused(const struct cli *cli);
 /* Opens the client and the arena. False: said why. */
 bool cli_connect(struct cli *cli);
+/* Unless an address was given, takes those of the container's node. For a command that secures cli->client itself. */
+bool cli_use_local_node(struct cli *cli);
 void cli_disconnect(struct cli *cli);
 int cli_finish(struct cli *cli, bool ok); /* disconnects, and returns the exit code */
 int cli_finish_with(struct cli *cli, int code);
@@ -108,6 +111,8 @@ bool cli_error(const char *format, ...) PRINTF_LIKE(1, 2);
 void cli_collect_errors(struct page *page);
 /* The same as cli_error for a function that returns an exit code. Returns `code`. */
 int cli_exit_with(enum cli_exit code, const char *format, ...) PRINTF_LIKE(2, 3);
+/* At most a quarter of the machine's or the container's memory, which the command may share with a broker. */
+int64_t cli_default_memory(int64_t wanted_bytes);
 /* For commands that report on the cluster's health: --timeout if it was given, otherwise CLIENT_SLOW_MS. */
 int cli_status_timeout_ms(const struct cli *cli);
 /* A whole number (from least to most), or complains and gives false. cli_number_in keeps *value if text is NULL. */

@@ -5,11 +5,14 @@
 #include "io/real/host/own_name.h"
 #include "io/real/private_files.h"
 #include "net/tools/cli/cli.h"
+#include "net/tools/cli/local_node.h"
 #include "net/start/format_dirs.h"
 #include "net/start/scram_argument.h"
 #include "net/start/settings.h"
 
 #include <stdlib.h>
+
+#include <unistd.h>
 
 struct storage {
     struct cli cli;
@@ -18,7 +21,7 @@ struct storage {
     const char *config_file, *cluster_id, *initial, *release, *node_id, *directory;
     const char *features[CLI_REPEAT_MAX], *scram_users[CLI_REPEAT_MAX];
     int feature_count, scram_user_count;
-    bool standalone, no_initial, ignore_formatted;
+    bool standalone, no_initial, ignore_formatted, reads_variables;
 };
 
 /* id@host:port:directory */
@@ -142,8 +145,8 @@ static bool choose_levels(struct storage *storage)
 static bool format(struct storage *storage)
 {
     struct format_dirs *format = &storage->format;
-    const char *overrides[1];
-    const struct settings_source source = {.file = storage->config_file, .overrides = overrides, .is_for_files = true};
+    const struct settings_source source = {
+        .file = storage->config_file, .environment = storage->reads_variables ? environ : NULL, .is_for_files = true};
     char why[WHY_SIZE];
     format->io = storage->cli.client.io;
     format->arena = &storage->cli.arena;
@@ -201,6 +204,7 @@ int format_command(int argc, char **argv)
     struct storage storage = {0};
     const struct cli_option options[] = {
         {"-c, --config", "FILE", "Read the node's configuration from FILE.", .texts = &storage.config_file},
+        LOCAL_NODE_ENV_OPTION(&storage.reads_variables),
         {"-t, --cluster-id", "ID", "Use this cluster id, which is the same on every node.",
          .texts = &storage.cluster_id},
         {"-s, --standalone", NULL, "Make this controller the only voter of a new dynamic quorum.",
@@ -221,7 +225,7 @@ int format_command(int argc, char **argv)
         {"--directory", "DIR", "Format only this replaced drive of an existing node.", .texts = &storage.directory},
         {"--node-id", "N", "Use this node id with --directory.", .texts = &storage.node_id},
     };
-    storage.cli = (struct cli){.usage = "ringmain format --cluster-id ID --config FILE [OPTION]...\n"
+    storage.cli = (struct cli){.usage = "ringmain format --cluster-id ID --config FILE|--env [OPTION]...\n"
                                         "       ringmain format --cluster-id ID --node-id N --directory DIR\n"
                                         "       ringmain format random-uuid\n\n"
                                         "Writes the cluster id and the node id into the log directories, as Kafka's\n"
@@ -238,7 +242,8 @@ int format_command(int argc, char **argv)
     if (!cli_number_in("--node-id", storage.node_id, 0, INT32_MAX, &node_id))
         return CLI_USAGE;
     bool is_drive = storage.directory != NULL && storage.directory[0] != '\0';
-    bool names_node = is_drive == (node_id >= 0) && is_drive == (storage.config_file == NULL);
+    bool names_node =
+        is_drive == (node_id >= 0) && is_drive == (storage.config_file == NULL && !storage.reads_variables);
     if (!is_uuid && (storage.cli.word_count > 0 || !names_node || storage.cluster_id == NULL ||
                      storage.cluster_id[0] == '\0' || strlen(storage.cluster_id) >= CHECKPOINT_CLUSTER_ID_SIZE))
         return cli_misused(&storage.cli);

@@ -31,8 +31,8 @@ static bool sql_size_of(const char *option, const char *text, int64_t least, int
 static bool sql_choose_options(struct sql_arguments *given)
 {
     struct sql_options *options = &given->options;
-    int64_t memory_bytes;
-    if (!sql_size_of("--memory", given->memory, SQL_MEMORY_MIN_BYTES, &memory_bytes) ||
+    int64_t memory_bytes = cli_default_memory(256 << 20);
+    if ((given->memory != NULL && !sql_size_of("--memory", given->memory, SQL_MEMORY_MIN_BYTES, &memory_bytes)) ||
         !sql_size_of("--spill-limit", given->spill_limit, 0, &options->spill_bytes))
         return false;
     options->memory_bytes = (size_t)memory_bytes;
@@ -127,7 +127,7 @@ static const char sql_examples[] =
 int sql_command(int argc, char **argv)
 {
     struct sql_console console = {0};
-    struct sql_arguments given = {.isolation = "committed", .memory = "268435456", .spill_limit = "68719476736"};
+    struct sql_arguments given = {.isolation = "committed", .spill_limit = "68719476736"};
     const struct cli_option options[] = {
         {"--format", "FORMAT", "Print a table, json lines or csv (default: a table on a terminal, otherwise json).",
          .texts = &given.format},
@@ -153,7 +153,9 @@ int sql_command(int argc, char **argv)
          .texts = &given.partitioner},
         {"--name", "NAME", "Use this consumer group and transactional id for INSERT ... EMIT CHANGES.",
          .texts = &given.options.name},
-        {"--memory", "SIZE", "Use at most this much memory; sorts, groups and joins spill to disk (default 256M).",
+        {"--memory", "SIZE",
+         "Use at most this much memory; sorts, groups and joins spill to disk (default 256M,\n"
+         "or a quarter of the machine's or the container's memory if that is less).",
          .texts = &given.memory},
         {"--spill-dir", "DIR", "Put temporary files here (default $TMPDIR, or /var/tmp).",
          .texts = &given.options.spill_directory},

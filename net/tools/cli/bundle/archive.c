@@ -6,6 +6,7 @@
 #include <stdarg.h>
 
 enum { TAR_BLOCK = 512, GZIP_WINDOW_BITS = 15 + 16, GZIP_MEMORY_LEVEL = 8 };
+enum { BUNDLE_MEMORY_BYTES = 256 << 20, BUNDLE_ENTRY_SHARE = 4 };
 
 struct tar_header {
     char name[100], mode[8], user[8], group[8], size[12], time[12], checksum[8], type, link[100], magic[6], version[2];
@@ -17,11 +18,13 @@ static const char bundle_zeros[2 * TAR_BLOCK];
 
 enum err bundle_open(struct bundle *bundle, const char *path)
 {
-    bundle->data = arena_reserve(&bundle->cli->arena, BUNDLE_ENTRY_BYTES);
+    bundle->capacity = (size_t)cli_default_memory(BUNDLE_MEMORY_BYTES) / BUNDLE_ENTRY_SHARE;
+    bundle->data = arena_reserve(&bundle->cli->arena, bundle->capacity);
     if (bundle->data == NULL || deflateInit2(&bundle->gzip, Z_DEFAULT_COMPRESSION, Z_DEFLATED, GZIP_WINDOW_BITS,
                                              GZIP_MEMORY_LEVEL, Z_DEFAULT_STRATEGY) != Z_OK)
         return ERR_NO_MEMORY;
-    enum err err = fs_open(bundle->fs, path, FS_WRITE | FS_CREATE | FS_EXCLUSIVE, &bundle->file);
+    enum err err =
+        bundle->is_printed ? ERR_OK : fs_open(bundle->fs, path, FS_WRITE | FS_CREATE | FS_EXCLUSIVE, &bundle->file);
     if (err == ERR_OK)
         bundle->summary = cli_json_array();
     else
@@ -41,7 +44,9 @@ static void bundle_compress(struct bundle *bundle, const void *bytes, size_t len
         int result = deflate(&bundle->gzip, flush);
         ASSERT(result != Z_STREAM_ERROR);
         produced = sizeof out - bundle->gzip.avail_out;
-        if (produced > 0)
+        if (bundle->is_printed)
+            cli_print_bytes(slice_of(out, produced));
+        else if (produced > 0)
             bundle->err = fs_write(bundle->fs, bundle->file, out, produced, bundle->file_bytes);
     }
 }
@@ -78,7 +83,7 @@ void bundle_finish_entry(struct bundle *bundle, const char *name)
 enum err bundle_close(struct bundle *bundle)
 {
     struct slice text = slice_from_string(json_print(cli_json_arena(), bundle->summary, 2));
-    if (text.length == 0 || text.length > BUNDLE_ENTRY_BYTES) {
+    if (text.length == 0 || text.length > bundle->capacity) {
         bundle->err = ERR_NO_MEMORY;
     } else {
         memcpy(bundle->data, text.data, text.length);
@@ -88,6 +93,8 @@ enum err bundle_close(struct bundle *bundle)
     }
     bundle_compress(bundle, bundle_zeros, sizeof bundle_zeros, Z_FINISH);
     deflateEnd(&bundle->gzip);
+    if (bundle->is_printed)
+        return bundle->err;
     if (bundle->err == ERR_OK)
         bundle->err = fs_sync(bundle->fs, bundle->file);
     fs_close(bundle->fs, bundle->file);
@@ -105,7 +112,7 @@ void bundle_note(struct bundle *bundle, const char *format, ...)
 
 void bundle_printf(struct bundle *bundle, const char *format, ...)
 {
-    size_t available_bytes = BUNDLE_ENTRY_BYTES - bundle->length;
+    size_t available_bytes = bundle->capacity - bundle->length;
     va_list arguments;
     va_start(arguments, format);
     int length = vsnprintf(bundle->data + bundle->length, available_bytes, format, arguments);
@@ -113,19 +120,19 @@ void bundle_printf(struct bundle *bundle, const char *format, ...)
     if (length >= 0 && (size_t)length < available_bytes)
         bundle->length += (size_t)length;
     else
-        bundle_note(bundle, "It was truncated at %d MiB.", BUNDLE_ENTRY_BYTES >> 20);
+        bundle_note(bundle, "It was truncated at %d MiB.", (int)(bundle->capacity >> 20));
 }
 
 void bundle_run(struct bundle *bundle, const char *const *words, int timeout_ms)
 {
-    struct capture capture = {.data = bundle->data + bundle->length, .capacity = BUNDLE_ENTRY_BYTES - bundle->length};
+    struct capture capture = {.data = bundle->data + bundle->length, .capacity = bundle->capacity - bundle->length};
     const char *name = strcmp(words[0], CAPTURE_THIS_PROGRAM) == 0 ? words[1] : words[0];
     int error = capture_run(&capture, words, timeout_ms);
     bundle->length += capture.length;
     if (error != 0)
         bundle_note(bundle, "Cannot run `%s`: %s.", name, strerror(error));
     else if (capture.is_truncated)
-        bundle_note(bundle, "It was truncated at %d MiB.", BUNDLE_ENTRY_BYTES >> 20);
+        bundle_note(bundle, "It was truncated at %d MiB.", (int)(bundle->capacity >> 20));
     else if (capture.has_timed_out)
         bundle_note(bundle, "`%s` did not finish within %d s.", name, timeout_ms / 1000);
     else if (capture.exit_code != 0)

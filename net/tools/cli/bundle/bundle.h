@@ -6,20 +6,18 @@
  *   archive.c   entries, their summary, and the tar and gzip formats
  *
  * An entry is written into one buffer and then added to the archive. What cannot be collected is noted in the summary
- * and does not fail the command. Every entry passes bundle_mask. Records of topics, the environment and the command
- * lines of processes are never read.
+ * and does not fail the command. Every entry passes bundle_mask. It has no records of topics, and of variables and
+ * command lines only the node's settings.
  *
  * Thread: the command line's only one. Memory: the buffer, and cli->arena.
  */
 #ifndef RINGMAIN_NET_TOOLS_CLI_BUNDLE_BUNDLE_H
 #define RINGMAIN_NET_TOOLS_CLI_BUNDLE_BUNDLE_H
 
-#include "core/config/config.h"
+#include "net/start/settings.h"
 #include "net/tools/cli/cli.h"
 
 #include <zlib.h>
-
-enum { BUNDLE_ENTRY_BYTES = 64 << 20 };
 
 struct bundle_secret {
     struct slice text;
@@ -29,14 +27,16 @@ struct bundle_secret {
 struct bundle {
     struct cli *cli;
     struct fs *fs;
-    const char *config_file;            /* NULL: none */
+    struct settings_source source;
+    bool has_source;
     const struct broker_config *config; /* NULL: there is no valid one */
     struct bundle_secret *secrets;
     /* The entry that is being written. */
     char *data;
-    size_t length;
+    size_t length, capacity;
     char note[512]; /* why it is incomplete; empty: it is not */
     /* The archive. */
+    bool is_printed; /* to standard output, instead of the file */
     io_file file;
     int64_t file_bytes;
     z_stream gzip;

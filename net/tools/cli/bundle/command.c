@@ -1,8 +1,9 @@
 /* `ringmain bundle`: its options, and what a running broker and the system's tools contribute. */
-#include "io/base/host_port.h"
 #include "io/real/capture.h"
+#include "io/real/terminal.h"
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/bundle/bundle.h"
+#include "net/tools/cli/local_node.h"
 #include "net/client/http.h"
 
 #include <sys/stat.h>
@@ -11,14 +12,16 @@
 #define BUNDLE_DEFAULT_CONFIG "/etc/ringmain/ringmain.properties"
 #define BUNDLE_WORDS(...)     ((const char *const[]){__VA_ARGS__, NULL})
 
-enum { BUNDLE_RUN_TIMEOUT_MS = 60000, BUNDLE_ADDRESS_BYTES = 300 };
+enum { BUNDLE_RUN_TIMEOUT_MS = 60000 };
 
 struct bundle_options {
+    const char *file; /* NULL: none, or that of the container's node */
     const char *output, *metrics, *log, *unit, *interval;
     const char *dirs[CLI_REPEAT_MAX];
     int dir_count;
     int64_t interval_ms;
-    char bootstrap_text[BUNDLE_ADDRESS_BYTES], metrics_text[BUNDLE_ADDRESS_BYTES], output_text[64];
+    bool reads_variables;
+    char output_text[64];
 };
 
 static void bundle_add_output(struct bundle *bundle, const char *name, const char *const *words)
@@ -45,10 +48,10 @@ static bool bundle_add_page(struct bundle *bundle, const char *name, const char 
     arena_init(&arena, bundle->cli->arena.mem, bundle->cli->arena.limit);
     enum err err = http_get(&bundle->cli->client, address, path, &arena, &body);
     if (err == ERR_OK) {
-        bundle->length = MIN(body.length, BUNDLE_ENTRY_BYTES);
+        bundle->length = MIN(body.length, bundle->capacity);
         memcpy(bundle->data, body.data, bundle->length);
         if (bundle->length < body.length)
-            bundle_note(bundle, "It was truncated at %d MiB.", BUNDLE_ENTRY_BYTES >> 20);
+            bundle_note(bundle, "It was truncated at %d MiB.", (int)(bundle->capacity >> 20));
     } else {
         bundle_note(bundle, "%s", bundle->cli->client.why);
     }
@@ -127,12 +130,16 @@ static void bundle_add_storage(struct bundle *bundle, const struct bundle_option
     }
 }
 
-static void bundle_add_machine(struct bundle *bundle)
+static void bundle_add_machine(struct bundle *bundle, const struct bundle_options *options)
 {
-    const char *file = bundle->config_file;
-    bundle_add_findings(
-        bundle, "system/tune-check.json",
-        BUNDLE_WORDS(CAPTURE_THIS_PROGRAM, "tune", "check", "--json", file == NULL ? NULL : "--config", file));
+    const char *check[8] = {CAPTURE_THIS_PROGRAM, "tune", "check", "--json"}, **next = &check[4];
+    if (options->reads_variables)
+        *next++ = "--env";
+    if (options->file != NULL) {
+        *next++ = "--config";
+        *next = options->file;
+    }
+    bundle_add_findings(bundle, "system/tune-check.json", check);
     bundle_add_findings(bundle, "system/tune-drift.json",
                         BUNDLE_WORDS(CAPTURE_THIS_PROGRAM, "tune", "drift", "--json"));
     bundle_add_output(
@@ -144,38 +151,30 @@ static void bundle_add_machine(struct bundle *bundle)
     bundle_add_system(bundle);
 }
 
-static const char *bundle_address(const char *scheme, const char *host, int port, char text[BUNDLE_ADDRESS_BYTES])
-{
-    host = host == NULL || config_is_any_host(host) ? "127.0.0.1" : host;
-    snprintf(text, BUNDLE_ADDRESS_BYTES, "%s%s", scheme, HOST_PORT(host, port));
-    return text;
-}
-
 /* The addresses that the command line leaves open are those of the configuration. */
-static void bundle_fill_in(struct bundle *bundle, struct bundle_options *options)
+static bool bundle_fill_in(struct bundle *bundle, struct bundle_options *options)
 {
+    struct cli *cli = bundle->cli;
     const struct broker_config *config = bundle->config;
     time_t now = io_wall_ms(bundle->cli->client.io) / 1000;
     struct tm utc;
     strftime(options->output_text, sizeof options->output_text, "ringmain-bundle-%Y%m%dT%H%M%SZ.tar.gz",
              gmtime_r(&now, &utc));
     options->output = options->output != NULL ? options->output : options->output_text;
-    if (options->metrics == NULL && config == NULL) {
-        options->metrics = "http://127.0.0.1:9404";
-    } else if (options->metrics == NULL) {
-        const char *secured_as = config->ringmain_http_listener_name;
-        options->metrics =
-            bundle_address(secured_as == NULL || secured_as[0] == '\0' ? "http://" : "", config->ringmain_metrics_host,
-                           config->ringmain_metrics_port, options->metrics_text);
+    if (options->metrics == NULL)
+        options->metrics = config == NULL ? "http://127.0.0.1:9404" : local_node_metrics(config, &cli->arena);
+    if (!cli->has_bootstrap && config != NULL && config->inter_broker_listener >= 0) {
+        const struct config_listener *listener = &config->listeners_parsed[config->inter_broker_listener];
+        enum config_security security = (enum config_security)cli->client.security.protocol;
+        const char *other = listener->security == security ? NULL : local_node_bootstrap(config, security, &cli->arena);
+        cli->bootstrap = other != NULL ? other : local_node_address(listener->host, listener->port, &cli->arena);
     }
-    if (bundle->cli->has_bootstrap || config == NULL || config->inter_broker_listener < 0)
-        return;
-    const struct config_listener *listener = &config->listeners_parsed[config->inter_broker_listener];
-    bundle->cli->bootstrap = bundle_address("", listener->host, listener->port, options->bootstrap_text);
+    return !cli->arena.failed || cli_out_of_memory();
 }
 
 static void bundle_report(const struct bundle *bundle, const char *path)
 {
+    FILE *out = bundle->is_printed ? stderr : stdout;
     if (bundle->cli->json) {
         cli_print_json(CLI_JSON_OBJECT({"file", cli_json_word(path)}, {"bytes", cli_json_int(bundle->file_bytes)},
                                        {"entries", bundle->summary}));
@@ -184,45 +183,61 @@ static void bundle_report(const struct bundle *bundle, const char *path)
     for (size_t i = 0; i < json_length(bundle->summary); i++) {
         const struct json *entry = json_at(bundle->summary, i);
         if (json_is(json_get(entry, "note"), JSON_KIND_STRING))
-            printf("%s: %s\n", json_get_text(entry, "name"), json_get_text(entry, "note"));
+            fprintf(out, "%s: %s\n", json_get_text(entry, "name"), json_get_text(entry, "note"));
     }
-    printf("Wrote %s (%.1f MB). It has no records and no passwords, but names of hosts, topics, groups and users.\n",
-           path, (double)bundle->file_bytes / 1e6);
+    fprintf(out,
+            "Wrote %s (%.1f MB). It has no records and no passwords, but names of hosts, topics, groups and users.\n",
+            bundle->is_printed ? "the bundle" : path, (double)bundle->file_bytes / 1e6);
 }
 
 static bool bundle_write(struct bundle *bundle, struct bundle_options *options)
 {
     struct config_settings settings = {0};
     struct config_problems problems = {0};
-    if (!bundle_read_config(bundle, &settings, &problems))
+    if (!bundle_read_config(bundle, &settings, &problems) || !bundle_fill_in(bundle, options))
         return false;
-    bundle_fill_in(bundle, options);
     umask(077); /* the journal and the kernel log are not for every user of the machine */
     enum err err = bundle_open(bundle, options->output);
     if (err != ERR_OK)
-        return cli_error("Cannot create %s: %s.", options->output, err_text(err));
+        return cli_error("Cannot create %s: %s. Name another file with --output, or standard output with --output -.",
+                         options->output, err_text(err));
     bundle_add_output(bundle, "version.json", BUNDLE_WORDS(CAPTURE_THIS_PROGRAM, "version", "--json"));
     bundle_add_config(bundle, &settings, &problems);
     bundle_add_monitoring(bundle, options);
     bundle_add_cluster(bundle);
     bundle_add_logs(bundle, options);
     bundle_add_storage(bundle, options);
-    bundle_add_machine(bundle);
+    bundle_add_machine(bundle, options);
     err = bundle_close(bundle);
+    if (bundle->is_printed && !cli_flush())
+        return false;
     if (err == ERR_OK)
         bundle_report(bundle, options->output);
     if (err == ERR_OK)
         return true;
-    bool is_removed = fs_unlink(bundle->fs, options->output) == ERR_OK;
+    bool is_removed = !bundle->is_printed && fs_unlink(bundle->fs, options->output) == ERR_OK;
     return cli_error("Cannot write %s: %s.%s", options->output, err_text(err),
                      is_removed ? "" : " The file is incomplete.");
+}
+
+static void bundle_choose_source(struct bundle *bundle, struct bundle_options *options)
+{
+    struct fs_info info;
+    bundle->source = (struct settings_source){.file = options->file, .is_for_files = true};
+    bundle->has_source = local_node_choose(&bundle->cli->arena, options->reads_variables, &bundle->source);
+    if (bundle->has_source || fs_info(bundle->fs, BUNDLE_DEFAULT_CONFIG, &info) != ERR_OK)
+        return;
+    bundle->source.file = options->file = BUNDLE_DEFAULT_CONFIG;
+    bundle->has_source = true;
 }
 
 int bundle_command(int argc, char **argv)
 {
     struct bundle_options options = {.unit = "ringmain*", .interval = "10000"};
     const struct cli_option list[] = {
-        {"-o, --output", "FILE", "Write to FILE (default: ringmain-bundle-TIME.tar.gz).", .texts = &options.output},
+        {"-o, --output", "FILE", "Write to FILE, or with - to standard output (default: ringmain-bundle-TIME.tar.gz).",
+         .texts = &options.output},
+        LOCAL_NODE_ENV_OPTION(&options.reads_variables),
         {"--log-dir", "DIRECTORY",
          "Read this log directory instead of those in CONFIG. May be repeated;\nthe first one has the metadata log.",
          .texts = options.dirs, .count = &options.dir_count},
@@ -236,9 +251,11 @@ int bundle_command(int argc, char **argv)
     struct cli cli = {.usage = "ringmain bundle [CONFIG] [OPTION]...\n\n"
                                "Collects the configuration, metrics, logs and the state of this machine into one file\n"
                                "for a bug report, without secrets or records. The broker need not be running.\n"
-                               "CONFIG is its configuration file (default: " BUNDLE_DEFAULT_CONFIG ").",
+                               "CONFIG is its configuration file (default: " BUNDLE_DEFAULT_CONFIG "). In the\n"
+                               "container image, the default is the configuration of the container's broker.",
                       .examples = "  sudo ringmain bundle\n"
-                                  "  ringmain bundle server.properties --log broker.log --output report.tar.gz\n",
+                                  "  ringmain bundle server.properties --log broker.log --output report.tar.gz\n"
+                                  "  kubectl exec ringmain-0 -- ringmain bundle --output - > report.tar.gz\n",
                       .timeout_help = "Wait at most MS milliseconds for each response (default 2500).",
                       CLI_OPTIONS(list)};
     int code = cli_parse(&cli, argc, argv);
@@ -248,12 +265,16 @@ int bundle_command(int argc, char **argv)
         return cli_misused(&cli);
     if (!cli_number_in("--interval", options.interval, 0, 3600000, &options.interval_ms))
         return CLI_USAGE;
+    bool is_printed = options.output != NULL && strcmp(options.output, "-") == 0;
+    if (is_printed && cli.json)
+        return cli_exit_with(CLI_USAGE, "--json and --output - cannot both use standard output.");
+    if (is_printed && terminal_is_output())
+        return cli_exit_with(CLI_USAGE, "Standard output is a terminal. Redirect it, and run `exec` without -t.");
     if (!cli_connect(&cli))
         return CLI_FAILED;
-    struct fs_info info;
-    struct bundle bundle = {.cli = &cli, .fs = io_fs(cli.client.io), .config_file = cli.words[0]};
-    if (cli.word_count == 0 && fs_info(bundle.fs, BUNDLE_DEFAULT_CONFIG, &info) == ERR_OK)
-        bundle.config_file = BUNDLE_DEFAULT_CONFIG;
+    struct bundle bundle = {.cli = &cli, .fs = io_fs(cli.client.io), .is_printed = is_printed};
+    options.file = cli.words[0];
+    bundle_choose_source(&bundle, &options);
     cli.client.timeout_ms = cli_status_timeout_ms(&cli);
     cli.client.on_slow = NULL;
     return cli_finish(&cli, bundle_write(&bundle, &options));

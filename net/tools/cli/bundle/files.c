@@ -6,13 +6,13 @@
 #include "io/base/prefix.h"
 #include "io/real/capture.h"
 #include "net/tools/cli/bundle/bundle.h"
+#include "net/tools/cli/file_window.h"
 #include "net/start/secret_values.h"
 
 enum {
     BUNDLE_VERIFY_COUNT = 20, /* segments */
     BUNDLE_VERIFY_TIMEOUT_MS = 60000,
-    BUNDLE_METADATA_BYTES = 16 << 20, /* of the newest segments; the text is several times as large */
-    BUNDLE_FILE_BYTES = 1 << 30,
+    BUNDLE_METADATA_TEXT_FACTOR = 4, /* the text is several times as large as the records */
 };
 
 struct bundle_file {
@@ -69,8 +69,8 @@ static enum err bundle_append_from(struct bundle *bundle, const char *path, int6
     enum err err = fs_open(bundle->fs, path, FS_READ, &file);
     if (err != ERR_OK)
         return err;
-    for (size_t got = 1; err == ERR_OK && got > 0 && bundle->length < BUNDLE_ENTRY_BYTES; pos += (int64_t)got) {
-        size_t available_bytes = MIN(BUNDLE_ENTRY_BYTES - bundle->length, 64 << 10);
+    for (size_t got = 1; err == ERR_OK && got > 0 && bundle->length < bundle->capacity; pos += (int64_t)got) {
+        size_t available_bytes = MIN(bundle->capacity - bundle->length, 64 << 10);
         err = fs_read(bundle->fs, file, bundle->data + bundle->length, available_bytes, pos, &got);
         bundle->length += err == ERR_OK ? got : 0;
     }
@@ -82,12 +82,13 @@ void bundle_append_tail(struct bundle *bundle, const char *path)
 {
     struct fs_info info = {0};
     enum err err = fs_info(bundle->fs, path, &info);
+    int64_t excess_bytes = info.size - (int64_t)bundle->capacity;
     if (err == ERR_OK)
-        err = bundle_append_from(bundle, path, info.size > BUNDLE_ENTRY_BYTES ? info.size - BUNDLE_ENTRY_BYTES : 0);
+        err = bundle_append_from(bundle, path, MAX(excess_bytes, 0));
     if (err != ERR_OK)
         bundle_note(bundle, "Cannot read %s: %s.", path, err_text(err));
-    else if (info.size > BUNDLE_ENTRY_BYTES)
-        bundle_note(bundle, "These are the last %d MiB.", BUNDLE_ENTRY_BYTES >> 20);
+    else if (excess_bytes > 0)
+        bundle_note(bundle, "These are the last %d MiB.", (int)(bundle->capacity >> 20));
 }
 
 static void bundle_append_file(struct bundle *bundle, const char *directory, const char *name)
@@ -235,23 +236,28 @@ static void bundle_print_records(struct bundle *bundle, const char *path, size_t
     struct mem *mem = bundle->cli->arena.mem;
     struct arena scratch;
     struct batch_header header;
-    void *data;
-    size_t length, pos = 0;
-    enum err err = fs_read_file(bundle->fs, mem, path, BUNDLE_FILE_BYTES, &data, &length);
+    struct file_window file;
+    size_t pos = 0;
+    enum err err = file_window_open(&file, bundle->fs, mem, path);
     if (err != ERR_OK) {
         bundle_note(bundle, "Cannot read %s: %s.", path, err_text(err));
         return;
     }
     bundle_printf(bundle, "==> %s\n", path);
-    arena_init(&scratch, mem, BUNDLE_ENTRY_BYTES);
-    for (const uint8_t *bytes = data; pos < length; pos += header.size)
-        if (batch_read_header(bytes + pos, length - pos, &header) != ERR_OK || header.size > length - pos ||
-            (length - pos - header.size < wanted_bytes && !bundle_print_batch(bundle, bytes + pos, &header, &scratch)))
+    arena_init(&scratch, mem, bundle->capacity);
+    for (; file_window_read_header(&file, pos, &header) && header.size <= file.size - pos; pos += header.size) {
+        if (file.size - pos - header.size >= wanted_bytes)
+            continue;
+        const uint8_t *batch = file_window_read(&file, pos, header.size);
+        if (batch == NULL || !bundle_print_batch(bundle, batch, &header, &scratch))
             break;
-    if (pos < length)
+    }
+    if (file.err != ERR_OK)
+        bundle_note(bundle, "Cannot read %s: %s.", path, err_text(file.err));
+    else if (pos < file.size)
         bundle_note(bundle, "%s has no valid batch at byte %zu.", path, pos);
     arena_fini(&scratch);
-    mem_free(mem, data, length + 1);
+    file_window_close(&file);
 }
 
 void bundle_add_metadata(struct bundle *bundle, const char *metadata_dir)
@@ -260,7 +266,7 @@ void bundle_add_metadata(struct bundle *bundle, const char *metadata_dir)
     snprintf(path, sizeof path, "%s/__cluster_metadata-0", metadata_dir);
     struct bundle_listing listing = bundle_list(bundle, path);
     const char *snapshot = NULL;
-    int64_t left_bytes = 0;
+    int64_t left_bytes = 0, wanted_bytes = (int64_t)bundle->capacity / BUNDLE_METADATA_TEXT_FACTOR;
     for (int i = 0; i < listing.count; i++) {
         snapshot = string_ends_with(listing.items[i].name, ".checkpoint") ? listing.items[i].path : snapshot;
         left_bytes += string_ends_with(listing.items[i].name, ".log") ? listing.items[i].info.size : 0;
@@ -268,16 +274,16 @@ void bundle_add_metadata(struct bundle *bundle, const char *metadata_dir)
     bundle_append_file(bundle, path, "quorum-state");
     bundle_printf(bundle, "\n");
     if (snapshot != NULL)
-        bundle_print_records(bundle, snapshot, BUNDLE_FILE_BYTES);
+        bundle_print_records(bundle, snapshot, SIZE_MAX);
     bundle_finish_entry(bundle, "storage/metadata-snapshot.txt");
-    if (left_bytes > BUNDLE_METADATA_BYTES)
-        bundle_note(bundle, "These are the records in the last %d MiB of the log.", BUNDLE_METADATA_BYTES >> 20);
+    if (left_bytes > wanted_bytes)
+        bundle_note(bundle, "These are the records in the last %d MiB of the log.", (int)(wanted_bytes >> 20));
     for (int i = 0; i < listing.count; i++) {
         if (!string_ends_with(listing.items[i].name, ".log"))
             continue;
         left_bytes -= listing.items[i].info.size;
-        if (left_bytes < BUNDLE_METADATA_BYTES)
-            bundle_print_records(bundle, listing.items[i].path, (size_t)(BUNDLE_METADATA_BYTES - left_bytes));
+        if (left_bytes < wanted_bytes)
+            bundle_print_records(bundle, listing.items[i].path, (size_t)(wanted_bytes - left_bytes));
     }
     bundle_finish_entry(bundle, "storage/metadata-log.txt");
 }

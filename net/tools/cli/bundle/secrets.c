@@ -84,14 +84,16 @@ static bool bundle_remember_value(struct bundle *bundle, const char *value)
 
 bool bundle_read_config(struct bundle *bundle, struct config_settings *settings, struct config_problems *problems)
 {
-    const struct settings_source source = {.file = bundle->config_file, .is_for_files = true};
+    const struct settings_source *source = &bundle->source;
     const struct config_layers layers = {.node = settings};
     struct arena *arena = &bundle->cli->arena;
-    if (bundle->config_file == NULL)
+    if (!bundle->has_source)
         return true;
-    enum err err = settings_read(bundle->fs, &source, arena, settings, problems);
+    enum err err = source->environment != NULL || source->file == NULL
+                       ? settings_read_with_defaults(bundle->cli->client.io, source, arena, settings, problems)
+                       : settings_read(bundle->fs, source, arena, settings, problems);
     if (err != ERR_OK && settings->count == 0)
-        return cli_error("Cannot read %s: %s", bundle->config_file,
+        return cli_error("Cannot read %s: %s", source->file != NULL ? source->file : "the variables",
                          problems->count > 0 ? problems->items[0].text : err_text(err));
     for (int i = 0; i < settings->count; i++) {
         const struct config_setting *setting = &settings->items[i];
@@ -107,7 +109,7 @@ bool bundle_read_config(struct bundle *bundle, struct config_settings *settings,
 void bundle_add_config(struct bundle *bundle, const struct config_settings *settings,
                        const struct config_problems *problems)
 {
-    if (bundle->config_file == NULL)
+    if (!bundle->has_source)
         bundle_note(bundle, "No configuration file was given.");
     else if (bundle->config == NULL)
         bundle_note(bundle, "The configuration is not valid.");

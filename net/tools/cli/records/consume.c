@@ -7,7 +7,7 @@
 #include "net/tools/cli/records/consumer.h"
 #include "net/tools/cli/print.h"
 
-enum { FETCH_BYTES = 8 << 20, BUFFER_BYTES = 64 << 20, PAUSE_MS = 200, LONG_ROUND_MS = 1000, METADATA_MS = 30000 };
+enum { FETCH_BYTES = 8 << 20, MEMORY_BYTES = 128 << 20, PAUSE_MS = 200, LONG_ROUND_MS = 1000, METADATA_MS = 30000 };
 
 static void consumer_refresh_topic_done(struct network_call *call)
 {
@@ -430,7 +430,7 @@ static bool consume(struct consumer *consumer, const char *group, const char *in
                                            .keeps_order = consumer->exit_at_end,
                                            .first_fetch_bytes = FETCH_BYTES,
                                            .fetch_bytes = FETCH_BYTES,
-                                           .buffer_bytes = BUFFER_BYTES};
+                                           .buffer_bytes = (size_t)cli_default_memory(MEMORY_BYTES) / 2};
     reader_init(&consumer->reader, network, &options);
     arena_init(&consumer->kept, network->mem, 64 << 20);
     bool ok = group == NULL ? run(consumer) : consume_group(consumer, group, instance);

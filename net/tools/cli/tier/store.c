@@ -53,14 +53,15 @@ void tier_print_json(const struct tier_store *store, bool is_ok, struct json *do
 
 bool tier_store_open(struct tier_store *store, struct cli *cli)
 {
-    const struct settings_source source = {.file = store->config_file,
-                                           .overrides = store->overrides,
-                                           .override_count = store->override_count,
-                                           .is_for_files = true};
+    struct settings_source source = {.file = store->config_file,
+                                     .overrides = store->overrides,
+                                     .override_count = store->override_count,
+                                     .is_for_files = true};
     char why[WHY_SIZE];
     store->cli = cli;
     store->settings.environment = getenv;
-    cli->arena.limit = SIZE_MAX; /* a listing may have millions of keys */
+    cli->arena.limit = SIZE_MAX;                                     /* a listing may have millions of keys */
+    local_node_choose(&cli->arena, store->reads_variables, &source); /* without a source, no bucket is configured */
     if (settings_load(cli->client.io, &source, &cli->arena, &store->node_settings, &store->config) > 0)
         return false;
     if (store->config->ringmain_tier_url == NULL && store->config->rsm_bucket_name == NULL)

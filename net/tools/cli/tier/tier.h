@@ -12,11 +12,13 @@
 #include "core/tier/objects/chunks.h"
 #include "core/tier/s3/s3.h"
 #include "net/tools/cli/cli.h"
+#include "net/tools/cli/local_node.h"
 
 struct tier_store {
     struct cli *cli;
     const char *config_file, *overrides[CLI_REPEAT_MAX]; /* set by the options */
     int override_count;
+    bool reads_variables;
 
     struct config_settings node_settings;
     const struct broker_config *config;
@@ -40,6 +42,7 @@ struct tier_store {
 #define TIER_STORE_OPTIONS(store)                                                                                      \
     {"-c, --config", "FILE", "Take the bucket and its credentials from a broker's configuration file.",                \
      .texts = &(store)->config_file},                                                                                  \
+    LOCAL_NODE_ENV_OPTION(&(store)->reads_variables),                                                                  \
     {"--override", "KEY=VALUE", "Set a key of that configuration. May be repeated.",                                   \
      .texts = (store)->overrides, .count = &(store)->override_count}
 #define TIER_JSON_OPTION(is_given) {"--json", NULL, "Print the result as one JSON document.", .flag = (is_given)}

@@ -113,7 +113,7 @@ const char *top_node_find(struct top_node *node, struct cli *cli, const char *me
 {
     *node = (struct top_node){.id = -1, .is_overridden = metrics != NULL};
     if (!cli->has_bootstrap)
-        return metrics != NULL ? metrics : "127.0.0.1:9404";
+        return metrics != NULL ? metrics : cli->metrics != NULL ? cli->metrics : "127.0.0.1:9404";
     if (metrics != NULL) { /* the metrics are wanted most when the broker's own port does not work */
         int timeout_ms = cli->client.timeout_ms;
         cli->client.timeout_ms = TOP_COMPARE_TIMEOUT_MS;

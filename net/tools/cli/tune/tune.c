@@ -3,6 +3,7 @@
 
 #include "core/config/config.h"
 #include "io/real/mem_real.h"
+#include "net/tools/cli/local_node.h"
 #include "net/tools/cli/table.h"
 #include "net/tune/export.h"
 #include "net/tune/value.h"
@@ -146,6 +147,7 @@ static int tune_print_action(struct tune_call *call)
 struct tune_arguments {
     const char *directories[CLI_REPEAT_MAX];
     const char *config, *shards;
+    bool reads_variables;
 };
 
 /* Other keys may be valid only with what a start adds, such as --join and the values of config providers. */
@@ -166,20 +168,14 @@ static void tune_keep_used_settings(struct config_settings *settings)
     settings->count = kept;
 }
 
-/* Takes from the broker's configuration what the command line has not given. */
-static bool tune_read_config(struct tune_call *call, struct sysfs *sysfs, const char *path)
+/* Takes from the broker's configuration what the command line has not given. False: it is not valid. */
+static bool tune_use_settings(struct tune_call *call, struct config_settings *settings)
 {
-    struct config_settings settings = {0};
     struct config_problems problems = {0};
     const struct broker_config *config = NULL;
-    struct slice text = sysfs_read(sysfs, path, TUNE_CONFIG_BYTES);
-    if (slice_is_null(text))
-        return tune_fail(call->why, "Cannot read %s: %s.", path, strerror(sysfs->error));
-    enum err err = config_parse_properties(text, &call->arena, &settings, &problems);
-    tune_keep_used_settings(&settings);
-    if (err != ERR_OK ||
-        config_load(&(struct config_layers){.node = &settings}, &call->arena, &problems, &config) != ERR_OK)
-        return tune_fail(call->why, "%s is not valid. `ringmain start --check %s` shows why.", path, path);
+    tune_keep_used_settings(settings);
+    if (config_load(&(struct config_layers){.node = settings}, &call->arena, &problems, &config) != ERR_OK)
+        return false;
     struct tune_options *options = &call->options;
     if (options->directory_count == 0) {
         options->directories = config->log_dirs_parsed;
@@ -194,15 +190,44 @@ static bool tune_read_config(struct tune_call *call, struct sysfs *sysfs, const 
     return true;
 }
 
+static bool tune_read_config(struct tune_call *call, struct sysfs *sysfs, const char *path)
+{
+    struct config_settings settings = {0};
+    struct config_problems problems = {0};
+    struct slice text = sysfs_read(sysfs, path, TUNE_CONFIG_BYTES);
+    if (slice_is_null(text))
+        return tune_fail(call->why, "Cannot read %s: %s.", path, strerror(sysfs->error));
+    if (config_parse_properties(text, &call->arena, &settings, &problems) != ERR_OK ||
+        !tune_use_settings(call, &settings))
+        return tune_fail(call->why, "%s is not valid. `ringmain start --check %s` shows why.", path, path);
+    return true;
+}
+
+static bool tune_read_source(struct tune_call *call, const struct settings_source *source)
+{
+    struct config_settings settings = {0};
+    struct config_problems problems = {0};
+    return (settings_read(sysfs_files(), source, &call->arena, &settings, &problems) == ERR_OK &&
+            tune_use_settings(call, &settings)) ||
+           tune_fail(call->why, "The node's configuration is not valid. `ringmain start --env --check` shows why.");
+}
+
 /* The packaged configuration may be readable only by root and the broker, which must not prevent a check. */
 static bool tune_find_broker(struct tune_call *call, struct tune_arguments *arguments)
 {
     struct sysfs here = {.root = "", .arena = &call->arena},
                  tuned = {.root = call->options.root, .arena = &call->arena};
-    if (arguments->config != NULL && !tune_read_config(call, &here, arguments->config))
+    struct settings_source source = {.file = arguments->config};
+    bool is_read;
+    if (arguments->config != NULL && !arguments->reads_variables)
+        is_read = tune_read_config(call, &here, arguments->config);
+    else if (local_node_choose(&call->arena, arguments->reads_variables, &source))
+        is_read = tune_read_source(call, &source);
+    else
+        is_read = !sysfs_exists(&tuned, TUNE_DEFAULT_CONFIG) || tune_read_config(call, &tuned, TUNE_DEFAULT_CONFIG);
+    if (!is_read && (arguments->config != NULL || arguments->reads_variables))
         return cli_error("%s", call->why);
-    if (arguments->config == NULL && sysfs_exists(&tuned, TUNE_DEFAULT_CONFIG) &&
-        !tune_read_config(call, &tuned, TUNE_DEFAULT_CONFIG)) {
+    if (!is_read) {
         cli_error("%s It is not used.", call->why);
         if (call->options.directory_count == 0)
             call->options.config_error = sysfs_format(&here, "%s", call->why);
@@ -267,6 +292,7 @@ int tune_command(int argc, char **argv)
          .texts = &call.options.profile},
         {"--config", "FILE", "Read log.dirs and the shards from this file (default " TUNE_DEFAULT_CONFIG ").",
          .texts = &arguments.config},
+        LOCAL_NODE_ENV_OPTION(&arguments.reads_variables),
         {"--data", "DIRECTORY", "Tune the drives of this log directory instead. May be repeated.",
          .texts = arguments.directories, .count = &call.options.directory_count},
         {"--shards", "N", "Assume N data shards.", .texts = &arguments.shards},
