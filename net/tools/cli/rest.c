@@ -4,28 +4,28 @@
 #include "io/base/duration.h"
 #include "io/base/host_port.h"
 #include "io/reactor/diag.h"
-#include "io/reactor/user_file.h"
-#include "io/stream/tls_context.h"
-#include "net/client/librdkafka_keys.h"
 #include "net/tools/cli/command_config.h"
+#include "net/tools/cli/rest_tls.h"
 #include "net/tools/cli/schema/options.h"
 #include "net/client/security.h"
 #include "net/tools/rest/gateway.h"
 #include "net/start/secret_files.h"
 
-enum { REST_STOP_MS = 20000, REST_PEM_MAX_BYTES = 1 << 20, REST_TLS_ARENA_BYTES = 16 << 20, REST_URL_MAX_BYTES = 1024 };
+enum { REST_STOP_MS = 20000, REST_URL_MAX_BYTES = 1024 };
 
 struct rest_arguments {
-    const char *listen, *dialect, *advertised_url, *certificate, *key;
+    const char *listen, *dialect, *advertised_url;
     const char *max_connections, *max_instances, *max_users, *max_body, *memory, *instance_timeout;
     bool allows_anonymous;
     struct cli_registry registry;
+    struct rest_tls tls;
     struct config_settings properties; /* of --command-config, which may be a pipe and is read once */
 };
 
 static bool rest_choose_limits(const struct rest_arguments *arguments, struct rest_options *options)
 {
-    int64_t connections = 4096, instances = 2000, users = 256, body = 16 << 20, memory_mib = 512;
+    int64_t connections = 4096, instances = 2000, users = 256, body = 16 << 20;
+    int64_t memory_mib = cli_default_memory(512 << 20) >> 20;
     options->instance_timeout_ms = 300000;
     if (!cli_number_in("--max-connections", arguments->max_connections, 1, 1000000, &connections) ||
         !cli_number_in("--max-instances", arguments->max_instances, 0, 1000000, &instances) ||
@@ -52,7 +52,7 @@ static bool rest_choose(const struct rest_arguments *arguments, struct rest_opti
     options->advertised_url = url;
     if (options->dialect == REST_CONFLUENT && strcmp(dialect, "confluent") != 0)
         return cli_error("--dialect must be confluent or strimzi, not '%s'.", dialect);
-    if ((arguments->certificate == NULL) != (arguments->key == NULL))
+    if ((arguments->tls.certificate == NULL) != (arguments->tls.key == NULL))
         return cli_error("--tls-certificate and --tls-key need each other.");
     if (url != NULL && ((strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0) ||
                         url[strlen(url) - 1] == '/' || strlen(url) > REST_URL_MAX_BYTES))
@@ -75,84 +75,17 @@ static bool rest_use_config(struct cli *cli, const char *path, struct config_set
         return cli_error("%s: sasl.mechanism must be one of " SASL_MECHANISM_NAMES ".", path);
     if (mechanism == NULL || options->basic_mechanism == SASL_OAUTHBEARER || options->basic_mechanism == SASL_GSSAPI)
         options->basic_mechanism = SASL_PLAIN;
-    return command_config_use_servers(cli, path, properties);
+    return command_config_use_servers(cli, path, properties) && cli_use_local_node(cli);
 }
 
-/* ---- certificates ---- */
-
-static enum err rest_read_pem(struct arena *arena, struct io *io, const char *path, const char **pem,
-                              char why[WHY_SIZE])
-{
-    struct user_file file = user_file_read(io_fs(io), arena, path, REST_PEM_MAX_BYTES);
-    *pem = (const char *)file.text.data;
-    if (file.err != ERR_OK)
-        why_set(why, "Cannot read %s: %s.", path, file.problem);
-    return file.err;
-}
-
-/* A copy of the properties, with what the files of librdkafka's keys contain now. */
-static enum err rest_renew_properties(struct arena *arena, struct io *io, const struct config_settings *properties,
-                                      struct config_settings *renewed, char why[WHY_SIZE])
-{
-    struct config_problems problems = {0};
-    enum err err = config_settings_copy(properties, arena, renewed);
-    if (err == ERR_OK)
-        err = librdkafka_keys_translate(io_fs(io), arena, renewed, &problems);
-    for (int i = 0; i < problems.count; i++)
-        if (problems.items[i].is_error)
-            why_set(why, "%s", problems.items[i].text);
-    return err;
-}
-
-/* TLS_SERVER: for HTTPS. TLS_CLIENT: for the connections to the brokers. */
-static enum err rest_load_tls(struct io *io, const struct rest_arguments *arguments, enum tls_role role,
-                              struct tls_context **context, char why[WHY_SIZE])
-{
-    struct config_setting items[] = {
-        {"ssl.keystore.type", "PEM", 0}, {"ssl.keystore.certificate.chain", NULL, 0}, {"ssl.keystore.key", NULL, 0}};
-    struct config_settings own = {items, COUNT_OF(items), COUNT_OF(items)}, renewed = {0};
-    struct config_layers layers = {.node = role == TLS_SERVER ? &own : &renewed};
-    struct tls_settings settings;
-    struct arena arena;
-    arena_init(&arena, io_mem(io), REST_TLS_ARENA_BYTES);
-    why_set(why, "%s", err_text(ERR_NO_MEMORY));
-    enum err err = role == TLS_SERVER ? rest_read_pem(&arena, io, arguments->certificate, &items[1].value, why)
-                                      : rest_renew_properties(&arena, io, &arguments->properties, &renewed, why);
-    if (err == ERR_OK && role == TLS_SERVER)
-        err = rest_read_pem(&arena, io, arguments->key, &items[2].value, why);
-    if (err == ERR_OK)
-        err = config_tls_settings(&layers, NULL, &arena, &settings);
-    if (err == ERR_OK)
-        err = tls_context_open(role, &settings, io_fs(io), io_mem(io), context, why);
-    arena_fini(&arena);
-    return err;
-}
-
-static bool rest_open_tls(struct cli *cli, const struct rest_arguments *arguments, struct rest_options *options)
+static bool rest_open_tls(struct rest_tls *tls, struct rest_options *options)
 {
     char why[WHY_SIZE];
-    enum err err = rest_load_tls(cli->client.io, arguments, TLS_SERVER, &options->tls, why);
+    enum err err = rest_tls_open_https(tls, why);
+    options->tls = tls->sides[TLS_SERVER].context;
     if (err == ERR_TLS)
-        return cli_error("Cannot use %s and %s: %s", arguments->certificate, arguments->key, why);
+        return cli_error("Cannot use %s and %s: %s", tls->certificate, tls->key, why);
     return err == ERR_OK || cli_error("%s", why);
-}
-
-/* Open connections keep the old certificates, and so do new ones if the files are not usable. */
-static void rest_reload_tls(struct io *io, const struct rest_arguments *arguments, enum tls_role role,
-                            struct tls_context *current)
-{
-    const char *use = role == TLS_SERVER ? "https" : "brokers";
-    struct tls_context *next = NULL;
-    char why[WHY_SIZE];
-    if (current == NULL)
-        return;
-    if (rest_load_tls(io, arguments, role, &next, why) == ERR_OK && tls_context_check_dates(next, why) == ERR_OK) {
-        tls_context_replace(current, next);
-        DIAG(io, DIAG_INFO, "TLS certificates were loaded", "for=%s", use);
-    } else {
-        DIAG(io, DIAG_ERROR, "TLS certificates were not reloaded", "for=%s reason=\"%s\"", use, why);
-    }
-    tls_context_close(next);
 }
 
 /* ---- serving ---- */
@@ -192,23 +125,27 @@ static void rest_announce(const struct cli *cli, const struct rest_options *opti
     }
 }
 
-static int rest_serve(struct cli *cli, const struct rest_arguments *arguments, const char *listen,
-                      struct rest_options *options)
+static int rest_serve(struct cli *cli, struct rest_tls *tls, const char *listen, struct rest_options *options)
 {
     struct client *client = &cli->client;
     struct rest_gateway *gateway;
-    enum err err = rest_gateway_open(options, &gateway);
+    tls->sides[TLS_CLIENT].context = client->security.tls;
+    enum err err = rest_tls_watch(tls);
+    if (err == ERR_OK)
+        err = rest_gateway_open(options, &gateway);
     if (err != ERR_OK)
         return cli_exit_with(CLI_FAILED, "Cannot listen on %s: %s.", listen, err_text(err));
     rest_announce(cli, options, rest_gateway_port(gateway));
     while (client->interrupts == 0) {
         if (client->hangups > 0) {
             client->hangups = 0;
-            rest_reload_tls(client->io, arguments, TLS_SERVER, options->tls);
-            rest_reload_tls(client->io, arguments, TLS_CLIENT, client->security.tls);
+            rest_tls_reload(tls);
         }
         client->turn(client);
     }
+    rest_tls_stop(tls);
+    while (!rest_tls_is_idle(tls))
+        client->turn(client);
     rest_gateway_stop(gateway);
     int64_t until_ns = io_now_ns(client->io) + REST_STOP_MS * NS_PER_MS;
     while (!rest_gateway_has_stopped(gateway) && client->interrupts == 1 && io_now_ns(client->io) < until_ns)
@@ -230,21 +167,24 @@ static int rest_run(struct cli *cli, struct rest_arguments *arguments, struct re
     if (!cli_connect(cli))
         return CLI_FAILED;
     options->client = &cli->client;
+    arguments->tls.io = cli->client.io;
+    arguments->tls.properties = &arguments->properties;
     int code = CLI_USAGE;
     if (rest_resolve(cli, listen, &options->address)) {
         bool is_ready =
             (config == NULL || rest_use_config(cli, config, &arguments->properties, options)) &&
-            (arguments->certificate == NULL || rest_open_tls(cli, arguments, options)) &&
+            (arguments->tls.certificate == NULL || rest_open_tls(&arguments->tls, options)) &&
             (cli_registry_url(&arguments->registry) == NULL || cli_registry_open(&arguments->registry, cli));
         options->registry_url = cli_registry_url(&arguments->registry);
         options->registry_pem = arguments->registry.options.trusted_pem;
         options->schema_context = arguments->registry.options.schema_context;
-        secret_files_warn_about(arguments->key, &cli->arena);
+        secret_files_warn_about(arguments->tls.key, &cli->arena);
         if (config != NULL)
             secret_files_warn(io_fs(cli->client.io), &(struct settings_source){.file = config}, &arguments->properties,
                               &cli->arena);
-        code = is_ready ? rest_serve(cli, arguments, listen, options) : CLI_FAILED;
+        code = is_ready ? rest_serve(cli, &arguments->tls, listen, options) : CLI_FAILED;
     }
+    rest_tls_stop(&arguments->tls);
     cli_registry_close(&arguments->registry);
     cli_disconnect(cli);
     tls_context_close(options->tls);
@@ -262,8 +202,8 @@ int rest_command(int argc, char **argv)
          .texts = &given.dialect},
         {"--advertised-url", "URL", "Tell consumers to reach this gateway at URL, as behind a proxy.",
          .texts = &given.advertised_url},
-        {"--tls-certificate", "FILE", "Serve HTTPS with this PEM certificate chain.", .texts = &given.certificate},
-        {"--tls-key", "FILE", "The PEM private key of that certificate.", .texts = &given.key},
+        {"--tls-certificate", "FILE", "Serve HTTPS with this PEM certificate chain.", .texts = &given.tls.certificate},
+        {"--tls-key", "FILE", "The PEM private key of that certificate.", .texts = &given.tls.key},
         {"--allow-anonymous", NULL, "With SASL, serve requests without credentials as the user in --command-config.",
          .flag = &given.allows_anonymous},
         CLI_REGISTRY_OPTIONS(given.registry),
@@ -273,7 +213,9 @@ int rest_command(int argc, char **argv)
         {"--max-instances", "N", "Refuse further consumer instances (default 2000).", .texts = &given.max_instances},
         {"--max-users", "N", "Keep connections to the brokers for at most N users (default 256).",
          .texts = &given.max_users},
-        {"--memory-mib", "N", "Refuse new work while the gateway uses more than N MiB (default 512).",
+        {"--memory-mib", "N",
+         "Refuse new work while the gateway uses more than N MiB (default 512, or a\nquarter of the machine's or the "
+         "container's memory if that is less).",
          .texts = &given.memory},
         {"--instance-timeout-ms", "MS",
          "Remove a consumer instance after MS milliseconds without a request (default 300000).",
