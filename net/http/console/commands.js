@@ -11,9 +11,19 @@ export function shellWord(word) {
   return `'${word.replaceAll("'", "'\\''")}'`;
 }
 
+const isLoopback = host => /^(localhost|127(\.\d+){3}|\[?::1\]?)$/.test(host);
+
+// A page on loopback whose brokers have other names comes through a published port, as under Compose. The viewer's shell
+// then reaches only the listener that is advertised on loopback.
+function publishedInstead(usual, listeners) {
+  if (!usual || usual.secured || isLoopback(usual.host) || !isLoopback(location.hostname)) return undefined;
+  return listeners.find(each => !each.secured && isLoopback(each.host));
+}
+
 function connectionOf({brokers, listener}) {
   const listeners = (brokers.find(broker => !broker.fenced) ?? brokers[0])?.listeners ?? [];
-  const chosen = listeners.find(each => each.name === listener) ?? listeners[0];
+  const usual = listeners.find(each => each.name === listener) ?? listeners[0];
+  const chosen = publishedInstead(usual, listeners) ?? usual;
   return chosen ? ["--bootstrap", address(chosen), ...(chosen.secured ? ["--command-config", "client.properties"] : [])] : [];
 }
 

@@ -298,6 +298,11 @@ def odd_names_fit_the_console_and_its_commands_run(cluster: Cluster) -> list[str
         line = browser.evaluate(f"import('/commands.js').then(module => {json.dumps(words)}.map(module.shellWord).join(' '))")
         require(line.isprintable(), f"{line!r} is safe to paste")
         require_equal("the shell's words", run_copied(cluster, f"printf '%s|' {line}").split("|")[:-1], words)
+        for host, expected in (("localhost", "localhost:19092"), ("outside", "kafka1:9092")):
+            listeners = [{"name": "INTERNAL", "host": "kafka1", "port": 9092}, {"name": "HOST", "host": host, "port": 19092}]
+            compose = json.dumps({"listener": "INTERNAL", "brokers": [{"listeners": listeners}]})
+            line = browser.evaluate(f"import('/commands.js').then(module => module.commandLine({compose}, ['top']))")
+            require_equal("a command under Compose", line, f"ringmain top --bootstrap {expected}")
         return browser.errors
 
 
