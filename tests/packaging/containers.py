@@ -212,5 +212,7 @@ def error_without_the_profile_says_what_to_do(checks: Results, binary: str, work
     checks.check("it exits with code 1", broker.exit_code() == 1)
     for text in ("io_uring is not permitted", "/usr/share/ringmain/seccomp.json", "--security-opt seccomp=", "security_opt:"):
         checks.check(f"the error has '{text}'", broker.logged(text), broker.log())
+    sysctl = Path("/proc/sys/kernel/io_uring_disabled")
+    checks.check("it names the sysctl only if that is set", broker.logged("sysctl") == (sysctl.exists() and sysctl.read_text() != "0\n"))
     with container(binary, work, {"KAFKA_RINGMAIN_IO_BACKEND": "io_uring"}) as allowed:
         checks.check("with the profile it serves clients", kcat_round_trip("localhost:9092", "orders"), allowed.log())

@@ -21,18 +21,31 @@ static const unsigned ring_flags = IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEF
 /* ---- probe --------------------------------------------------------------------------------------------------------
  */
 
+/* Kernels before 6.6 have no such sysctl. */
+static bool uring_ring_is_disabled_by_sysctl(void)
+{
+    FILE *file = fopen("/proc/sys/kernel/io_uring_disabled", "re");
+    if (file == NULL)
+        return false;
+    int value = fgetc(file);
+    fclose(file);
+    return value == '1' || value == '2';
+}
+
 static enum err explain(int error, const char *kernel, char why[WHY_SIZE])
 {
     switch (error) {
     case EPERM:
     case EACCES:
         why_set(why,
-           "io_uring is not permitted (kernel %s): set sysctl kernel.io_uring_disabled=1 and "
-           "kernel.io_uring_group to the broker's group id, and in a container use "
+           "io_uring is not permitted (kernel %s): %s "
            "a seccomp profile that allows io_uring_setup, io_uring_enter and io_uring_register. Ringmain's is "
            "/usr/share/ringmain/seccomp.json: copy it to the host and add --security-opt seccomp=seccomp.json to "
            "docker run, or security_opt: [seccomp=seccomp.json] to the Compose service",
-           kernel);
+           kernel,
+           uring_ring_is_disabled_by_sysctl() ? "set sysctl kernel.io_uring_disabled=1 and kernel.io_uring_group to "
+                                                "the broker's group id, and in a container use"
+                                              : "a seccomp filter or a security module forbids it; in a container use");
         return ERR_UNSUPPORTED;
     case ENOSYS:
         why_set(why,
