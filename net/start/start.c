@@ -320,6 +320,20 @@ static void start_print_console(const struct process *process)
     fflush(stdout);
 }
 
+/* Nobody who reads a pod's log is on its loopback interface. */
+static void start_print_pod_commands(const struct process *process, struct broker *broker)
+{
+    int listener = viewer_listener(process->config);
+    printf("Ringmain is ready on %s. With this pod's name for POD:\n"
+           "  echo 'hello' | kubectl exec -i POD -- ringmain produce greetings\n"
+           "  kubectl exec POD -- ringmain consume greetings --beginning --count 1\n",
+           HOST_PORT(broker_told_host(broker, listener), broker_told_port(broker, listener)));
+    if (http_serves_console(process->http))
+        printf("`kubectl port-forward POD %d` makes the web console available on your machine.\n",
+               http_bound_port(process->http));
+    fflush(stdout);
+}
+
 static void on_ready(struct broker_events *events, struct broker *broker)
 {
     struct process *process = CONTAINER_OF(events, struct process, events);
@@ -337,7 +351,11 @@ static void on_ready(struct broker_events *events, struct broker *broker)
     supervisor_report_ready(&process->supervisor, at);
     bool is_open =
         process->config->listeners_parsed[viewer_listener(process->config)].security == CONFIG_PLAINTEXT;
-    if (process->config->is_broker && is_open && !systemd_is_supervised()) {
+    if (!process->config->is_broker || !is_open || systemd_is_supervised())
+        return;
+    if (process->source.environment != NULL && getenv("KUBERNETES_SERVICE_HOST") != NULL) {
+        start_print_pod_commands(process, broker);
+    } else {
         say_how_to_begin(at);
         start_print_console(process);
     }

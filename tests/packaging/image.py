@@ -142,6 +142,9 @@ class Engine:
 
 
 class Container(Process):
+    user: int | None = None  # instead of the image's; it has no name, and is in group 0
+    cgroup: Path | None = None
+
     def __init__(self, engine: Engine, name: str, command: Sequence[str], variables: Mapping[str, str]) -> None:
         super().__init__(command, engine.work / name, variables)
         self.engine, self.name, self.number = engine, name, len(engine.network.spaces) + 1
@@ -187,6 +190,8 @@ class Container(Process):
 
     def prepare_process(self) -> None:
         """In a new process of the container."""
+        if self.cgroup is not None:
+            (self.cgroup / "cgroup.procs").write_text("0")
         enter(self.engine.network.spaces[self.number])
         assert LIBC.unshare(CLONE_NEWUTS) == 0
         socket.sethostname(self.name)
@@ -199,7 +204,7 @@ class Container(Process):
         os.chroot(self.root)
         os.chdir("/")
         os.setgid(int(group))
-        os.setuid(int(user))
+        os.setuid(self.user or int(user))
         end_with_parent()
         load_seccomp_profile(*self.engine.refused_calls)
 
