@@ -1,9 +1,10 @@
 /* `ringmain acl list|add|remove`. Each prints the ACLs that it found, added or removed. */
+#include "net/tools/cli/security/acl.h"
+
 #include "core/meta/acl_host.h"
 #include "core/wire/error.h"
 #include "net/tools/cli/cluster/features.h"
 #include "net/tools/cli/security/access.h"
-#include "net/tools/cli/security/acl_selection.h"
 
 static bool acl_refused(const char *what, int16_t error, struct slice message)
 {
@@ -12,22 +13,28 @@ static bool acl_refused(const char *what, int16_t error, struct slice message)
     return cli_refused(what, SLICE_NULL, error, message);
 }
 
+static const char *const acl_keys[] = {"resource_type", "pattern_type", "name",     "principal",
+                                       "host",          "permission",   "operation"};
+
+struct json *acl_json(const struct acl_binding *acl)
+{
+    return CLI_JSON_OBJECT({acl_keys[0], cli_json_word(acl_resource_name(acl->resource))},
+                           {acl_keys[1], cli_json_word(acl_pattern_name(acl->pattern))},
+                           {acl_keys[2], cli_json_text(acl->name)}, {acl_keys[3], cli_json_text(acl->principal)},
+                           {acl_keys[4], cli_json_text(acl->host)},
+                           {acl_keys[5], cli_json_word(acl_permission_name(acl->permission))},
+                           {acl_keys[6], cli_json_word(acl_operation_name(acl->operation))});
+}
+
 static void acl_print(struct cli *cli, struct acl_bindings acls, const char *heading)
 {
-    static const char *const keys[] = {"resource_type", "pattern_type", "name",     "principal",
-                                       "host",          "permission",   "operation"};
     struct json *rows = cli_json_array();
     size_t count = acl_bindings_sort_unique(acls.items, (size_t)acls.count);
-    for (const struct acl_binding *acl = acls.items; acl < acls.items + count; acl++)
-        json_push(rows, CLI_JSON_OBJECT({keys[0], cli_json_word(acl_resource_name(acl->resource))},
-                                        {keys[1], cli_json_word(acl_pattern_name(acl->pattern))},
-                                        {keys[2], cli_json_text(acl->name)}, {keys[3], cli_json_text(acl->principal)},
-                                        {keys[4], cli_json_text(acl->host)},
-                                        {keys[5], cli_json_word(acl_permission_name(acl->permission))},
-                                        {keys[6], cli_json_word(acl_operation_name(acl->operation))}));
+    for (size_t i = 0; i < count; i++)
+        json_push(rows, acl_json(&acls.items[i]));
     if (heading != NULL && count > 0 && !cli->json)
         puts(heading);
-    access_print(cli, rows, keys, COUNT_OF(keys), "No ACLs were found.");
+    access_print(cli, rows, acl_keys, COUNT_OF(acl_keys), "No ACLs were found.");
 }
 
 static bool acl_matches_any(struct acl_bindings filters, const struct acl_binding *acl)
@@ -36,6 +43,28 @@ static bool acl_matches_any(struct acl_bindings filters, const struct acl_bindin
         if (acl_filter_matches(&filters.items[i], acl))
             return true;
     return false;
+}
+
+bool acl_bindings_of(const struct describe_acls_response *response, struct arena *arena, struct acl_bindings *found)
+{
+    size_t most = 0;
+    for (int32_t i = 0; i < response->resources.count; i++)
+        most += (size_t)response->resources.items[i].acls.count;
+    *found = (struct acl_bindings){.items = ARENA_ARRAY(arena, struct acl_binding, most)};
+    if (found->items == NULL)
+        return cli_out_of_memory();
+    for (int32_t i = 0; i < response->resources.count; i++) {
+        const struct describe_acls_response_describe_acls_resource *resource = &response->resources.items[i];
+        for (int32_t k = 0; k < resource->acls.count; k++)
+            found->items[found->count++] = (struct acl_binding){.resource = resource->resource_type,
+                                                                .name = resource->resource_name,
+                                                                .pattern = resource->pattern_type,
+                                                                .principal = resource->acls.items[k].principal,
+                                                                .host = resource->acls.items[k].host,
+                                                                .operation = resource->acls.items[k].operation,
+                                                                .permission = resource->acls.items[k].permission_type};
+    }
+    return true;
 }
 
 /* A request has one filter, so several are applied here. */
@@ -58,25 +87,13 @@ static bool acl_list(struct cli *cli, struct acl_bindings filters, const char *h
         return false;
     if (response.error_code != KAFKA_ERROR_NONE)
         return acl_refused("Cannot list the ACLs", response.error_code, response.error_message);
-    size_t most = 0;
-    for (int32_t i = 0; i < response.resources.count; i++)
-        most += (size_t)response.resources.items[i].acls.count;
-    struct acl_bindings found = {.items = ARENA_ARRAY(&cli->arena, struct acl_binding, most)};
-    if (found.items == NULL)
-        return cli_out_of_memory();
-    for (int32_t i = 0; i < response.resources.count; i++) {
-        const struct describe_acls_response_describe_acls_resource *resource = &response.resources.items[i];
-        for (int32_t k = 0; k < resource->acls.count; k++) {
-            found.items[found.count] = (struct acl_binding){.resource = resource->resource_type,
-                                                            .name = resource->resource_name,
-                                                            .pattern = resource->pattern_type,
-                                                            .principal = resource->acls.items[k].principal,
-                                                            .host = resource->acls.items[k].host,
-                                                            .operation = resource->acls.items[k].operation,
-                                                            .permission = resource->acls.items[k].permission_type};
-            found.count += acl_matches_any(filters, &found.items[found.count]);
-        }
-    }
+    struct acl_bindings all;
+    if (!acl_bindings_of(&response, &cli->arena, &all))
+        return false;
+    struct acl_bindings found = {all.items, 0};
+    for (int32_t i = 0; i < all.count; i++)
+        if (acl_matches_any(filters, &all.items[i]))
+            found.items[found.count++] = all.items[i];
     acl_print(cli, found, heading);
     return true;
 }
@@ -91,6 +108,17 @@ static bool acl_check_ranges(struct cli *cli, struct acl_bindings acls)
     return true;
 }
 
+struct create_acls_request_acl_creation acl_creation_of(const struct acl_binding *acl)
+{
+    return (struct create_acls_request_acl_creation){.resource_type = acl->resource,
+                                                     .resource_name = acl->name,
+                                                     .resource_pattern_type = acl->pattern,
+                                                     .principal = acl->principal,
+                                                     .host = acl->host,
+                                                     .operation = acl->operation,
+                                                     .permission_type = acl->permission};
+}
+
 static bool acl_add(struct cli *cli, struct acl_bindings acls)
 {
     typedef struct create_acls_request_acl_creation creation;
@@ -100,13 +128,7 @@ static bool acl_add(struct cli *cli, struct acl_bindings acls)
     if (request.creations.items == NULL)
         return cli_out_of_memory();
     for (int32_t i = 0; i < acls.count; i++)
-        request.creations.items[i] = (creation){.resource_type = acls.items[i].resource,
-                                                .resource_name = acls.items[i].name,
-                                                .resource_pattern_type = acls.items[i].pattern,
-                                                .principal = acls.items[i].principal,
-                                                .host = acls.items[i].host,
-                                                .operation = acls.items[i].operation,
-                                                .permission_type = acls.items[i].permission};
+        request.creations.items[i] = acl_creation_of(&acls.items[i]);
     if (!acl_check_ranges(cli, acls) || !cli_call(cli, CLIENT_ANY_BROKER, API_CREATE_ACLS, &request, &response))
         return false;
     if (response.results.count != acls.count)
@@ -157,6 +179,17 @@ static bool acl_report_removed(struct cli *cli, const struct delete_acls_respons
     return ok;
 }
 
+struct delete_acls_request_delete_acls_filter acl_deletion_of(const struct acl_binding *filter)
+{
+    return (struct delete_acls_request_delete_acls_filter){.resource_type_filter = filter->resource,
+                                                           .resource_name_filter = filter->name,
+                                                           .pattern_type_filter = filter->pattern,
+                                                           .principal_filter = filter->principal,
+                                                           .host_filter = filter->host,
+                                                           .operation = filter->operation,
+                                                           .permission_type = filter->permission};
+}
+
 static bool acl_remove(struct cli *cli, struct acl_bindings filters)
 {
     typedef struct delete_acls_request_delete_acls_filter filter;
@@ -166,13 +199,7 @@ static bool acl_remove(struct cli *cli, struct acl_bindings filters)
     if (request.filters.items == NULL)
         return cli_out_of_memory();
     for (int32_t i = 0; i < filters.count; i++)
-        request.filters.items[i] = (filter){.resource_type_filter = filters.items[i].resource,
-                                            .resource_name_filter = filters.items[i].name,
-                                            .pattern_type_filter = filters.items[i].pattern,
-                                            .principal_filter = filters.items[i].principal,
-                                            .host_filter = filters.items[i].host,
-                                            .operation = filters.items[i].operation,
-                                            .permission_type = filters.items[i].permission};
+        request.filters.items[i] = acl_deletion_of(&filters.items[i]);
     return cli_call(cli, CLIENT_ANY_BROKER, API_DELETE_ACLS, &request, &response) && acl_report_removed(cli, &response);
 }
 

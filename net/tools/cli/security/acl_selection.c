@@ -11,8 +11,7 @@
 static const char *const principal_options[] = {
     [ACL_ANY_PERMISSION] = "--principal", [ACL_DENY] = "--deny-principal", [ACL_ALLOW] = "--allow-principal"};
 
-/* The code of a name, ignoring case and separators: DescribeConfigs, describe-configs. 0: there is none. */
-static int acl_selection_code(const char *text, const char *(*name_of)(int code))
+int acl_selection_code(const char *text, const char *(*name_of)(int code))
 {
     for (int code = 1; name_of(code) != NULL; code++) {
         const char *name = name_of(code), *at = text;
@@ -167,7 +166,7 @@ static bool acl_selection_check_add(const struct acl_selection *selection)
 }
 
 /* Kafka accepts these, so they are added. But a DENY with such a mistake denies nothing. */
-static void acl_selection_warn_of_principal(const char *principal)
+void acl_selection_warn_of_principal(const char *principal)
 {
     const char *name = strchr(principal, ':') + 1, *comma = strstr(name, ", ");
     if (!string_starts_with(principal, "User:"))

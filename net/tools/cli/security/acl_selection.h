@@ -32,6 +32,9 @@ struct acl_bindings {
     int32_t count;
 };
 
+/* The code of a name, ignoring case and separators: DescribeConfigs, describe-configs. 0: there is none. */
+int acl_selection_code(const char *text, const char *(*name_of)(int code));
+void acl_selection_warn_of_principal(const char *principal); /* which has a colon */
 /* Apache Kafka compares hosts as text, so an IPv6 address is written as Java writes it, without :: or leading zeros. */
 struct slice acl_selection_host(struct arena *arena, const char *text);
 /* False: the error has been printed. */

@@ -1,5 +1,6 @@
 /* `ringmain quota describe|alter|delete`: client quotas (DescribeClientQuotas and AlterClientQuotas, KIP-546). */
-#include "core/meta/quotas.h"
+#include "net/tools/cli/security/quota.h"
+
 #include "core/wire/error.h"
 #include "core/wire/text.h"
 #include "io/base/prefix.h"
@@ -26,8 +27,7 @@ struct quota_command {
     int32_t op_count;
 };
 
-/* "user=alice client-id=<default>" */
-static void quota_print_entity(const struct quota_entity *entity)
+void quota_print_entity(const struct quota_entity *entity)
 {
     char name[QUOTA_NAME_BYTES];
     const char *separator = "";
@@ -40,8 +40,7 @@ static void quota_print_entity(const struct quota_entity *entity)
         }
 }
 
-/* The default entity has the name null. */
-static struct json *quota_json_entity(const struct quota_entity *entity)
+struct json *quota_json_entity(const struct quota_entity *entity)
 {
     struct json *object = cli_json_object();
     for (int part = 0; part < QUOTA_PART_COUNT; part++)
@@ -50,7 +49,7 @@ static struct json *quota_json_entity(const struct quota_entity *entity)
     return object;
 }
 
-static struct json *quota_json_number(double value)
+struct json *quota_json_number(double value)
 {
     return !isfinite(value)                              ? json_new_null()
            : value == floor(value) && fabs(value) < 1e18 ? cli_json_int(value)
@@ -59,14 +58,14 @@ static struct json *quota_json_number(double value)
 
 /* ---- describe ---------------------------------------------------------------------------------------------------- */
 
-static struct quota_entity quota_entity_of(const quota_entry *entry)
+struct quota_entity quota_entity_of(const struct client_quota_record_entity *parts, int32_t count)
 {
     struct quota_entity entity = {0};
-    for (int32_t i = 0; i < entry->entity.count; i++) {
-        int part = quota_part_named(entry->entity.items[i].entity_type);
+    for (int32_t i = 0; i < count; i++) {
+        int part = quota_part_named(parts[i].entity_type);
         if (part >= 0) {
             entity.has[part] = true;
-            entity.names[part] = entry->entity.items[i].entity_name;
+            entity.names[part] = parts[i].entity_name;
         }
     }
     return entity;
@@ -74,13 +73,15 @@ static struct quota_entity quota_entity_of(const quota_entry *entry)
 
 static int quota_compare_entries(const void *a, const void *b)
 {
-    struct quota_entity x = quota_entity_of(a), y = quota_entity_of(b);
+    const quota_entry *left = a, *right = b;
+    struct quota_entity x = quota_entity_of(left->entity.items, left->entity.count);
+    struct quota_entity y = quota_entity_of(right->entity.items, right->entity.count);
     return quota_entity_compare(&x, &y);
 }
 
 static void quota_show_entry(const struct cli *cli, quota_entry *entry, struct json *list)
 {
-    struct quota_entity entity = quota_entity_of(entry);
+    struct quota_entity entity = quota_entity_of(entry->entity.items, entry->entity.count);
     struct json *values = cli->json ? cli_json_object() : NULL;
     CLI_SORT_BY_FIRST(entry->values.items, entry->values.count, key);
     if (!cli->json) {

@@ -1,15 +1,11 @@
 /* `ringmain user list|set|delete`: SCRAM credentials. The password is hashed here and never sent. Each mechanism gets a
  * request of its own, because Apache Kafka refuses two changes of one user in a request. */
 #include "core/auth/credential/scram_keys.h"
-#include "core/auth/login/config_providers.h"
 #include "core/wire/error.h"
-#include "core/wire/text.h"
-#include "io/base/text_file.h"
 #include "net/tools/cli/security/access.h"
+#include "net/tools/cli/security/password.h"
 #include "net/tools/cli/table.h"
 #include "net/start/scram_argument.h"
-
-enum { USER_PASSWORD_BYTES_MAX = 4096 };
 
 struct user_options {
     const char *mechanism, *iterations, *password_file;
@@ -53,35 +49,19 @@ static bool user_list(struct cli *cli)
 
 /* ---- set and delete ---------------------------------------------------------------------------------------------- */
 
-/* The first line of the file. Null: the error has been printed. */
+/* Null: the error has been printed. */
 static struct slice user_read_password(struct cli *cli, const char *path)
 {
     FILE *file = strcmp(path, "-") == 0 ? stdin : cli_open_file(path);
-    char *text = arena_alloc(&cli->arena, USER_PASSWORD_BYTES_MAX + 2);
-    const char *why = text == NULL ? err_text(ERR_NO_MEMORY) : NULL;
-    size_t length = 0, got = 1;
+    struct slice password = SLICE_NULL;
     if (file == NULL)
         return SLICE_NULL;
-    while (why == NULL && got > 0 && length <= USER_PASSWORD_BYTES_MAX && memchr(text, '\n', length) == NULL)
-        if (console_read(file, text + length, USER_PASSWORD_BYTES_MAX + 1 - length, &got, &why))
-            length += got;
+    const char *why = password_read(file, &cli->arena, &password);
     if (file != stdin)
         cli_close_file(file);
-    if (why == NULL)
-        why = text_file_problem(slice_of(text, length));
-    size_t line_length = why == NULL ? strcspn(text, "\r\n") : 0;
-    struct slice password = text_file_skip_mark(slice_of(text, line_length));
-    bool has_nul = line_length < length && text[line_length] == '\0';
-    if (why == NULL && (has_nul || !text_is_utf8(slice_of(text, line_length))))
-        why = "it is not UTF-8 text";
-    else if (why == NULL && (password.length == 0 || line_length > USER_PASSWORD_BYTES_MAX))
-        why = "its first line must have 1 to 4096 bytes";
-    else if (why == NULL && config_has_placeholder(slice_of(text, line_length)))
-        why = "it has a ${...} placeholder, which is not expanded";
-    if (why == NULL)
-        return password;
-    cli_error("Cannot read the password from %s: %s.", path, why);
-    return SLICE_NULL;
+    if (why != NULL)
+        cli_error("Cannot read the password from %s: %s.", path, why);
+    return password;
 }
 
 /* The result for the request's one user. NULL: the error has been printed. */
@@ -100,15 +80,10 @@ user_alter(struct cli *cli, const struct alter_user_scram_credentials_request *r
 static bool user_set_credential(struct cli *cli, const struct user_options *options, enum scram_mechanism mechanism,
                                 struct slice password)
 {
-    uint8_t salted[SCRAM_DIGEST_MAX];
-    struct alter_user_scram_credentials_request_upsertion upsertion = {
-        .name = slice_from_string(cli->words[1]),
-        .mechanism = (int8_t)mechanism,
-        .iterations = (int32_t)options->iteration_count,
-        .salt = scram_random_text(cli->client.io, &cli->arena),
-        .salted_password = slice_of(salted, scram_digest_bytes(mechanism))};
-    if (slice_is_null(upsertion.salt) ||
-        !scram_salt_password(mechanism, password, upsertion.salt, upsertion.iterations, salted))
+    struct alter_user_scram_credentials_request_upsertion upsertion = {.name = slice_from_string(cli->words[1]),
+                                                                       .mechanism = (int8_t)mechanism,
+                                                                       .iterations = (int32_t)options->iteration_count};
+    if (!password_salt(cli->client.io, &cli->arena, password, &upsertion))
         return cli_out_of_memory();
     const struct alter_user_scram_credentials_response_result *result =
         user_alter(cli, &(struct alter_user_scram_credentials_request){.upsertions = {&upsertion, 1}});
