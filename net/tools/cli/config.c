@@ -93,7 +93,7 @@ static bool config_review(struct cli *cli, const struct config_change *change, i
                           struct incremental_alter_configs_request request, struct retention_loss *loss)
 {
     if (retention_loss_is_possible(change))
-        *loss = retention_loss_count(cli, change);
+        *loss = retention_loss_count(cli, change, 1);
     bool may_delete = loss->deleted_count > 0 || loss->compacted_count > 0 || loss->unknown != NULL;
     request.validate_only = true;
     if ((may_delete || change->is_dry_run) && !config_send(cli, node, &request))

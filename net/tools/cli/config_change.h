@@ -34,8 +34,9 @@ struct retention_loss {
 };
 
 bool retention_loss_is_possible(const struct config_change *change); /* it names a key that limits retention */
-/* It never fails and waits only briefly, because a lower retention may be the remedy for a cluster in trouble. */
-struct retention_loss retention_loss_count(struct cli *cli, const struct config_change *change);
+/* It never fails and waits only briefly, because a lower retention may be the remedy for a cluster in trouble.
+ * Several changes must be those of different topics, sorted by name. */
+struct retention_loss retention_loss_count(struct cli *cli, const struct config_change *changes, int count);
 void retention_loss_print(const struct retention_loss *loss); /* to standard error */
 
 #endif

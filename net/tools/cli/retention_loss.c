@@ -48,7 +48,9 @@ struct loss_partition {
 
 struct loss_survey {
     struct cli *cli;
-    const struct config_change *change;
+    const struct config_change *changes; /* one, or those of several topics in the order of their names */
+    int change_count;
+    const struct config_change *change; /* the one for the topic that is being added; at first changes[0] */
     struct metadata_response metadata;
     struct loss_settings *defaults;    /* of each broker of the metadata; NULL: the change does not depend on them */
     struct loss_partition *partitions; /* those that would retain less */
@@ -288,6 +290,21 @@ static bool loss_is_exempt(const struct loss_survey *survey, struct slice topic)
            (slice_equal_string(topic, CATALOG_TOPIC) || slice_equal_string(topic, CONTROLLER_SHARE_TOPIC));
 }
 
+static int loss_by_name(const void *name, const void *change)
+{
+    return slice_compare(*(const struct slice *)name, slice_from_string(((const struct config_change *)change)->name));
+}
+
+static bool loss_select_change(struct loss_survey *survey, struct slice topic)
+{
+    const struct config_change *change =
+        survey->change_count == 1
+            ? survey->changes
+            : bsearch(&topic, survey->changes, (size_t)survey->change_count, sizeof *change, loss_by_name);
+    survey->change = change != NULL ? change : survey->change;
+    return change != NULL;
+}
+
 static bool loss_read_topics(struct loss_survey *survey)
 {
     loss_resource resources[LOSS_TOPICS_AT_ONCE];
@@ -302,7 +319,8 @@ static bool loss_read_topics(struct loss_survey *survey)
         for (int32_t k = 0; k < count; k++) /* Kafka moves the resources that are not authorized to the end */
             for (int32_t i = 0; i < count; i++)
                 if (slice_equal(topics[i].name, response.results.items[k].resource_name) &&
-                    !loss_is_exempt(survey, topics[i].name) && loss_is_described(survey, &response.results.items[k]))
+                    loss_select_change(survey, topics[i].name) && !loss_is_exempt(survey, topics[i].name) &&
+                    loss_is_described(survey, &response.results.items[k]))
                     loss_add_topic(survey, &topics[i], &response.results.items[k]);
     }
     return true;
@@ -437,9 +455,16 @@ static int32_t loss_count_all_topics(struct loss_survey *survey)
 static void loss_survey_run(struct loss_survey *survey)
 {
     struct cli *cli = survey->cli;
-    struct slice name = slice_from_string(survey->change->name);
-    int count = survey->change->type == CONFIG_RESOURCE_TOPIC ? 1 : -1;
-    if (client_metadata(&cli->client, &name, count, false, &survey->metadata, &cli->arena) != ERR_OK) {
+    struct slice *names = ARENA_ARRAY(&cli->arena, struct slice, (size_t)survey->change_count);
+    int count = survey->change->type == CONFIG_RESOURCE_TOPIC ? survey->change_count : -1;
+    bool needs_defaults = false;
+    if (names == NULL)
+        return;
+    for (int i = 0; i < survey->change_count; i++) {
+        names[i] = slice_from_string(survey->changes[i].name);
+        needs_defaults |= loss_needs_defaults(&survey->changes[i]);
+    }
+    if (client_metadata(&cli->client, names, count, false, &survey->metadata, &cli->arena) != ERR_OK) {
         loss_give_up(survey, cli->client.why);
         return;
     }
@@ -450,8 +475,7 @@ static void loss_survey_run(struct loss_survey *survey)
     }
     if (count < 0 && loss_count_all_topics(survey) > survey->metadata.topics.count)
         loss_give_up(survey, "You may not describe all topics, or one has just been created.");
-    if ((loss_needs_defaults(survey->change) && !loss_read_brokers(survey)) || !loss_read_topics(survey) ||
-        survey->partition_count == 0)
+    if ((needs_defaults && !loss_read_brokers(survey)) || !loss_read_topics(survey) || survey->partition_count == 0)
         return;
     survey->loss.is_lowered = true;
     ARRAY_SORT(survey->partitions, survey->partition_count, loss_by_place);
@@ -464,9 +488,9 @@ static void loss_survey_run(struct loss_survey *survey)
         loss_count_partition(survey, &survey->partitions[i]);
 }
 
-struct retention_loss retention_loss_count(struct cli *cli, const struct config_change *change)
+struct retention_loss retention_loss_count(struct cli *cli, const struct config_change *changes, int count)
 {
-    struct loss_survey survey = {.cli = cli, .change = change};
+    struct loss_survey survey = {.cli = cli, .changes = changes, .change_count = count, .change = changes};
     int timeout_ms = cli->client.timeout_ms;
     cli->client.timeout_ms = cli_status_timeout_ms(cli);
     loss_survey_run(&survey);
