@@ -5,6 +5,7 @@
 #include "io/real/terminal.h"
 #include "net/tools/cli/security/access.h"
 #include "net/tools/cli/admin_commands.h"
+#include "net/tools/cli/apply/command.h"
 #include "net/tools/cli/cli.h"
 #include "net/tools/cli/options/values.h"
 #include "net/tools/cli/top/clients.h"
@@ -35,6 +36,8 @@ static const char usage[] =
     "  format          Format the log directories of a cluster node.\n"
     "  topic           Create, list, describe, alter and delete topics, and delete records.\n"
     "  config          Describe and alter the configuration of topics, brokers and groups.\n"
+    "  apply           Make topics, users, ACLs and quotas match a YAML file.\n"
+    "  export          Print the topics, users, ACLs and quotas as such a file.\n"
     "  produce         Write lines of text to a topic, one record per line.\n"
     "  consume         Print the records of a topic.\n"
     "  sql             Query topics with SQL, follow them, and copy records between them.\n"
@@ -85,6 +88,7 @@ static const struct {
     {"slow", slow_command},       {"sql", sql_command},         {"client", clients_command},
     {"quota", quota_command},     {"bundle", bundle_command},   {"features", features_command},
     {"log-dirs", log_dirs_command}, {"tier", tier_command},
+    {"apply", apply_command},     {"export", export_command},
     {"setup", setup_command},     {"secure", secure_command},
     {"top", top_command},         {"start", main_start},        {"topic", topic_command},
     {"config", config_command},   {"cluster", cluster_command}, {"produce", produce_command},

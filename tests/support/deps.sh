@@ -3,7 +3,7 @@
 # It needs root or sudo only if a package is missing.
 set -eu
 packages="gcc make pkg-config libc6-dev liburing-dev libjemalloc-dev liblz4-dev libzstd-dev libsnappy-dev zlib1g-dev libssl-dev
-libexpat1-dev libpcre2-dev libxxhash-dev libcurl4-openssl-dev libkrb5-dev libsqlite3-dev libedit-dev libnuma1 libcmocka-dev librdkafka-dev kcat openssl python3 $*"
+libexpat1-dev libpcre2-dev libxxhash-dev libcurl4-openssl-dev libkrb5-dev libsqlite3-dev libedit-dev libyaml-dev libnuma1 libcmocka-dev librdkafka-dev kcat openssl python3 $*"
 sudo=""
 [ "$(id -u)" -eq 0 ] || sudo=sudo
 missing=""

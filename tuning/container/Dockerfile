@@ -10,7 +10,7 @@ FROM debian:12-slim
 COPY --from=build /packages/ringmain_*.deb /tmp/
 RUN apt-get update \
     && apt-get install -y --no-install-recommends systemd-standalone-sysusers ca-certificates libcurl4 libedit2 libgssapi-krb5-2 libsqlite3-0 \
-        netcat-openbsd /tmp/ringmain_*.deb \
+        libyaml-0-2 netcat-openbsd /tmp/ringmain_*.deb \
     && rm -rf /var/lib/apt/lists/* /tmp/ringmain_*.deb
 COPY tuning/container/root/ /
 # COPY keeps the modes of the checkout, which depend on its umask and its operating system.

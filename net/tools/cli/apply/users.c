@@ -1,0 +1,279 @@
+/* Plans and sends the changes of SCRAM users. All mechanisms of a user are set together, so a login with one of them
+ * stands for those that the listener does not offer. */
+#include "core/wire/error.h"
+#include "net/tools/cli/apply/logins.h"
+#include "net/tools/cli/apply/plan.h"
+#include "net/tools/cli/security/password.h"
+#include "net/tools/cli/table.h"
+
+enum { USERS_ALL_MECHANISMS = 1U << SCRAM_SHA_256 | 1U << SCRAM_SHA_512 };
+
+static bool users_has(unsigned mechanisms, enum scram_mechanism mechanism)
+{
+    return (mechanisms >> mechanism & 1) != 0;
+}
+
+static const char *users_mechanism_names(unsigned mechanisms)
+{
+    if (mechanisms == USERS_ALL_MECHANISMS)
+        return "SCRAM-SHA-256 and SCRAM-SHA-512";
+    return scram_mechanism_name(users_has(mechanisms, SCRAM_SHA_256) ? SCRAM_SHA_256 : SCRAM_SHA_512);
+}
+
+/* ---- passwords --------------------------------------------------------------------------------------------------- */
+
+static bool users_read_file(struct apply *apply, const char *path, struct inventory_user *user, char why[WHY_SIZE])
+{
+    struct arena *arena = &apply->cli->arena;
+    const char *slash = strrchr(path, '/'), *problem = err_text(ERR_NO_MEMORY);
+    int folder_length = user->password_file[0] == '/' || slash == NULL ? 0 : (int)(slash + 1 - path);
+    const char *full = arena_printf(arena, "%.*s%s", folder_length, path, user->password_file);
+    FILE *file = full == NULL ? NULL : console_open(full, &problem);
+    if (file != NULL) {
+        problem = password_read(file, arena, &user->password);
+        console_close(file);
+    }
+    return problem == NULL ||
+           why_set(why, "Cannot read the password from %s: %s.", full != NULL ? full : user->password_file, problem);
+}
+
+/* What does not look like the name of a variable may be the password itself, so it is not shown. */
+static bool users_read_variable(struct inventory_user *user, char why[WHY_SIZE])
+{
+    const char *name = user->password_variable, *value = getenv(name);
+    bool is_name = name[strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_")] == '\0' && name[0] > '9';
+    const char *problem = value == NULL ? "it is not set" : password_parse(slice_from_string(value), &user->password);
+    return problem == NULL || why_set(why, "Cannot read the password from the variable %s: %s.",
+                                      is_name ? name : "that 'passwordEnv' names", problem);
+}
+
+bool users_read_passwords(struct apply *apply, const char *path)
+{
+    char why[WHY_SIZE];
+    bool ok = true;
+    for (int i = 0; i < apply->wanted.user_count; i++) {
+        struct inventory_user *user = &apply->wanted.users[i];
+        if ((user->password_file != NULL && !users_read_file(apply, path, user, why)) ||
+            (user->password_variable != NULL && !users_read_variable(user, why)))
+            ok = plan_report(apply, user->password_place, why);
+    }
+    return ok;
+}
+
+/* ---- the plan ---------------------------------------------------------------------------------------------------- */
+
+static bool users_learn_mechanisms(struct apply *apply)
+{
+    if (!apply->knows_mechanisms)
+        apply->knows_mechanisms = logins_list_mechanisms(apply->cli, CLIENT_ANY_BROKER, &apply->offered_mechanisms);
+    return apply->knows_mechanisms;
+}
+
+static bool users_lacks_credential(const struct plan_change *change)
+{
+    const struct inventory_user *wanted = change->user.wanted, *found = change->user.found;
+    for (enum scram_mechanism mechanism = SCRAM_SHA_256; mechanism <= SCRAM_SHA_512; mechanism++)
+        if (users_has(change->user.mechanisms, mechanism) &&
+            (found == NULL || !users_has(found->mechanisms, mechanism) ||
+             (wanted->iterations[mechanism] != 0 && wanted->iterations[mechanism] != found->iterations[mechanism])))
+            return true;
+    return false;
+}
+
+static bool users_has_other_password(struct plan *plan, const struct plan_change *change)
+{
+    struct apply *apply = plan->apply;
+    bool is_accepted = true;
+    if (plan->has_failed || !users_learn_mechanisms(apply)) {
+        plan->has_failed = true;
+        return false;
+    }
+    unsigned checkable = change->user.mechanisms & apply->offered_mechanisms;
+    if (checkable == 0)
+        names_add(&plan->unchecked_users, plan->arena, (const char *)change->name.data);
+    for (enum scram_mechanism mechanism = SCRAM_SHA_256; is_accepted && mechanism <= SCRAM_SHA_512; mechanism++)
+        if (users_has(checkable, mechanism) &&
+            !logins_try(apply->cli, plan->node, mechanism, change->name, change->user.wanted->password, &is_accepted))
+            plan->has_failed = true;
+    return !is_accepted;
+}
+
+static void users_plan_wanted(struct plan *plan, struct inventory_user *wanted)
+{
+    const struct inventory_user *found =
+        INVENTORY_FIND(&wanted->name, plan->found.users, plan->found.user_count, array_compare_slices);
+    struct plan_change change = {
+        .name = wanted->name, .place = wanted->place, .record_count = 1, .user = {wanted, found, wanted->mechanisms}};
+    if (slice_is_null(wanted->password)) {
+        if (found == NULL || users_lacks_credential(&change))
+            plan_fail(plan, wanted->place, "User %.*s %s, so it needs 'passwordFile' or 'passwordEnv'.",
+                      SLICE_ARG(wanted->name), found == NULL ? "does not exist" : "lacks one of these mechanisms");
+        return;
+    }
+    change.user.mechanisms = wanted->mechanisms != 0 ? wanted->mechanisms : USERS_ALL_MECHANISMS;
+    bool is_reset = plan->apply->resets_passwords && !plan->is_repeated;
+    if (wanted->is_settled ||
+        !(is_reset || users_lacks_credential(&change) || users_has_other_password(plan, &change))) {
+        wanted->is_settled |= !plan->is_repeated; /* a new password is checked on each broker */
+        return;
+    }
+    plan_add(plan, PLAN_SET_PASSWORDS, change);
+    unsigned others = found == NULL ? 0 : found->mechanisms & ~change.user.mechanisms;
+    if (others != 0 && !plan->apply->prunes[INVENTORY_USERS])
+        plan_warn(plan, wanted->place, "User %.*s keeps its old password for %s.", SLICE_ARG(wanted->name),
+                  users_mechanism_names(others));
+}
+
+static void users_plan_deletions(struct plan *plan)
+{
+    const struct inventory *wanted = &plan->apply->wanted;
+    struct slice caller = plan_caller(plan);
+    for (int i = 0; i < plan->found.user_count; i++) {
+        const struct inventory_user *found = &plan->found.users[i];
+        const struct inventory_user *listed =
+            INVENTORY_FIND(&found->name, wanted->users, wanted->user_count, array_compare_slices);
+        unsigned kept = listed == NULL ? 0 : listed->mechanisms != 0 ? listed->mechanisms : USERS_ALL_MECHANISMS;
+        struct plan_change change = {
+            .name = found->name, .record_count = 1, .user = {listed, found, found->mechanisms & ~kept}};
+        if (change.user.mechanisms != 0 && slice_equal(found->name, caller))
+            plan_warn(plan, change.place, "User %.*s keeps its credentials, because this command logs in with them.",
+                      SLICE_ARG(caller));
+        else if (change.user.mechanisms != 0)
+            plan_add(plan, PLAN_DELETE_CREDENTIALS, change);
+    }
+}
+
+void users_plan(struct plan *plan)
+{
+    for (int i = 0; i < plan->apply->wanted.user_count; i++)
+        users_plan_wanted(plan, &plan->apply->wanted.users[i]);
+    if (plan->unchecked_users.count > 0)
+        plan_warn(plan, (struct document_place){0},
+                  "These users keep their passwords unchecked, because this listener does not offer their mechanisms: "
+                  "%s. After changing a password, add --reset-passwords.",
+                  names_join(&plan->unchecked_users, plan->arena, ", "));
+    if (plan->apply->prunes[INVENTORY_USERS])
+        users_plan_deletions(plan);
+    if (plan->steps[PLAN_DELETE_CREDENTIALS].count > 0)
+        plan_warn(plan, (struct document_place){0},
+                  "If the nodes log in to each other with SCRAM, the file must list their user. Delegation tokens of "
+                  "deleted users stay valid.");
+}
+
+/* ---- requests ---------------------------------------------------------------------------------------------------- */
+
+static bool users_send(struct apply *apply, struct plan_batch batch, const char *what,
+                       const struct alter_user_scram_credentials_request *request)
+{
+    struct alter_user_scram_credentials_response response;
+    int32_t count = request->upsertions.count + request->deletions.count;
+    if (count == 0)
+        return true;
+    if (!plan_call(apply, API_ALTER_USER_SCRAM_CREDENTIALS, request, &response))
+        return false;
+    bool ok = response.results.count == count || cli_unfit("AlterUserScramCredentials");
+    for (int32_t i = 0; i < response.results.count; i++) {
+        const struct alter_user_scram_credentials_response_result *result = &response.results.items[i];
+        struct plan_change *change = plan_find(batch, result->user);
+        if (plan_accept(apply, change, what, result->error_code, result->error_message))
+            change->is_applied = true;
+        else
+            ok = false;
+    }
+    return ok;
+}
+
+/* Unless the file has a number, a new password keeps the iterations of the old one. */
+static int32_t users_iterations(const struct plan_change *change, enum scram_mechanism mechanism)
+{
+    int32_t old = change->user.found == NULL ? 0 : change->user.found->iterations[mechanism];
+    if (change->user.wanted->iterations[mechanism] != 0)
+        return change->user.wanted->iterations[mechanism];
+    return old >= SCRAM_ITERATIONS_MIN && old <= SCRAM_ITERATIONS_MAX ? old : SCRAM_ITERATIONS_MIN;
+}
+
+static bool users_set_mechanism(struct apply *apply, struct plan_batch batch, enum scram_mechanism mechanism)
+{
+    typedef struct alter_user_scram_credentials_request_upsertion upsertion;
+    struct alter_user_scram_credentials_request request = {
+        .upsertions.items = ARENA_ARRAY(&apply->scratch, upsertion, (size_t)batch.count)};
+    if (request.upsertions.items == NULL)
+        return cli_out_of_memory();
+    for (const struct plan_change *change = batch.items; change < batch.items + batch.count; change++) {
+        if (!users_has(change->user.mechanisms, mechanism))
+            continue;
+        upsertion *next = &request.upsertions.items[request.upsertions.count++];
+        *next = (upsertion){
+            .name = change->name, .mechanism = (int8_t)mechanism, .iterations = users_iterations(change, mechanism)};
+        if (!password_salt(apply->cli->client.io, &apply->scratch, change->user.wanted->password, next))
+            return cli_out_of_memory();
+    }
+    return users_send(apply, batch, "Cannot set the password of user", &request);
+}
+
+static bool users_prepare(struct apply *apply, struct plan_batch batch)
+{
+    return users_learn_mechanisms(apply);
+}
+
+/* Apache Kafka refuses two changes of one user in a request. A mechanism that can be checked comes last, so that the
+ * next run notices if this one has stopped in between. */
+static bool users_set(struct apply *apply, struct plan_batch batch)
+{
+    bool offers_512 = users_has(apply->offered_mechanisms, SCRAM_SHA_512);
+    return users_set_mechanism(apply, batch, offers_512 ? SCRAM_SHA_256 : SCRAM_SHA_512) &&
+           users_set_mechanism(apply, batch, offers_512 ? SCRAM_SHA_512 : SCRAM_SHA_256);
+}
+
+static bool users_delete(struct apply *apply, struct plan_batch batch)
+{
+    typedef struct alter_user_scram_credentials_request_deletion deletion;
+    deletion *deletions = ARENA_ARRAY(&apply->scratch, deletion, (size_t)batch.count);
+    bool ok = deletions != NULL || cli_out_of_memory();
+    for (enum scram_mechanism mechanism = SCRAM_SHA_256; ok && mechanism <= SCRAM_SHA_512; mechanism++) {
+        struct alter_user_scram_credentials_request request = {.deletions = {deletions, 0}};
+        for (int i = 0; i < batch.count; i++)
+            if (users_has(batch.items[i].user.mechanisms, mechanism))
+                deletions[request.deletions.count++] =
+                    (deletion){.name = batch.items[i].name, .mechanism = (int8_t)mechanism};
+        ok = users_send(apply, batch, "Cannot delete user", &request);
+    }
+    return ok;
+}
+
+/* ---- output ------------------------------------------------------------------------------------------------------ */
+
+static void users_print_password(struct arena *arena, const struct plan_change *change)
+{
+    printf("%c user %s, password for %s\n", change->user.found == NULL ? '+' : '~', cli_table_text(arena, change->name),
+           users_mechanism_names(change->user.mechanisms));
+}
+
+static void users_print_deletion(struct arena *arena, const struct plan_change *change)
+{
+    printf("- user %s, password for %s\n", cli_table_text(arena, change->name),
+           users_mechanism_names(change->user.mechanisms));
+}
+
+static struct json *users_json(const char *action, const struct plan_change *change)
+{
+    struct json *mechanisms = cli_json_array();
+    for (enum scram_mechanism mechanism = SCRAM_SHA_256; mechanism <= SCRAM_SHA_512; mechanism++)
+        if (users_has(change->user.mechanisms, mechanism))
+            json_push(mechanisms, cli_json_word(scram_mechanism_name(mechanism)));
+    return CLI_JSON_OBJECT({"kind", cli_json_word("user")}, {"action", cli_json_word(action)},
+                           {"name", cli_json_text(change->name)}, {"mechanisms", mechanisms});
+}
+
+static struct json *users_json_password(const struct plan_change *change)
+{
+    return users_json(change->user.found == NULL ? "create" : "update", change);
+}
+
+static struct json *users_json_deletion(const struct plan_change *change)
+{
+    return users_json("delete", change);
+}
+
+const struct plan_step users_set_step = {users_prepare, users_set, users_print_password, users_json_password};
+const struct plan_step users_delete_step = {NULL, users_delete, users_print_deletion, users_json_deletion};
