@@ -14,7 +14,7 @@ endif
 
 SYSROOT_PACKAGES := libc6-dev liburing-dev libjemalloc-dev liblz4-dev libzstd-dev libsnappy-dev zlib1g-dev libssl-dev \
     libexpat1-dev libpcre2-dev libxxhash-dev libcurl4-openssl-dev libkrb5-dev \
-    libsqlite3-dev libedit-dev libnuma1 libcmocka-dev
+    libsqlite3-dev libedit-dev libyaml-dev libnuma1 libcmocka-dev
 
 $(SYSROOT)/.packages: tuning/cross.mk
 	@tuning/debian/sysroot.sh $(CROSS) $(SYSROOT) $(SYSROOT_PACKAGES)
