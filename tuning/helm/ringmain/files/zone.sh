@@ -1,10 +1,11 @@
 # shellcheck shell=bash
 # Sets `rack`. Kubernetes does not give a pod the labels of its node, and the image has no HTTP client.
-server=$KUBERNETES_SERVICE_HOST
+server=$KUBERNETES_SERVICE_HOST verify=-verify_hostname
+[[ ! $server =~ ^[0-9.]+$|: ]] || verify=-verify_ip
 [[ $server != *:* ]] || server=[$server]
 node=$(printf '%s\r\n' "GET /api/v1/nodes/$NODE HTTP/1.0" "Authorization: Bearer $(</var/run/api/token)" '' |
     timeout 30 openssl s_client -quiet -verify_quiet -verify_return_error -CAfile /var/run/api/ca.crt \
-        -verify_hostname kubernetes.default.svc -connect "$server:$KUBERNETES_SERVICE_PORT") || true
+        "$verify" "$KUBERNETES_SERVICE_HOST" -connect "$server:$KUBERNETES_SERVICE_PORT") || true
 pattern="[{,][[:space:]]*\"$ZONE_LABEL\": ?\"([^\"]+)\""
 if [[ ! $node =~ $pattern ]]; then
     echo "Cannot read the label $ZONE_LABEL of node $NODE. The API server's status: ${node%%$'\r'*}" >&2
