@@ -1,6 +1,7 @@
 #!/bin/bash
 # Installs the package on the hosts of node files that `ringmain secure` has written, and starts or restarts their
-# services, one host after the other. It needs SSH to a bash, and sudo without a password; see docs/deploy.md.
+# services, one host after the other. A running node is restarted only when its cluster can do without it, and must be
+# in sync again before the next. It needs SSH to a bash, and sudo without a password; see docs/deploy.md.
 set -euo pipefail
 
 usage() {
@@ -8,7 +9,31 @@ usage() {
     exit 2
 }
 
-# Runs on the host. Standard input is an archive of the two files, and the arguments are options of `ringmain setup`.
+# These functions run on the host. The value of a key in a properties file:
+setting() { sed -nE "s/^${2//./\\.} *= *//p" "$1" | tail -n 1; }
+
+# The address of the listener INTERNAL, if the node is secured and serves clients. Otherwise there is nothing to wait
+# for: a new cluster forms only once all of its hosts are running.
+internal_address() {
+    [[ $(systemctl is-active ringmain) == active && $(systemctl show --value -p StatusText ringmain) == Listening* ]] ||
+        return 0
+    setting /etc/ringmain/ringmain.properties advertised.listeners | sed -nE 's|.*\bINTERNAL://([^,]*).*|\1|p'
+}
+
+node_id() {
+    local directory
+    for directory in $(setting /etc/ringmain/ringmain.properties log.dirs | tr , ' '); do
+        [ ! -e "$directory/meta.properties" ] || setting "$directory/meta.properties" node.id
+    done | sed -n 1p
+}
+
+# PROGRAM ADDRESS SUBCOMMAND...: logs in with the node's certificate, so no password leaves the operator's machine.
+ask_cluster() {
+    "$1" cluster "${@:3}" --max-wait 10m --bootstrap "$2" \
+        --command-config <(cat /etc/ringmain/ringmain.properties && printf '\n\nsecurity.protocol=SSL\n')
+}
+
+# Standard input is an archive of the two files, and the arguments are options of `ringmain setup`.
 install_node() {
     set -euo pipefail
     folder=$(mktemp -d)
@@ -17,12 +42,26 @@ install_node() {
     chmod 600 "$folder"/*.properties
     chmod 644 "$folder"/*.deb
     chmod 711 "$folder" # apt reads the package as its own user
+    export DEBIAN_FRONTEND=noninteractive
     apt-get -qq update
-    DEBIAN_FRONTEND=noninteractive apt-get -qq install -o Dpkg::Options::=--force-confold "$folder"/*.deb
+    address=$(internal_address)
+    if [ -n "$address" ]; then
+        # The installation restarts the broker, and releases up to 0.6 cannot ask. So the package's program is unpacked,
+        # to a place that is not mounted with noexec.
+        unpacked=$(mktemp -d -p /var/lib)
+        trap 'rm -rf "$folder" "$unpacked"' EXIT
+        dpkg-deb --extract "$folder"/*.deb "$unpacked"
+        apt-get -qq satisfy "$(dpkg-deb --field "$folder"/*.deb Depends)"
+        program=$unpacked/usr/bin/ringmain
+        [[ $("$program" cluster --help) == *ok-to-stop* ]] || cp "$(command -v ringmain)" "$program"
+        ask_cluster "$program" "$address" ok-to-stop "$(node_id)"
+    fi
+    apt-get -qq install -o Dpkg::Options::=--force-confold "$folder"/*.deb
     ringmain setup --node-file "$folder"/*.properties "$@"
     systemctl daemon-reload
     systemctl enable ringmain
     systemctl restart ringmain
+    [ -z "$address" ] || ask_cluster "$program" "$address" wait --node "$(node_id)"
 }
 
 # The host of the listener CLIENT, without the brackets of an IPv6 address.
@@ -40,7 +79,8 @@ while [[ $# -gt 0 && $1 != -- ]]; do
     shift
 done
 [ ${#files[@]} -gt 0 ] || usage
-command=(sudo -n bash -c "$(declare -f install_node); install_node \"\$@\"" deploy "${@:2}")
+functions=$(declare -f setting internal_address node_id ask_cluster install_node)
+command=(sudo -n bash -c "$functions; install_node \"\$@\"" deploy "${@:2}")
 
 for file in "${files[@]}"; do
     host=$(host_of "$file")
