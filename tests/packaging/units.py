@@ -17,7 +17,7 @@ from tests.harness.runner import Tier
 from tests.packaging.debian import build_package
 from tests.packaging.nspawn import Container, machines, make_root
 from tests.packaging.support import WAIT_SECONDS, require, run, test
-from tests.tuning.machines import small_guest
+from tests.tuning.machines import Machine, small_guest
 
 FIRST_PACKAGED_RELEASE = "56d46d2"  # 0.3
 CONFIG = "/etc/ringmain/ringmain.properties"
@@ -252,6 +252,14 @@ def clients_log_in_to_the_service_with_kerberos(checks: Results, binary: str, wo
             checks.check("the login succeeds", done.returncode == 0, done.stderr + machine.journal())
 
 
+def describe_tuned_machine(machine: Container) -> Machine:
+    """Lets ringmain-tune.service run in the container, and change only the files of a described machine."""
+    commands = re.findall(r"^(Exec\w+)=(.*)", (machine.root / "lib/systemd/system/ringmain-tune.service").read_text(), re.M)
+    machine.write("etc/systemd/system/ringmain-tune.service.d/described.conf", "[Unit]\nConditionVirtualization=\n[Service]\n"
+                  + "".join(f"{key}=\n{key}={command} --root /srv/described\n" for key, command in commands))
+    return small_guest(machine.root / "srv/described")
+
+
 @test(Tier.ALL, prepare=make_root)
 def tune_service_applies_and_undoes_a_profile(checks: Results, binary: str, work: Path) -> None:
     """Every command of the unit gets --root, and the container's own /proc/sys and /sys are read-only."""
@@ -260,10 +268,7 @@ def tune_service_applies_and_undoes_a_profile(checks: Results, binary: str, work
         install(machine, package)
         machine.run("systemctl start ringmain-tune")
         checks.check("it does nothing in a container", machine.show("ConditionResult", "ringmain-tune") == "no")
-        described = small_guest(machine.root / "srv/described")
-        commands = re.findall(r"^(Exec\w+)=(.*)", (machine.root / "lib/systemd/system/ringmain-tune.service").read_text(), re.M)
-        machine.write("etc/systemd/system/ringmain-tune.service.d/described.conf", "[Unit]\nConditionVirtualization=\n[Service]\n"
-                      + "".join(f"{key}=\n{key}={command} --root /srv/described\n" for key, command in commands))
+        described = describe_tuned_machine(machine)
         before = described.snapshot()
         machine.run("systemctl daemon-reload; systemctl enable --now ringmain-tune")
         applied = described.snapshot()

@@ -1,0 +1,66 @@
+argument_specs:
+  main:
+    short_description: Install, configure and upgrade a Ringmain cluster, one node at a time
+    options:
+      ringmain_package:
+        description: The Debian package, on the control node.
+        type: path
+        required: true
+      ringmain_controllers:
+        description:
+          - The inventory names of the nodes that are both controllers and brokers. The other hosts join as brokers.
+          - A position in the list is a node id, so the role refuses to change the list of a node that has data.
+        type: list
+        elements: str
+        required: true
+      ringmain_settings:
+        description:
+          - Keys of ringmain.properties. A list is joined with commas, and null removes a key that the role would set.
+        type: dict
+      ringmain_host_settings:
+        description: Keys that take precedence over ringmain_settings, such as a host's broker.rack.
+        type: dict
+      ringmain_secure:
+        description: Whether the nodes get the certificates, listeners and users of `ringmain secure`.
+        type: bool
+        default: true
+      ringmain_security_directory:
+        description:
+          - The directory of `ringmain secure` on the control node, by default ringmain-security beside the playbook.
+          - The command runs only if a node's file is missing.
+        type: path
+      ringmain_command:
+        description: The program on the control node, for `ringmain secure` and `ringmain apply`.
+        type: str
+        default: ringmain
+      ringmain_files:
+        description:
+          - Your own key stores and trust stores. Each key is a name in /etc/ringmain/files, and its value a file on the
+            control node. They are replaced without a restart.
+        type: dict
+      ringmain_client_settings:
+        description:
+          - The client properties with which a node asks the cluster whether it may stop and whether it is in sync.
+          - They need Describe on the cluster and on all topics. With ringmain_secure, the node's certificate is used.
+        type: dict
+      ringmain_internal_port:
+        description: The port of the inter-broker listener, by default 9094 with ringmain_secure and 9092 without.
+        type: int
+      ringmain_tune_profile:
+        description: The profile that ringmain-tune.service applies, such as auto. If it is empty, nothing is tuned.
+        type: str
+        default: ""
+      ringmain_max_wait_seconds:
+        description: How long to wait until a node may stop, and again until it is in sync.
+        type: int
+        default: 600
+      ringmain_apply_file:
+        description: A file for `ringmain apply`, which runs on the control node after the last node.
+        type: str
+        default: ""
+      ringmain_apply_options:
+        description:
+          - All options of `ringmain apply`. The default is --command-config with admin.properties if ringmain_secure is
+            true, and otherwise --bootstrap with the controllers.
+        type: list
+        elements: str
