@@ -68,7 +68,7 @@ class Release:
     def log_in(self) -> None:
         self.clients.client_settings = {"security.protocol": "SASL_SSL", "ssl.ca.location": str(self.authority),
                                         "sasl.mechanism": "SCRAM-SHA-512", "sasl.username": "app", "sasl.password": PASSWORD}
-        lines = (f"{key}={value}\n".replace("\\", "\\\\") for key, value in self.clients.client_settings.items())
+        lines = (f"{key}={value}\n" for key, value in self.clients.client_settings.items())
         (self.folder / "app.properties").write_text("".join(lines))
         self.clients.client_options = ["--command-config", str(self.folder / "app.properties")]
 
@@ -117,8 +117,10 @@ def install(release: Release) -> None:
     zone = release.cluster.get(f"/api/v1/nodes/{NODE}")["metadata"]["labels"]["topology.kubernetes.io/zone"]
     require_equal("the racks", [broker["rack"] for broker in release.describe()["brokers"]], [zone] * 3)
     require_equal("the statuses of the metrics", [release.scrape("prometheus"), release.scrape("app")], [200, 403])
-    outside = output(release.clients.binary, "topic", "describe", "orders", "--json", f"--bootstrap={ADDRESS}:31091", *release.clients.client_options)
-    require_equal("the number of partitions, seen from outside", len(json.loads(outside)[0]["partitions"]), 3)
+    outside = ("-b", f"{ADDRESS}:31091", *(f"-X{key}={value}" for key, value in release.clients.client_settings.items()), "-t", "orders")
+    brokers = json.loads(output("kcat", *outside, "-L", "-J"))["brokers"]
+    require_equal("the external addresses", sorted(broker["name"] for broker in brokers), [f"{ADDRESS}:{31090 + index}" for index in range(3)])
+    output("kcat", *outside, "-C", "-e")
 
 
 def upgrade(release: Release) -> None:
@@ -172,7 +174,7 @@ def renew_certificate(release: Release) -> None:
     require_equal("the restarts", [release.cluster.pod(pod)["status"]["containerStatuses"][0]["restartCount"] for pod in PODS], [0] * 3)
 
 
-@scenario("kubernetes", [Need.LIBRDKAFKA], seconds=2400)
+@scenario("kubernetes", [Need.LIBRDKAFKA, Need.KCAT], seconds=2400)
 def chart_keeps_every_record_through_its_procedures(binary: str) -> list[str]:
     with kubernetes.running(binary) as cluster, cluster.clients("ringmain:9092") as clients:
         release = Release(cluster, clients)

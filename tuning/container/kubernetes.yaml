@@ -103,7 +103,7 @@ spec:
                   [[ $EXTERNAL_HOST != *:* ]] || EXTERNAL_HOST=[$EXTERNAL_HOST]
                   advertised+=,EXTERNAL://$EXTERNAL_HOST:$((FIRST_NODE_PORT ? FIRST_NODE_PORT + INDEX : 9095))
               fi
-              printf '%s\n' "node.id=$INDEX" "process.roles=$roles" "listeners=$listeners" "advertised.listeners=$advertised" \
+              printf '%s\n' "process.roles=$roles" "listeners=$listeners" "advertised.listeners=$advertised" \
                   ${rack:+"broker.rack=$rack"} "$SERVER_PROPERTIES" >/mnt/shared/config/server.properties
               echo "$CLIENT_PROPERTIES" >/mnt/shared/config/client.properties
           env:
@@ -157,6 +157,9 @@ spec:
             - {name: controller, containerPort: 9093}
             - {name: http, containerPort: 9404}
           env:
+            - name: KAFKA_NODE_ID
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
             # `ringmain format random-uuid` prints a new id.
             - {name: CLUSTER_ID, value: "q1Sh3vXoQ0m7cJ2dYk8LwA"}
             # A subdirectory, because the top of a volume may have lost+found.

@@ -8,6 +8,6 @@ if [ -n "${EXTERNAL_HOST-}" ]; then
     [[ $EXTERNAL_HOST != *:* ]] || EXTERNAL_HOST=[$EXTERNAL_HOST]
     advertised+=,EXTERNAL://$EXTERNAL_HOST:$((FIRST_NODE_PORT ? FIRST_NODE_PORT + INDEX : 9095))
 fi
-printf '%s\n' "node.id=$INDEX" "process.roles=$roles" "listeners=$listeners" "advertised.listeners=$advertised" \
+printf '%s\n' "process.roles=$roles" "listeners=$listeners" "advertised.listeners=$advertised" \
     ${rack:+"broker.rack=$rack"} "$SERVER_PROPERTIES" >/mnt/shared/config/server.properties
 echo "$CLIENT_PROPERTIES" >/mnt/shared/config/client.properties

@@ -131,6 +131,9 @@ spec:
             {{- end }}
             - {name: http, containerPort: 9404}
           env:
+            - name: KAFKA_NODE_ID
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
             # `ringmain format random-uuid` prints a new id.
             - {name: CLUSTER_ID, value: {{ include "ringmain.clusterId" . | quote }}}
             # A subdirectory, because the top of a volume may have lost+found.
