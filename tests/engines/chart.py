@@ -12,13 +12,14 @@ from pathlib import Path
 from typing import Any
 
 from tests.engines import kubernetes
-from tests.engines.kubernetes import Clients, Kubernetes
+from tests.engines.kubernetes import Kubernetes
 from tests.engines.kubernetes_node import ADDRESS, NODE
 from tests.engines.programs import output
 from tests.engines.scenario import scenario
 from tests.harness.checks import must, require, require_equal
 from tests.harness.load import Load
 from tests.harness.manual import code_blocks
+from tests.harness.nodes import Cluster
 from tests.harness.requirements import Need
 
 CHART = "tuning/helm/ringmain"
@@ -41,7 +42,7 @@ VALUES = {
 class Release:
     """The production values, those of the manual, and VALUES."""
 
-    def __init__(self, cluster: Kubernetes, clients: Clients) -> None:
+    def __init__(self, cluster: Kubernetes, clients: Cluster) -> None:
         self.cluster, self.clients, self.folder = cluster, clients, clients.folder
         self.authority = self.folder / "ca.crt"
         self.settings: dict[str, str] = {}
