@@ -18,7 +18,8 @@ static void probes_read_health(const struct probes_node *node, struct health *he
 /* During recovery a shard may block for minutes, and a restart would only repeat that; so it counts as alive. */
 static void probes_add_liveness(const struct probes_node *node, struct page *page)
 {
-    int shard = node->monitor == NULL ? -1 : history_stuck_shard(node->monitor->history);
+    bool has_history = node->monitor != NULL && node->monitor->history != NULL;
+    int shard = has_history ? history_stuck_shard(node->monitor->history) : -1;
     if (shard >= 0)
         page_add(page, "stuck: shard %d has not responded for %d seconds\n", shard, HISTORY_STUCK_MS / 1000);
 }

@@ -108,8 +108,9 @@ def a_broker_that_the_others_do_not_reach_is_not_in_sync_and_does_not_lead(clust
     return []
 
 
-@scenario(Tier.CI, nodes="Rbc,Rb", start=False, settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rb", start=False, settings=SETTINGS | {"ringmain.metrics.enable": "false"})
 def what_cannot_outlast_a_stop_gives_only_a_warning(cluster: Cluster) -> list[str]:
+    """The commands do not depend on the metrics."""
     first, second = cluster.nodes
     cluster.start()
     cluster.assign("single", [second.id])
