@@ -215,6 +215,8 @@ int apply_command(int argc, char **argv)
         {"--yes", NULL, "Confirm a plan that deletes records, topics or users.", .flag = &options.is_confirmed},
         {"--reset-passwords", NULL, "Set all passwords of the file, without checking them first.",
          .flag = &apply.resets_passwords},
+        {"--caller", "NAME", "The user of this command's certificate or token, whose ACLs --prune keeps.",
+         .texts = &apply.caller},
     };
     struct cli cli = {.usage = "ringmain apply FILE [OPTION]...\n\n"
                                "Makes the topics, users, ACLs and quotas of a cluster match a YAML or JSON file;\n"

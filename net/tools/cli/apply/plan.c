@@ -76,6 +76,8 @@ struct slice plan_caller(const struct plan *plan)
 {
     const struct peer_security *security = &plan->apply->cli->client.security;
     struct slice name, password;
+    if (plan->apply->caller != NULL)
+        return slice_from_string(plan->apply->caller);
     if (security->protocol == STREAM_PLAINTEXT)
         return SLICE_LITERAL("ANONYMOUS");
     if (security->login == NULL || !login_password(security->login, &name, &password))

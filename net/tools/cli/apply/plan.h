@@ -23,6 +23,7 @@ struct apply {
     struct inventory wanted;
     bool prunes[INVENTORY_KIND_COUNT];
     bool resets_passwords;
+    const char *caller; /* NULL: it follows from the login, if at all */
     bool knows_mechanisms;
     unsigned offered_mechanisms; /* the SCRAM mechanisms of the listener, as in struct inventory_user */
     struct arena scratch;        /* of one request and its response */
