@@ -19,11 +19,15 @@
     - ringmain_unvisited | intersect(ringmain_controllers) | length == 0
     - hostvars[item].ringmain_plan.action == 'start'
 
-# Each pass of the loop is for one host, and the linear strategy ends it before the next. Brokers that have joined adopt
-# the cluster's settings when they start, so they come last.
+# Each pass of the loop is for one host, and the linear strategy ends it before the next. All hosts include every pass,
+# or the passes would run in the order in which the hosts respond. Brokers that have joined adopt the cluster's settings
+# when they start, so they come last.
 - name: Restart the nodes one at a time
-  ansible.builtin.include_tasks: restart.yml
+  ansible.builtin.include_tasks:
+    file: restart.yml
+    apply:
+      when: ringmain_turn == inventory_hostname
   loop: "{{ (ringmain_controllers + ringmain_brokers) | select('in', ansible_play_batch) | list }}"
   loop_control:
     loop_var: ringmain_turn
-  when: ringmain_turn == inventory_hostname and ringmain_plan.action == 'restart'
+  when: hostvars[ringmain_turn].ringmain_plan.action == 'restart'

@@ -2,7 +2,7 @@
   ansible.builtin.command: "{{ ringmain_script }} ok-to-stop"
   changed_when: false
 
-- name: Restart for {{ ringmain_plan.changes }}
+- name: Restart for {{ hostvars[ringmain_turn].ringmain_plan.changes }}
   ansible.builtin.command: "{{ ringmain_script }} restart"
   changed_when: true
 
