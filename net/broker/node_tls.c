@@ -269,7 +269,8 @@ static enum err node_tls_check_trust(struct tls_context *server, struct tls_cont
 
 static enum err node_tls_check_successor(const struct node_tls_listener *listener, struct node_tls_candidate *candidate)
 {
-    static const char *const problem = "brokers with the current and the new stores could not connect to each other";
+    static const char *const problem =
+        "brokers with the current and the new stores could not connect to each other (first trust both authorities)";
     char ignored[WHY_SIZE];
     struct tls_context *current = node_tls_any(listener->contexts), *next = node_tls_any(candidate->contexts);
     enum err err = tls_context_check_successor(current, next, &candidate->settings, candidate->why);

@@ -127,7 +127,9 @@ def install(release: Release) -> None:
 def upgrade(release: Release) -> None:
     image = release.cluster.tag_image("next")
     release.put_secret("prometheus", {"password": "another"})
-    release.upgrade(image__tag="next")
+    release.run("acl", "add", "--allow-principal=User:former", "--operation=All", "--cluster")
+    release.upgrade(image__tag="next", applyOptions="{--prune=acls}")
+    require("former" not in release.run("acl", "list"), "an administrator's ACL is pruned")
     require_equal("the statuses with both passwords", [release.scrape("prometheus", "another"), release.scrape("prometheus")], [200, 401])
     require_equal("the images", [release.cluster.pod(pod)["spec"]["containers"][0]["image"] for pod in PODS], [image] * 3)
     release.expect_refusal("cannot change", controllers="1")
@@ -196,7 +198,8 @@ def chart_installs_three_nodes_or_one(binary: str) -> list[str]:
         for command in code_blocks("docs/kubernetes.md", "sh")[0].splitlines():
             printed = output("bash", "-ec", command)
         require_equal("the record", printed.strip(), "hello")
-        cluster.helm("install", "one", CHART, "--wait", f"--values={CHART}/values-single.yaml", "--set=clusterDomain=,topics[0].name=orders")
+        cluster.helm("install", "one", CHART, "--wait", f"--values={CHART}/values-single.yaml", "--set=clusterDomain=,topics[0].name=orders",
+                     "--set=applyAsHook=false", "--wait-for-jobs")
         with cluster.clients("one-ringmain:9092") as clients:
             must(clients, "produce", "orders", text="hello\n")
             require_equal("a group's record", must(clients, "consume", "orders", "--group=g", "--beginning", "--count=1").strip(), "hello")

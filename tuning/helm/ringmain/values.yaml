@@ -56,6 +56,8 @@ acls: []
 quotas: []
 # Further options of that command, such as ["--prune=users,acls"].
 applyOptions: []
+# Helm runs a hook only when all pods are ready. Set false if a parent chart's pods wait for their topics or users.
+applyAsHook: true
 
 # A Service for each pod, for clients outside the cluster.
 external:

@@ -48,5 +48,5 @@ unregister_surplus() {
 # nodes has no SCRAM, so the passwords cannot be checked and are set each time.
 apply_file() {
     call cluster wait --brokers "$REPLICAS" --max-wait "$MAX_WAIT"
-    call apply - --reset-passwords "$@" <<<"$FILE"
+    call apply - --reset-passwords --caller "$SUBJECT" "$@" <<<"$FILE"
 }

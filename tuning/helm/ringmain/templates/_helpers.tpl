@@ -50,6 +50,10 @@ svc{{ with .Values.clusterDomain }}.{{ . }}{{ end }}
 {{- .Values.clusterId | default (printf "%sA" (printf "%s/%s" .Release.Namespace (include "ringmain.name" .) | sha256sum | trunc 21)) -}}
 {{- end }}
 
+{{- define "ringmain.subject" -}}
+{{ .Values.tls.subject | default (printf "CN=%s" (include "ringmain.name" .)) }}
+{{- end }}
+
 {{- define "ringmain.tlsSecret" -}}
 {{ .Values.tls.secret | default (printf "%s-tls" (include "ringmain.name" .)) }}
 {{- end }}
@@ -80,6 +84,9 @@ controllers={{ .Values.controllers }} clusterId={{ include "ringmain.clusterId" 
 {{- end -}}
 {{- if and $v.external.enabled (eq $v.external.type "LoadBalancer") (not $v.external.domain) -}}
 {{- fail "external.type=LoadBalancer needs external.domain." -}}
+{{- end -}}
+{{- if and $v.applyOptions (not $v.applyAsHook) -}}
+{{- fail "applyOptions needs applyAsHook. An ordinary Job runs again after a rollback, and would prune by the older lists." -}}
 {{- end -}}
 {{- if and $v.external.loadBalancerSourceRanges (ne $v.external.type "LoadBalancer") -}}
 {{- fail "external.loadBalancerSourceRanges needs external.type=LoadBalancer. A NodePort would be open to everybody." -}}

@@ -1,4 +1,4 @@
-{{/* A hook that runs functions of files/jobs.sh. It takes context, suffix, hooks, script, retries, and optionally env and args. */}}
+{{/* A Job that runs functions of files/jobs.sh. It takes context, suffix, hooks, script, retries, and optionally env and args. */}}
 {{- define "ringmain.job" -}}
 {{- $c := .context -}}
 {{- $name := include "ringmain.name" $c -}}
@@ -9,13 +9,17 @@ kind: Job
 metadata:
   name: {{ $name }}-{{ .suffix }}
   labels: {{- include "ringmain.labels" $c | nindent 4 }}
+  {{- if .hooks }}
   annotations:
     helm.sh/hook: {{ .hooks }}
     helm.sh/hook-delete-policy: before-hook-creation
     helm.sh/hook-output-log-policy: hook-failed
+  {{- end }}
 spec:
   backoffLimit: {{ .retries }}
+  {{- if .hooks }}
   ttlSecondsAfterFinished: 86400
+  {{- end }}
   template:
     metadata:
       labels: {app: {{ $name }}-jobs}

@@ -33,7 +33,7 @@
     "ringmain.http.listener.name" "CLIENT") -}}
 {{- end -}}
 {{- if $v.auth.enabled -}}
-{{- $node := printf "User:%s" ($v.tls.subject | default (printf "CN=%s" $name)) -}}
+{{- $node := printf "User:%s" (include "ringmain.subject" .) -}}
 {{- $keys = merge $keys (dict
     "sasl.enabled.mechanisms" "SCRAM-SHA-512,SCRAM-SHA-256"
     "authorizer.class.name" "org.apache.kafka.metadata.authorizer.StandardAuthorizer"

@@ -8,7 +8,7 @@
 {{- $users = append $users (dict "name" "prometheus" "passwordSecret" $v.monitoring.passwordSecret) }}
 {{- $acls = append $acls (dict "principal" "User:prometheus" "cluster" true "operations" (list "Describe")) }}
 {{- end }}
-{{- $env := list (dict "name" "MAX_WAIT" "value" (ternary "4m" "30s" .Release.IsInstall)) }}
+{{- $env := list (dict "name" "MAX_WAIT" "value" (ternary "4m" "30s" .Release.IsInstall)) (dict "name" "SUBJECT" "value" (include "ringmain.subject" .)) }}
 {{- $declared := list }}
 {{- range $index, $user := $users }}
 {{- $variable := printf "PASSWORD_%d" $index }}
@@ -22,6 +22,8 @@
 {{- $env = append $env (dict "name" "FILE" "value" (toPrettyJson $file | include "ringmain.literal")) }}
 {{- /* Not after a rollback, where older lists would prune topics or ask for fewer partitions. */}}
 {{- if or $v.topics $users $acls $v.quotas }}
+{{- /* A Job cannot be changed, so each revision has its own. */}}
+{{- $revision := printf "apply-%s" (list $v .Release.Revision .Chart.Version | toJson | sha256sum | trunc 8) }}
 ---
-{{ include "ringmain.job" (dict "context" . "suffix" "apply" "hooks" "post-install,post-upgrade" "script" "apply_file \"$@\"" "retries" 2 "env" $env "args" $v.applyOptions) }}
+{{ include "ringmain.job" (dict "context" . "suffix" (ternary "apply" $revision $v.applyAsHook) "hooks" (ternary "post-install,post-upgrade" "" $v.applyAsHook) "script" "apply_file \"$@\"" "retries" (ternary 2 6 $v.applyAsHook) "env" $env "args" $v.applyOptions) }}
 {{- end }}
