@@ -92,7 +92,7 @@ def start_cluster(bench: Any, stack: contextlib.ExitStack, name: str, binary: st
         nodes.JAVA = java
     pids = [node.process.pid for node in cluster.nodes if node.process]
     target = LocalTarget(bench, name, cluster.bootstrap, cache, pids, {node.id: node.data for node in cluster.nodes})
-    target.cluster = cluster
+    target.cluster, target.is_peer = cluster, binary is None
     return target
 
 
