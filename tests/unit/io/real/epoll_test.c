@@ -118,7 +118,7 @@ static void fall_back(void)
 static void auto_uses_epoll_and_says_why_where_a_ring_is_refused(void **state)
 {
     static const struct refusal refusals[] = {
-        {SYS_io_uring_setup, EPERM, "seccomp"},          {SYS_io_uring_setup, EACCES, "io_uring_disabled"},
+        {SYS_io_uring_setup, EPERM, "seccomp"},          {SYS_io_uring_setup, EACCES, "not permitted"},
         {SYS_io_uring_setup, ENOSYS, "CONFIG_IO_URING"}, {SYS_io_uring_setup, EINVAL, "too old"},
         {SYS_io_uring_setup, ENOMEM, "ulimit -l"},       {SYS_io_uring_enter, EPERM, "io_uring"},
         {SYS_io_uring_register, EPERM, "io_uring"}};

@@ -64,7 +64,7 @@ static int open_and_expect(enum machine_backend backend, enum err expected, cons
 static int start_where_forbidden(void)
 {
     forbid_io_uring(EPERM);
-    return open_and_expect(MACHINE_IO_URING, ERR_UNSUPPORTED, "io_uring_disabled");
+    return open_and_expect(MACHINE_IO_URING, ERR_UNSUPPORTED, "seccomp.json");
 }
 
 static int start_where_missing(void)
