@@ -179,8 +179,13 @@ static void repair_note_fetch(struct partition *partition, const struct partitio
     if (partition->config->remote_storage_enable && repair_next_range(partition, 0, &range) &&
         range.end_offset == log_local_start_offset(partition->log) && read->fetch_offset < range.offset)
         repair_note_source(partition, read->replica_id, range, range.offset);
-    if (repair_range_of_read(partition, read, &range))
-        repair_note_source(partition, read->replica_id, range, read->fetch_offset);
+    if (!repair_range_of_read(partition, read, &range))
+        return;
+    repair_note_source(partition, read->replica_id, range, read->fetch_offset);
+    /* A follower that waits at this range will not fetch the later ones, at which another follower may be waiting. A
+     * check has no last fetched epoch. */
+    while (read->last_fetched_epoch >= 0 && repair_next_range(partition, range.end_offset, &range))
+        repair_note_source(partition, read->replica_id, range, range.offset);
 }
 
 int16_t repair_check_read(struct partition *partition, const struct partition_read *read)

@@ -54,6 +54,7 @@ fixed_cases() {
     run search 600 "$raft" --search
     # The last offset of a leader's batch is corrupt while a follower checks the records behind it.
     run corrupt-last-offset 600 "$sim" --cluster --scrub --first 335 --seeds 1
+    run two-corrupt-ranges 600 "$sim" --cluster --scrub --limited --first 3426 --seeds 1
     # In these seeds a leader is fenced while its metadata log is stalled. Its waiting producers must get an error.
     run fenced-leader 600 "$sim" --cluster --registry --first 60906 --seeds 1
     run fenced-leader-large 600 "$sim" --cluster --large --first 90124 --seeds 1
