@@ -22,6 +22,7 @@ struct repair_source { /* what is known of another replica's copy of one range *
     int32_t broker_id;
     int64_t range_offset;
     int64_t end_offset; /* it has nothing of the range from here on; INT64_MAX: it may have all of it */
+    int32_t only_epoch; /* the note ends with this leader epoch; -1: it stays */
 };
 
 struct partition_repair {

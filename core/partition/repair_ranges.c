@@ -65,8 +65,8 @@ bool repair_next_range(const struct partition *partition, int64_t offset, struct
 
 /* ---- the other replicas ------------------------------------------------------------------------------------------ */
 
-const struct repair_source *repair_find_source(const struct partition *partition, int32_t broker_id,
-                                               struct repair_range range)
+static struct repair_source *repair_find_note(const struct partition *partition, int32_t broker_id,
+                                              struct repair_range range)
 {
     const struct partition_repair *repair = partition->_repair;
     for (int32_t i = 0; i < repair->source_count; i++)
@@ -75,11 +75,18 @@ const struct repair_source *repair_find_source(const struct partition *partition
     return NULL;
 }
 
+const struct repair_source *repair_find_source(const struct partition *partition, int32_t broker_id,
+                                               struct repair_range range)
+{
+    const struct repair_source *note = repair_find_note(partition, broker_id, range);
+    return note != NULL && (note->only_epoch < 0 || note->only_epoch == partition->leader_epoch) ? note : NULL;
+}
+
 /* Without memory nothing is noted, and the replica's next fetch or the next check shows the same. */
 void repair_note_source(struct partition *partition, int32_t broker_id, struct repair_range range, int64_t end_offset)
 {
     struct partition_repair *repair = partition->_repair;
-    const struct repair_source *known = repair_find_source(partition, broker_id, range);
+    const struct repair_source *known = repair_find_note(partition, broker_id, range);
     size_t bytes = (size_t)repair->source_count * sizeof *repair->sources;
     ptrdiff_t index = known != NULL ? known - repair->sources : repair->source_count;
     if (known == NULL) {
@@ -89,7 +96,7 @@ void repair_note_source(struct partition *partition, int32_t broker_id, struct r
         repair->sources = grown;
         repair->source_count++;
     }
-    repair->sources[index] = (struct repair_source){broker_id, range.offset, end_offset};
+    repair->sources[index] = (struct repair_source){broker_id, range.offset, end_offset, -1};
 }
 
 bool repair_allows_unclean(const struct partition *partition)
@@ -183,9 +190,13 @@ static void repair_note_fetch(struct partition *partition, const struct partitio
         return;
     repair_note_source(partition, read->replica_id, range, read->fetch_offset);
     /* A follower that waits at this range will not fetch the later ones, at which another follower may be waiting. A
-     * check has no last fetched epoch. */
-    while (read->last_fetched_epoch >= 0 && repair_next_range(partition, range.end_offset, &range))
+     * check has no last fetched epoch. Under another leader the follower may get them. */
+    while (read->last_fetched_epoch >= 0 && repair_next_range(partition, range.end_offset, &range)) {
         repair_note_source(partition, read->replica_id, range, range.offset);
+        struct repair_source *note = repair_find_note(partition, read->replica_id, range);
+        if (note != NULL)
+            note->only_epoch = partition->leader_epoch;
+    }
 }
 
 int16_t repair_check_read(struct partition *partition, const struct partition_read *read)
