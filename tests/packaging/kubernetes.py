@@ -106,7 +106,8 @@ class StatefulSet:
 def check_references(checks: Results, manifest: dict[tuple[str, str], Any], nodes: StatefulSet) -> None:
     labels, headless = nodes.spec["template"]["metadata"]["labels"], manifest["Service", nodes.spec["serviceName"]]
     for (kind, name), spec in manifest.items():
-        checks.check(f"{kind} {name} selects the pods", spec["selector"].get("matchLabels", spec["selector"]) == labels)
+        selector = spec["selector"].get("matchLabels", spec["selector"])
+        checks.check(f"{kind} {name} selects the pods", selector == {"app": "ringmain"} and selector.items() <= labels.items())
     checks.check("names resolve before the pods are ready, and no pod waits for another",
                  headless["publishNotReadyAddresses"] and nodes.spec["podManagementPolicy"] == "Parallel")
     checks.check("one pod may be evicted", manifest["PodDisruptionBudget", nodes.name]["maxUnavailable"] == 1)

@@ -107,7 +107,7 @@ def check(cluster: Cluster, advice: Advice) -> str:
         words = shlex.split(text.split(" | ")[0])
     except ValueError as error:
         return f"{advice.path}: `ringmain {advice.text}`: {error}"
-    if words[:2] in (["cluster", "wait"], ["cluster", "ok-to-stop"]):  # They would wait for a broker.
+    if words[:2] == ["cluster", "wait"] or "--max-wait" in words:  # It would wait for a broker.
         at = words.index("--max-wait") if "--max-wait" in words else len(words)
         words[at:at + 2] = ["--max-wait", "0"]
     if words[0] in CLIENTS:

@@ -75,8 +75,8 @@ static void acls_plan_removals(struct plan *plan, const bool *is_listed)
             } else if (!slice_equal(acl->principal, warned)) {
                 warned = acl->principal;
                 plan_warn(plan, (struct document_place){0},
-                          "ACLs of %.*s are kept, because this command may depend on them. `ringmain acl remove` "
-                          "removes them.",
+                          "ACLs of %.*s are kept, because this command may depend on them. See --caller, and "
+                          "`ringmain acl --help` to remove them.",
                           SLICE_ARG(warned));
             }
         }
