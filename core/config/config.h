@@ -89,6 +89,7 @@ typedef enum config_timestamp config_c_TIMESTAMP;
 typedef enum config_durability config_c_DURABILITY;
 typedef enum config_validation config_c_VALIDATION;
 typedef uint8_t config_c_STRATEGY;
+typedef uint64_t config_c_MIRROR; /* mirror_setting_hash(); 0: not set */
 
 /* Every topic key with a field, resolved: `retention_ms`, `segment_bytes`, `max_message_bytes`, `cleanup_policy` ... */
 struct topic_config {

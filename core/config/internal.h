@@ -22,6 +22,7 @@ enum config_store {
     STORE_DURABILITY,
     STORE_VALIDATION,
     STORE_STRATEGY,
+    STORE_MIRROR,
 };
 
 /* Checks `text` and puts it into the field of `base` (NULL: only checks). Text fields keep the pointer `text`, which is

@@ -1,5 +1,6 @@
 #include "core/config/ignored_records.h"
 #include "core/config/internal.h"
+#include "core/config/mirror_setting.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -20,6 +21,7 @@ enum {
     CONFIG_DURABILITY = CONFIG_STRING,
     CONFIG_VALIDATION = CONFIG_STRING,
     CONFIG_STRATEGY = CONFIG_STRING,
+    CONFIG_MIRROR = CONFIG_STRING,
 };
 
 #define NO_LIMIT                    1e300
@@ -337,6 +339,8 @@ static bool check_text(const struct config_key *key, struct slice value, const c
                       "Each entry must be a host name or an address, a colon and a number: host:100,...");
     if (strcmp(key->name, IGNORED_RECORDS_KEY) == 0 && !ignored_records_are_valid(text))
         return refuse(key, value, why, "Each entry must be PARTITION:OFFSET or PARTITION:FIRST-LAST: 3:17,8:20-25");
+    if (key->store == STORE_MIRROR && value.length > 0 && !mirror_setting_parse(value, &(struct mirror_setting){0}))
+        return refuse(key, value, why, "The value must be NAME/CLUSTER_ID/TOPIC_ID, as `ringmain mirror` sets it");
     if (key->check == CONFIG_NOT_EMPTY && value.length == 0)
         return refuse(key, value, why, "String must be non-empty");
     return true;
@@ -406,6 +410,9 @@ static void put_field(const struct config_key *key, const char *text, struct sli
     case STORE_VALIDATION:
         *(enum config_validation *)at =
             slice_equal_string(value, "records") ? CONFIG_VALIDATION_RECORDS : CONFIG_VALIDATION_HEADER;
+        return;
+    case STORE_MIRROR:
+        *(uint64_t *)at = value.length == 0 ? 0 : mirror_setting_hash(value);
         return;
     case STORE_STRATEGY:
         *(uint8_t *)at = slice_equal_string(value, STRATEGY_CLASS("Topic"))    ? CONFIG_STRATEGY_TOPIC

@@ -156,6 +156,8 @@ struct metrics_partition {
     uint64_t produce_count, fetch_count;
     int32_t replica_count, isr_count, min_isr; /* min_isr is at most replica_count */
     bool leads, is_preferred_leader, is_under_replicated, is_corrupt, has_hanging_transaction;
+    bool is_mirrored;                               /* and led here; otherwise the next two are not set */
+    int64_t mirror_lag_records, mirror_lag_seconds; /* the first is -1 until the mirror reports to this leader */
     bool is_tiered; /* otherwise the rest is not set */
     int32_t remote_segments, copy_lag_segments;
     int64_t local_start_offset, pending_upload_offset, remote_bytes, copy_lag_bytes;

@@ -262,10 +262,29 @@ static void partition_family(struct out *out, const struct metrics_view *view, i
     }
 }
 
+static void mirror_family(struct out *out, const struct metrics_view *view, enum metric_partition which)
+{
+    const struct metric_row *row = &metric_partition_rows[which];
+    for (int32_t i = 0; i < view->now->partition_count; i++) {
+        const struct metrics_partition *partition = &view->now->partitions[i];
+        if (!partition->is_mirrored || !partition_is_shown(view, partition))
+            continue;
+        const struct metrics_topic *topic = &view->topics[partition->topic];
+        int64_t number = (int64_t)partition_value(partition, which);
+        if (topic->mirror == NULL || number < 0)
+            continue;
+        family(out, name_of(row->name), type_name(row->type), row->help);
+        say(out, "%s{topic=\"%s\",partition=\"%d\",mirror=\"%s\"} %" PRId64 "\n", row->name, topic->name,
+            (int)partition->index, topic->mirror, number);
+    }
+}
+
 static void partitions(struct out *out, const struct metrics_view *view)
 {
-    for (int i = 0; i < METRIC_PARTITION_COUNT; i++)
+    for (int i = 0; i < METRIC_PARTITION_MIRROR_LAG; i++)
         partition_family(out, view, i, metric_partition_rows[i].name);
+    mirror_family(out, view, METRIC_PARTITION_MIRROR_LAG);
+    mirror_family(out, view, METRIC_PARTITION_MIRROR_LAG_TIME);
     for (int i = 0; i < METRIC_PARTITION_COUNT; i++)
         if (metric_partition_rows[i].kafka != NULL)
             partition_family(out, view, i, metric_partition_rows[i].kafka);
@@ -321,6 +340,7 @@ static void sum_topics(struct metrics_view *view)
 {
     for (int32_t i = 0; i < view->topic_count; i++)
         view->topics[i] = (struct metrics_topic){.name = view->topics[i].name,
+                                                 .mirror = view->topics[i].mirror,
                                                  .partition_count = view->topics[i].partition_count,
                                                  .totals = view->topics[i].totals,
                                                  .is_omitted = view->topics[i].is_omitted};
@@ -344,15 +364,17 @@ static void sum_topics(struct metrics_view *view)
 
 /* ---- what fits --------------------------------------------------------------------------------------------------- */
 
-enum { LINE_BYTES = 80, TOPIC_LINES = 6, LEADER_LINES = 10, LAG_LINES = 5, LAG_SUM_LINES = 3 };
+enum { LINE_BYTES = 80, TOPIC_LINES = 6, LEADER_LINES = 10, LAG_LINES = 5, LAG_SUM_LINES = 3, MIRROR_LINES = 2 };
 
 static size_t topic_bytes(const struct metrics_topic *topic)
 {
     size_t replica_lines = LEADER_LINES, lines = TOPIC_LINES;
-    for (int i = 0; i < (topic->is_tiered ? METRIC_PARTITION_COUNT : METRIC_PARTITION_LOCAL_START); i++)
+    for (int i = 0; i < (topic->is_tiered ? METRIC_PARTITION_MIRROR_LAG : METRIC_PARTITION_LOCAL_START); i++)
         replica_lines += 1 + (metric_partition_rows[i].kafka != NULL);
     lines += (topic->is_tiered ? COUNT_OF(topic->remote.values) : 0) + replica_lines * (size_t)topic->replica_count;
-    return lines * (LINE_BYTES + strlen(topic->name));
+    size_t line_bytes = LINE_BYTES + strlen(topic->name);
+    size_t mirror_bytes = topic->mirror == NULL ? 0 : MIRROR_LINES * (line_bytes + strlen(topic->mirror));
+    return lines * line_bytes + mirror_bytes * (size_t)topic->replica_count;
 }
 
 int32_t metrics_choose_topics(struct metrics_view *view, size_t *room_bytes)

@@ -40,6 +40,7 @@ struct metrics_totals {
 
 struct metrics_topic {
     const char *name;
+    const char *mirror; /* its name; NULL: the topic is not mirrored */
     int32_t partition_count;
     uint64_t bytes_in, records_in, bytes_out, produce_count, fetch_count; /* metrics_text's */
     bool is_tiered;                                                       /* likewise */

@@ -51,6 +51,7 @@
 
 struct image_partition;
 struct metrics;
+struct mirror_run;
 struct partition_context;
 struct replicas;
 
@@ -99,6 +100,7 @@ struct partition {
     struct partition_producer_budget _producer_budget;
     struct partition_shard_state _shard;
     struct partition_cleaner _cleaner;
+    struct partition_mirror _mirror;
 };
 
 /* ---- append ----------------------------------------------------------------------------------------------------- */
@@ -125,6 +127,7 @@ struct partition_append {
     bool ends_interrupted;       /* as in struct producer_terms */
     bool is_conditional;         /* it fails with NOT_ENOUGH_REPLICAS unless it gets the base offset required_offset */
     int64_t required_offset;
+    struct mirror_run *run; /* a mirror's batches; NULL: any other append */
     /* Called on the partition's shard, only for a new producer id (producer_budget.h). NULL: the broker's own batch. */
     struct client_name (*name_client)(const struct partition_append *append);
 

@@ -52,6 +52,16 @@ struct partition_role { /* lead.c */
     bool is_leaderless, is_leader_throttled;
 };
 
+struct partition_mirror_report {
+    int64_t end_offset, at_ns;
+};
+
+struct partition_mirror { /* mirror_lag.c */
+    uint64_t setting;     /* the value that the rest belongs to; 0: not mirrored, or not led here */
+    int64_t caught_up_ns;
+    struct partition_mirror_report awaited, newest; /* the first is kept until the high watermark reaches it */
+};
+
 struct refetch_check { /* refetch.h */
     int64_t next_offset;
     int64_t give_up_ns; /* while the leader fails to serve that offset; otherwise 0 */

@@ -1,5 +1,6 @@
 /* The lifecycle of a partition on its shard: created or recovered, updated from each metadata image, deleted.
  * Directories are created, renamed and removed by jobs. The log is opened on the event loop. */
+#include "core/partition/leader/mirror_lag.h"
 #include "core/tier/catalog/record.h"
 #include "core/controller/controller.h"
 #include "core/dirs/denied.h"
@@ -558,6 +559,7 @@ void shard_update_partition(struct shard_data *data, struct partition *partition
     if (partition->log != NULL)
         log_configure(partition->log, partition->config);
     partition_flush_configured(partition);
+    mirror_lag_configure(partition);
     move_configured(partition);
     if (!is_outrun)
         partition_take_role(partition);

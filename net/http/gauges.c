@@ -5,6 +5,7 @@
 #include "core/coordinator/shares.h"
 #include "core/coordinator/txns.h"
 #include "core/log/log_scrub.h"
+#include "core/partition/leader/mirror_lag.h"
 #include "core/shard/scrub.h"
 #include "net/broker/share/service.h"
 #include "net/broker/node_tls.h"
@@ -97,6 +98,7 @@ void gauges_begin_partitions(struct metrics *metrics)
                                           METRIC_PARTITIONS_UNDER_MIN_ISR,
                                           METRIC_PARTITIONS_AT_MIN_ISR,
                                           METRIC_REPLICA_LAG,
+                                          METRIC_MIRROR_MAX_LAG,
                                           METRIC_PARTITIONS_DAMAGED,
                                           METRIC_PARTITIONS_UNCLEANABLE,
                                           METRIC_PRODUCER_IDS,
@@ -141,6 +143,9 @@ void gauges_of_partition(const struct partition *partition, struct metrics *metr
     values[METRIC_PARTITIONS_UNDER_MIN_ISR] += partition->isr_count < partition_min_isr(partition);
     values[METRIC_PARTITIONS_AT_MIN_ISR] += partition->isr_count == partition_min_isr(partition);
     values[METRIC_HANGING_TRANSACTIONS] += gauges_has_hanging_transaction(partition);
+    struct mirror_lag lag;
+    if (mirror_lag_of(partition, &lag))
+        values[METRIC_MIRROR_MAX_LAG] = MAX(values[METRIC_MIRROR_MAX_LAG], (uint64_t)lag.time_ms);
 }
 
 /* ---- the node ---------------------------------------------------------------------------------------------------- */

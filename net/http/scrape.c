@@ -1,8 +1,10 @@
 #include "net/http/scrape.h"
 
+#include "core/config/mirror_setting.h"
 #include "core/coordinator/groups.h"
 #include "core/dirs/log_dirs_watch.h"
 #include "core/log/log_scrub.h"
+#include "core/partition/leader/mirror_lag.h"
 #include "core/wire/api.h"
 #include "core/wire/error.h"
 #include "io/reactor/diag.h"
@@ -214,6 +216,10 @@ static void add_partition(struct scrape *scrape, struct shard *shard, const stru
     to->is_corrupt = log_has_corruption(partition->log);
     to->has_hanging_transaction = to->leads && gauges_has_hanging_transaction(partition);
     to->is_preferred_leader = partition->image != NULL && partition->image->replicas[0] == shard->broker->node_id;
+    struct mirror_lag lag = {0};
+    to->is_mirrored = mirror_lag_of(partition, &lag);
+    to->mirror_lag_records = lag.record_count;
+    to->mirror_lag_seconds = lag.time_ms / 1000;
     if (is_tiered)
         scrape_add_tiered(&status, &remote, to);
 }
@@ -313,6 +319,8 @@ static bool copy_names(struct scrape *scrape, const struct image *image)
     for (int32_t i = 0; i < image->topic_count; i++) {
         scrape->view.topics[i].name = arena_copy(arena, image->topics[i]->name, image->topics[i]->name_length + 1);
         scrape->view.topics[i].partition_count = image->topics[i]->partition_count;
+        struct slice mirror = mirror_setting_name(image->topics[i]->overrides, image->topics[i]->override_count);
+        scrape->view.topics[i].mirror = mirror.length == 0 ? NULL : arena_printf(arena, "%.*s", SLICE_ARG(mirror));
         if (scrape->view.topics[i].name == NULL)
             return false;
     }

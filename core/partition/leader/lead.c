@@ -6,6 +6,7 @@
 #include "core/partition/follower/follow.h"
 #include "core/partition/internal.h"
 #include "core/partition/leader/isr_log.h"
+#include "core/partition/leader/mirror_lag.h"
 #include "core/partition/leader/stalled_followers.h"
 #include "core/partition/repair.h"
 #include "core/wire/error.h"
@@ -185,6 +186,7 @@ static void lead_apply_image(struct partition *partition)
 
 void partition_take_role(struct partition *partition)
 {
+    mirror_lag_configure(partition);
     partition_followers_move(partition);
     follow_revalidate(partition);
     bool has_role = partition->state == PARTITION_ONLINE && (partition->replica_count > 1 || !partition->leads);

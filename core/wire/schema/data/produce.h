@@ -4,15 +4,20 @@
 
 #include "core/wire/wire.h"
 
+/* The tags from 1000 on are Ringmain's own. A mirror sends the topic's value of ringmain.mirror, consecutive batches
+ * with their offsets, and the source's high watermark or -1. `records` is empty, so other brokers append nothing. */
 #define PRODUCE_REQUEST_PARTITION_PRODUCE_DATA(ONE, LIST, MANY, PART, M) \
     ONE(M, i32, index, 0, LAST, NEVER, UNTAGGED, 0)                      \
-    ONE(M, records, records, 0, LAST, 0, UNTAGGED, 0)
+    ONE(M, records, records, 0, LAST, 0, UNTAGGED, 0)                    \
+    ONE(M, bytes, ringmain_batches, 9, LAST, 9, 1000, DEFAULT_NULL)      \
+    ONE(M, i64, ringmain_source_end, 9, LAST, NEVER, 1001, 0)
 WIRE_STRUCT(produce_request_partition_produce_data, PRODUCE_REQUEST_PARTITION_PRODUCE_DATA)
 
 #define PRODUCE_REQUEST_TOPIC_PRODUCE_DATA(ONE, LIST, MANY, PART, M)                          \
     ONE(M, str, name, 0, 12, NEVER, UNTAGGED, 0)                                              \
     ONE(M, uuid, topic_id, 13, LAST, NEVER, UNTAGGED, 0)                                      \
-    MANY(M, produce_request_partition_produce_data, partition_data, 0, LAST, NEVER, UNTAGGED)
+    MANY(M, produce_request_partition_produce_data, partition_data, 0, LAST, NEVER, UNTAGGED) \
+    ONE(M, str, ringmain_mirror, 9, LAST, 9, 1000, DEFAULT_NULL)
 WIRE_STRUCT(produce_request_topic_produce_data, PRODUCE_REQUEST_TOPIC_PRODUCE_DATA)
 
 #define PRODUCE_REQUEST(ONE, LIST, MANY, PART, M)                                     \

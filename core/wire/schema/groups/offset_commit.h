@@ -14,7 +14,8 @@ WIRE_STRUCT(offset_commit_request_offset_commit_request_partition, OFFSET_COMMIT
 #define OFFSET_COMMIT_REQUEST_OFFSET_COMMIT_REQUEST_TOPIC(ONE, LIST, MANY, PART, M)                      \
     ONE(M, str, name, 0, 9, NEVER, UNTAGGED, 0)                                                          \
     ONE(M, uuid, topic_id, 10, LAST, NEVER, UNTAGGED, 0)                                                 \
-    MANY(M, offset_commit_request_offset_commit_request_partition, partitions, 0, LAST, NEVER, UNTAGGED)
+    MANY(M, offset_commit_request_offset_commit_request_partition, partitions, 0, LAST, NEVER, UNTAGGED) \
+    ONE(M, str, ringmain_mirror, 8, LAST, 8, 1000, DEFAULT_NULL) /* not Kafka's; as in Produce */
 WIRE_STRUCT(offset_commit_request_offset_commit_request_topic, OFFSET_COMMIT_REQUEST_OFFSET_COMMIT_REQUEST_TOPIC)
 
 #define OFFSET_COMMIT_REQUEST(ONE, LIST, MANY, PART, M)                                          \
