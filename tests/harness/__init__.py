@@ -18,6 +18,7 @@
   tiered          offsets, fetches and replicas of tiered topics
   bucket          `ringmain tier` and the objects that it checks and restores
   migration       switching a node between Apache Kafka and Ringmain
+  mirror          a second cluster, and `ringmain mirror` between the two
   balancer        the balancer's status, moves and throttles
   drives          log directories on small file systems
   monitoring      the metrics port

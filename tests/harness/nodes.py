@@ -390,6 +390,8 @@ class Cluster:
         self.excluded: list[Node] = []  # left out of `bootstrap`, because their metadata may be stale
         self.net = f"127.{random.randint(10, 250)}.{random.randint(1, 250)}"
         self.loads: list[subprocess.Popen[str]] = []
+        self.services: list[tuple[str, subprocess.Popen[Any]]] = []  # other processes that must not crash, with their names
+        self.others: list[Cluster] = []  # see add_cluster
         self.proxies: dict[int, Proxy] = {}  # by controller
         self.nodes: list[Node] = []
         for plan in plans:
@@ -405,12 +407,25 @@ class Cluster:
         self.nodes.append(node)
         return node
 
+    def add_cluster(self, plans: Sequence[Plan], settings: dict[str, str]) -> Cluster:
+        """A separate cluster on loopback. It ends with this one, which also holds its folder and reports its crashes."""
+        other = Cluster(self.binary, [], settings)
+        other.id = f"Other{random.getrandbits(64):016x}A"
+        other.folder = other.folder.rename(self.folder / f"cluster-{len(self.others) + 2}")
+        other.keeps_folder = True
+        for plan in plans:
+            other.add(plan)
+        self.others.append(other)
+        return other
+
     def __enter__(self) -> Cluster:
         return self
 
     def __exit__(self, kind: object, error: object, trace: object) -> None:
-        for process in self.loads:
+        for process in (*self.loads, *(service for _, service in self.services)):
             process.kill()
+        for other in self.others:
+            other.__exit__(None, None, None)
         for node in self.nodes:
             node.kill()
         for proxy in self.proxies.values():
@@ -421,9 +436,11 @@ class Cluster:
             shutil.rmtree(self.folder, ignore_errors=True)
 
     def crashes(self) -> list[str]:
-        """A line for each process of a node that has crashed, for example on an assertion."""
-        ended = [(number, -(process.poll() or 0)) for number, process in self.processes]
-        return [f"node {number} crashed with {signal.Signals(cause).name}" for number, cause in ended if cause in CRASH_SIGNALS]
+        """A line for each process of a node or a service that has crashed, for example on an assertion."""
+        named = [(f"node {number}", process) for number, process in self.processes] + self.services
+        ended = [(name, -(process.poll() or 0)) for name, process in named]
+        own = [f"{name} crashed with {signal.Signals(cause).name}" for name, cause in ended if cause in CRASH_SIGNALS]
+        return own + [f"{other.folder.name}: {line}" for other in self.others for line in other.crashes()]
 
     @property
     def hosts(self) -> str:
