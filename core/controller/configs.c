@@ -1,4 +1,5 @@
 #include "core/config/cordons.h"
+#include "core/config/mirror_setting.h"
 #include "core/config/tiered.h"
 #include "core/controller/broker_settings.h"
 #include "core/controller/guards.h"
@@ -109,7 +110,7 @@ static const struct config_key *key_of(const struct alter *alter, struct slice n
 static bool is_guard(const struct config_setting *setting)
 {
     return strcmp(setting->name, PROTECTION_KEY) == 0 || strcmp(setting->name, UNDELETE_KEY) == 0 ||
-           string_starts_with(setting->name, POLICY_KEY_PREFIX);
+           strcmp(setting->name, MIRROR_SETTING) == 0 || string_starts_with(setting->name, POLICY_KEY_PREFIX);
 }
 
 static struct verdict begin_set(struct alter *alter, int changes, bool keep)
@@ -458,6 +459,8 @@ struct verdict check_topic_transition(const struct controller *controller, const
     struct verdict verdict = protection_check_settings(controller, topic, after);
     if (!is_bad(verdict))
         verdict = policy_check_settings(controller, topic, after);
+    if (!is_bad(verdict))
+        verdict = mirrored_topics_check(controller, slice_from_string(topic->name), topic->config.mirror, after);
     return is_bad(verdict) ? verdict : check_remote_storage(controller, topic, after);
 }
 
@@ -596,6 +599,16 @@ static struct verdict check_lists(const struct alter *alter,
     return verdict;
 }
 
+/* A tool that writes back the settings that it has read earlier must not undo a failover. */
+static struct verdict check_mirror_is_kept(const struct alter *alter)
+{
+    int at = find_setting(alter->after, alter->after_count, SLICE_LITERAL(MIRROR_SETTING));
+    if (alter->type != CONFIG_RESOURCE_TOPIC || at < 0 || !is_changed(alter, &alter->after[at]))
+        return GOOD;
+    return (struct verdict){KAFKA_ERROR_INVALID_CONFIG, "AlterConfigs cannot change " MIRROR_SETTING
+                                                        ". Leave it out, or use IncrementalAlterConfigs."};
+}
+
 static struct verdict alter_resource(struct controller *controller,
                                      const struct incremental_alter_configs_request_alter_configs_resource *resource,
                                      bool keeps_others)
@@ -624,6 +637,8 @@ static struct verdict alter_resource(struct controller *controller,
                       ? repeated_key(controller->arena)
                       : change_one(&alter, config->name, config->config_operation, config->value);
     }
+    if (!is_bad(verdict) && !keeps_others)
+        verdict = check_mirror_is_kept(&alter);
     return is_bad(verdict) ? verdict : finish(&alter);
 }
 

@@ -5,8 +5,9 @@
  *                They can be deleted while no group has a member and no transaction is open.
  * policy.c       The keys ringmain.policy.*, which replace Kafka's CreateTopicPolicy and AlterConfigPolicy (KIP-108,
  *                KIP-133). A topic that already violates them may stay as it is or move toward them.
+ * mirrored_topics.c  ringmain.mirror needs a topic that is not internal, and brokers that all enforce it.
  *
- * Pure. Memory: the controller's arena. Errors: POLICY_VIOLATION, with a message that names the key.
+ * Pure. Memory: the controller's arena. Errors: POLICY_VIOLATION or INVALID_CONFIG, with a message that names the key.
  */
 #ifndef RINGMAIN_CORE_CONTROLLER_GUARDS_H
 #define RINGMAIN_CORE_CONTROLLER_GUARDS_H
@@ -42,5 +43,9 @@ struct verdict policy_check_settings(const struct controller *controller, const 
 /* The dynamic settings of one broker, or of all if `broker` is empty. It calls protection_check_cleanup too. */
 struct verdict policy_check_defaults(const struct controller *controller, struct slice broker,
                                      const struct config_settings *before, const struct config_settings *after);
+
+/* `before` is the topic's config.mirror, or 0 for a new topic. Removing the setting is always allowed. */
+struct verdict mirrored_topics_check(const struct controller *controller, struct slice name, uint64_t before,
+                                     const struct config_settings *after);
 
 #endif

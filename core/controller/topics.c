@@ -348,9 +348,11 @@ static struct verdict create_one(struct controller *controller,
         return verdict;
     struct uuid id = controller->ids->next(controller->ids);
     verdict = place_topic(controller, topic, id, &placement);
+    const struct config_settings overrides = {.items = settings, .count = setting_count};
     if (!is_bad(verdict))
-        verdict = policy_check_new_topic(controller, topic->name, &placement,
-                                         &(struct config_settings){.items = settings, .count = setting_count});
+        verdict = policy_check_new_topic(controller, topic->name, &placement, &overrides);
+    if (!is_bad(verdict))
+        verdict = mirrored_topics_check(controller, topic->name, 0, &overrides);
     if (is_bad(verdict))
         return verdict;
     if (placement.partition_count > room->partition_count)

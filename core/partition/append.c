@@ -13,6 +13,7 @@
 
 #include "core/log/follower/log_follow.h"
 #include "core/partition/leader/lead.h"
+#include "core/partition/leader/mirror_append.h"
 #include "core/partition/leader/stalled_disk.h"
 #include "core/partition/internal.h"
 #include "core/partition/repair.h"
@@ -426,6 +427,19 @@ static void count_appended(struct partition *partition, uint64_t bytes, uint64_t
     metrics_add(metrics, METRIC_APPENDS, 1);
 }
 
+/* The rest of a run goes before all other appends. The group's own queue is in use only during an inline write. */
+static void continue_run(struct partition *partition, struct append_group *group, struct partition_append *append)
+{
+    bool is_inline = group == partition->_context->appends.group;
+    append->base_offset = append->run->base_offset;
+    if (append->acks == 0)
+        append->done(append);
+    else if (append->run->length > 0)
+        list_push_front(is_inline ? &group->queued : &partition->_appends.queued, &append->link);
+    else
+        acknowledge(partition, append);
+}
+
 /* `appended` of the group are in the log; err says why the others are not. */
 static void finish_group(struct partition *partition, struct append_group *group, int appended, enum err err)
 {
@@ -441,7 +455,10 @@ static void finish_group(struct partition *partition, struct append_group *group
     for (int i = 0; i < group->count; i++) {
         group->appends[i]->log_start_offset = log_start_offset(partition->log);
         if (i < appended) {
-            acknowledge(partition, group->appends[i]);
+            if (UNLIKELY(group->appends[i]->run != NULL))
+                continue_run(partition, group, group->appends[i]);
+            else
+                acknowledge(partition, group->appends[i]);
             continue;
         }
         group->appends[i]->lacks_memory = err == ERR_NO_MEMORY;
@@ -662,6 +679,35 @@ static bool choose_path(struct partition *partition, enum write_path *path)
     return *path != WRITE_LATER;
 }
 
+/* In a mirrored topic each append is written by itself, so that the next one is checked against the log. */
+static void append_mirrored(struct partition *partition, struct append_group *group, struct partition_append *append)
+{
+    ASSERT(group->count == 0 || partition->config->mirror == 0);
+    switch (mirror_append_admit(partition, append)) {
+    case MIRROR_REFUSE:
+        refuse(partition, append, append->error);
+        return;
+    case MIRROR_REPORT_END:
+        append->base_offset = group->next_offset;
+        append->last_offset = group->next_offset - 1;
+        append->log_start_offset = partition_log_start(partition);
+        acknowledge(partition, append);
+        return;
+    case MIRROR_SKIP_MARKER:
+        mirror_append_skip_marker(partition, append, acknowledge);
+        return;
+    case MIRROR_WRITE_RUN:
+        group->count = mirror_append_take(partition, append, group->appends, group->pieces, GROUP_MAX);
+        for (int i = 0; i < group->count; i++)
+            group->before[i].id = BATCH_NO_PRODUCER_ID;
+        break;
+    case MIRROR_AS_USUAL:
+        add_to_group(partition, group, append);
+        break;
+    }
+    write_group(partition, group);
+}
+
 static void append_queued(struct partition *partition, struct append_group *group)
 {
     group->count = 0;
@@ -695,7 +741,10 @@ static void append_queued(struct partition *partition, struct append_group *grou
         }
         if (group->count == 0)
             group->next_offset = log_end_offset(partition->log);
-        add_to_group(partition, group, append);
+        if (UNLIKELY(append->run != NULL || partition->config->mirror != 0))
+            append_mirrored(partition, group, append);
+        else
+            add_to_group(partition, group, append);
         if (group->count == GROUP_MAX)
             write_group(partition, group);
     }

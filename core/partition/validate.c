@@ -64,6 +64,7 @@ static void validate_reset_result(struct partition_append *append)
 void partition_prepare(struct partition_append *append, uint8_t *records, size_t length)
 {
     validate_reset_result(append);
+    append->run = NULL;
     append->records = records;
     append->length = length;
     enum err err = batch_read_header(records, length, &append->header);

@@ -19,6 +19,7 @@ void write_copy_init(struct write_copy *copy, struct mem *mem, struct partition_
         copies[i] = *appends[i];
         copies[i].done = write_copy_done;
         copies[i].acks = 0;
+        copies[i].run = NULL;
         copies[i].records = pieces[i].data = memcpy(records, appends[i]->records, appends[i]->length);
         pieces[i].header = &copies[i].header;
         records += appends[i]->length;

@@ -35,6 +35,7 @@ static void handle_at_controller(struct request *request)
 
 static const struct acl_condition
     transactional_batch = {.text = "for transactional batches"},
+    mirror = {.text = "for a mirror"},
     follower = {.text = "for a follower"},
     consumer = {.text = "for a consumer"},
     auto_creation = {.text = "to create it automatically"},
@@ -57,7 +58,8 @@ enum { ADMIN = ON_CONTROL | FORWARDABLE };
 /* In ascending order of key, as ApiVersions lists them. */
 static const struct handler table[] = {
     {API_PRODUCE, AT_BROKERS, 0, handle_produce,
-     ACLS(AT_LOOKUP(WRITE, TRANSACTIONAL_ID, .when = &transactional_batch), AT_LOOKUP(WRITE, TOPIC))},
+     ACLS(AT_LOOKUP(WRITE, TRANSACTIONAL_ID, .when = &transactional_batch), AT_LOOKUP(WRITE, TOPIC),
+          AT_LOOKUP(ALTER_CONFIGS, TOPIC, .when = &mirror))},
     {API_FETCH, AT_BROKERS, 0, handle_fetch,
      ACLS(AT_LOOKUP(CLUSTER_ACTION, CLUSTER, .when = &follower, .error = KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED),
           AT_LOOKUP(READ, TOPIC, .when = &consumer))},

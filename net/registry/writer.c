@@ -98,6 +98,12 @@ void writer_expire(struct service *service, int64_t now_ns)
 
 /* ---- on the leader ---- */
 
+static bool writer_is_mirrored(const struct service *service)
+{
+    const struct image_topic *topic = image_topic_by_id(service->image, service->topic_id);
+    return topic != NULL && topic->config.mirror != 0;
+}
+
 /* The task may time out before the append ends, so the records are copied. */
 static bool writer_copy_records(struct registry_writer *writer, struct slice records)
 {
@@ -143,6 +149,11 @@ void writer_commit(struct registry_task *task, struct slice records, int64_t off
         task_finish(task);
         return;
     }
+    if (writer_is_mirrored(service)) {
+        task_fail(task, REGISTRY_NOT_PERMITTED,
+                  "The registry is read-only, because a mirror writes _schemas. Make the change at the source.");
+        return;
+    }
     writer->task = task;
     if (!writer_append(service, records, offset)) {
         writer->task = NULL;
@@ -166,7 +177,7 @@ static void writer_appended(struct coordinator_machine *machine, struct machine_
         task_finish(task);
     else if (append->error == KAFKA_ERROR_NONE) /* that was the highest id; the client's tombstones follow */
         list_push_front(&service->writer.tasks, &task->link);
-    else if (append->error == KAFKA_ERROR_NOT_ENOUGH_REPLICAS)
+    else if (append->error == KAFKA_ERROR_NOT_ENOUGH_REPLICAS || append->error == KAFKA_ERROR_POLICY_VIOLATION)
         writer_retry(task);
     else if (append->error == KAFKA_ERROR_MESSAGE_TOO_LARGE)
         task_fail(task, REGISTRY_TOO_LARGE, "The records of this change exceed max.message.bytes of _schemas.");
@@ -197,7 +208,7 @@ static bool writer_must_skip_ids(const struct service *service)
     bool follows_unclean_election = uuid_equal(writer->unclean_topic_id, service->topic_id) &&
                                     service->follower.record_epoch < writer->unclean_epoch;
     bool may_lack_ids = !writer->was_only_replica || service->follower.next_offset <= 0;
-    return follows_unclean_election && may_lack_ids &&
+    return follows_unclean_election && may_lack_ids && !writer_is_mirrored(service) &&
            (!list_empty(&writer->tasks) || registry_topic_is_used(service->image));
 }
 

@@ -2,6 +2,7 @@
 #include "net/start/boot.h"
 
 #include "core/config/listener_keys.h"
+#include "core/config/mirror_setting.h"
 #include "core/controller/registry_topic.h"
 #include "core/controller/node_ids.h"
 #include "core/meta/features.h"
@@ -123,7 +124,7 @@ static struct register_broker_record_broker_feature *join_features(struct boot *
 {
     const struct feature *known = features_to_join(count);
     struct register_broker_record_broker_feature *list =
-        ARENA_ARRAY(&boot->join.arena, struct register_broker_record_broker_feature, (size_t)*count + 2);
+        ARENA_ARRAY(&boot->join.arena, struct register_broker_record_broker_feature, (size_t)*count + 3);
     for (int i = 0; list != NULL && i < *count; i++)
         list[i] = (struct register_broker_record_broker_feature){.name = slice_from_string(known[i].name),
                                                                  .min_supported_version = known[i].min,
@@ -169,6 +170,8 @@ static bool join_build_registration(struct boot *boot)
     }
     if (boot->config->registry.host != NULL && request->features.items != NULL)
         request->features.items[request->features.count++].name = SLICE_LITERAL(REGISTRY_FEATURE);
+    if (request->features.items != NULL)
+        request->features.items[request->features.count++].name = SLICE_LITERAL(MIRROR_FEATURE);
     return request->listeners.items != NULL && request->features.items != NULL && copy_directories(boot, request);
 }
 

@@ -243,6 +243,8 @@ static const char *attempt_queue_problem(struct attempt *attempt, const struct i
         return "the group no longer has errors.deadletterqueue.topic.name";
     if (prefix.length > 0 && !slice_starts_with(name, prefix))
         return "the queue's name does not begin with errors.deadletterqueue.topic.name.prefix";
+    if (queue != NULL && queue->config.mirror != 0)
+        return "the queue is read-only, because it is mirrored";
     if (queue != NULL)
         return queue->config.errors_deadletterqueue_group_enable
                    ? NULL

@@ -29,6 +29,7 @@
 #include "net/conn/unacknowledged.h"
 #include "net/handlers/api.h"
 #include "net/handlers/authorize.h"
+#include "net/handlers/data/produce_mirror.h"
 #include "net/handlers/data/produce_registry.h"
 #include "net/broker/endpoints.h"
 #include "net/handlers/data/produce_schemas.h"
@@ -199,9 +200,9 @@ static bool produce_validate(struct produce *produce, const struct topic_config 
     return partition_validate(&strict, io_wall_ms(request->io), &request->arena, &part->append);
 }
 
-/* What can be said without the partition. False: the part is refused. */
-static bool produce_admit(struct produce *produce, const struct image_topic *topic, struct produce_part *part,
-                          bool by_id)
+/* Whether this broker takes batches for the partition. False: the part is refused. */
+static bool produce_locate(struct produce *produce, const struct image_topic *topic, struct produce_part *part,
+                           bool by_id)
 {
     struct request *request = produce->request;
     const struct image_partition *partition = topic == NULL ? NULL : image_partition_at(topic, part->index);
@@ -226,6 +227,13 @@ static bool produce_admit(struct produce *produce, const struct image_topic *top
         produce_refuse(part, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER, NULL);
         return false;
     }
+    return true;
+}
+
+/* What can be said of a producer's batch without the partition. False: the part is refused. */
+static bool produce_admit(struct produce *produce, const struct image_topic *topic, struct produce_part *part)
+{
+    struct request *request = produce->request;
     if (!produce_validate(produce, &topic->config, part))
         return false;
     if ((part->append.header.attributes & BATCH_CODEC_MASK) == CODEC_ZSTD && request->header.version < VERSION_ZSTD) {
@@ -246,10 +254,16 @@ static void produce_admit_topic(struct produce *produce, const struct produce_re
     bool by_id = produce->request->header.version >= VERSION_TOPIC_ID;
     const struct image_topic *topic =
         by_id ? image_topic_by_id(image, data->topic_id) : image_topic_by_name(image, data->name);
-    if (authorize_is_on(produce->request) && error == KAFKA_ERROR_NONE && (topic != NULL || !by_id) &&
-        authorize_denies(produce->request, ACL_TOPIC, ACL_WRITE,
-                         by_id ? slice_of(topic->name, topic->name_length) : data->name))
-        error = KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED;
+    bool is_of_mirror = !slice_is_null(data->ringmain_mirror);
+    const char *message = NULL;
+    if (authorize_is_on(produce->request) && error == KAFKA_ERROR_NONE && (topic != NULL || !by_id)) {
+        struct slice name = by_id ? slice_of(topic->name, topic->name_length) : data->name;
+        if (authorize_denies(produce->request, ACL_TOPIC, ACL_WRITE, name) ||
+            (is_of_mirror && authorize_denies(produce->request, ACL_TOPIC, ACL_ALTER_CONFIGS, name))) {
+            error = KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED;
+            message = is_of_mirror ? "A mirror needs Write and AlterConfigs on the topic." : NULL;
+        }
+    }
     struct slice named = by_id ? slice_of(data->topic_id.bytes, sizeof data->topic_id.bytes) : data->name;
     uint64_t topic_hash = hash_bytes(named.data, named.length, 0);
     for (int32_t i = 0; i < data->partition_data.count; i++) {
@@ -265,9 +279,14 @@ static void produce_admit_topic(struct produce *produce, const struct produce_re
         part->append.length = wanted->records.data.length;
         part->append.acks = produce->message.acks;
         if (error != KAFKA_ERROR_NONE)
-            produce_refuse(part, error, NULL);
-        else
-            part->admitted = produce_admit(produce, topic, part, by_id);
+            produce_refuse(part, error, message);
+        if (error != KAFKA_ERROR_NONE || !produce_locate(produce, topic, part, by_id))
+            continue;
+        if (UNLIKELY(is_of_mirror)) {
+            part->admitted = produce_mirror_admit(produce->request, data->ringmain_mirror, wanted, &part->append);
+            continue;
+        }
+        part->admitted = produce_admit(produce, topic, part);
         if (part->admitted && UNLIKELY(produce_registry_applies(produce->request, part->topic))) {
             part->admitted = produce->for_registry == NULL && !(part->append.header.attributes & BATCH_TRANSACTIONAL);
             if (part->admitted)
@@ -563,6 +582,8 @@ static void produce_note_refusal(struct produce *produce, struct refusals *refus
     /* That error also tells a producer that the transaction coordinator has moved or is loading. */
     refusal->is_transient =
         part->append.follows_refusal || (part->unverified && refusal->error == KAFKA_ERROR_NOT_ENOUGH_REPLICAS);
+    /* That is how a running mirror learns of a failover. */
+    refusal->is_transient |= part->append.run != NULL && refusal->error == KAFKA_ERROR_POLICY_VIOLATION;
 }
 
 /* For the log of slow requests. A slow follower is the likelier cause, so its partition is preferred. */
@@ -592,6 +613,8 @@ static void produce_count(struct produce *produce)
         if (UNLIKELY(append->lacks_memory)) /* Kafka has no code for this, and every client retries that one */
             produce_refuse(&produce->parts[i], KAFKA_ERROR_REQUEST_TIMED_OUT,
                            "The broker has no memory left for the batch.");
+        if (UNLIKELY(append->error == KAFKA_ERROR_POLICY_VIOLATION))
+            produce_mirror_explain(request, produce->parts[i].topic_id, &produce->parts[i].append);
         metrics_error(metrics, API_PRODUCE, append->error, 1);
         produce_count_refused(metrics, append);
         if (append->error != KAFKA_ERROR_NONE)

@@ -1,4 +1,5 @@
 /* OffsetCommit: what does not exist is answered here, the rest by the group (KIP-211, 320, 848: topic ids). */
+#include "core/config/mirror_setting.h"
 #include "core/group/admin.h"
 #include "net/conn/refusals.h"
 #include "net/handlers/api.h"
@@ -19,6 +20,7 @@ struct offset_commit {
     partition_answer **places; /* by item of the commit */
     int64_t *old_offsets;      /* likewise; NULL for a member's commit */
     bool is_from_outside;      /* it probably comes from an administrator */
+    bool is_of_mirror;         /* it copies the progress of a group, which is no reset */
 };
 
 static void finish(struct offset_commit *state, int16_t error)
@@ -53,7 +55,7 @@ static void offset_commit_log_resets(struct offset_commit *state)
     for (int32_t i = 0; i < state->commit.count; i++) {
         struct group_offset item = state->commit.items[i];
         if (item.error != KAFKA_ERROR_NONE || item.offset == state->old_offsets[i] ||
-            (item.offset > state->old_offsets[i] && !state->is_from_outside))
+            (item.offset > state->old_offsets[i] && (!state->is_from_outside || state->is_of_mirror)))
             continue;
         item.topic = refusal_topic(request, request->shard->image, item.topic_id, SLICE_NULL);
         group_log_offset_reset(request, state->commit.group_id, &item, state->old_offsets[i]);
@@ -73,11 +75,14 @@ struct found_topic {
     topic_answer *answer; /* NULL: none yet */
 };
 
-static int16_t refusal(const struct offset_commit *state, const struct image_topic *topic, int32_t partition)
+static int16_t refusal(const struct offset_commit *state, const struct image_topic *topic, const asked_topic *asked,
+                       int32_t partition)
 {
     if (topic == NULL)
         return state->base.call.version >= FIRST_WITH_TOPIC_IDS ? KAFKA_ERROR_UNKNOWN_TOPIC_ID
                                                                 : KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    if (!slice_is_null(asked->ringmain_mirror) && mirror_setting_hash(asked->ringmain_mirror) != topic->config.mirror)
+        return KAFKA_ERROR_POLICY_VIOLATION; /* a mirror must not rewind a group after a failover */
     return image_partition_at(topic, partition) == NULL ? KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_ERROR_NONE;
 }
 
@@ -109,7 +114,7 @@ static bool sort_out(struct offset_commit *state, struct found_topic *found, con
         return add_topic_answer(state, found, asked);
     for (int32_t i = 0; i < asked->partitions.count; i++) {
         const struct offset_commit_request_offset_commit_request_partition *from = &asked->partitions.items[i];
-        int16_t error = refusal(state, found->topic, from->partition_index);
+        int16_t error = refusal(state, found->topic, asked, from->partition_index);
         if ((error != KAFKA_ERROR_NONE) != refused)
             continue;
         partition_answer *out = add_answer(state, found, asked, from->partition_index);
@@ -135,8 +140,11 @@ static bool prepare(struct offset_commit *state)
     const struct image *image = state->base.request->shard->image;
     struct arena *arena = state->base.call.arena;
     size_t topics = (size_t)state->asked.topics.count, partitions = 0;
-    for (size_t i = 0; i < topics; i++)
+    state->is_of_mirror = true;
+    for (size_t i = 0; i < topics; i++) {
         partitions += (size_t)state->asked.topics.items[i].partitions.count;
+        state->is_of_mirror &= !slice_is_null(state->asked.topics.items[i].ringmain_mirror);
+    }
     struct found_topic *found = ARENA_ARRAY(arena, struct found_topic, topics + 1);
     state->response.topics.items = ARENA_ARRAY(arena, topic_answer, topics + 1);
     state->commit.items = ARENA_ARRAY(arena, struct group_offset, partitions + 1);

@@ -1,5 +1,6 @@
 /* AlterShareGroupOffsets and DeleteShareGroupOffsets. The handlers resolve the names; core/coordinator/share_groups.h
  * makes the change. */
+#include "core/config/mirror_setting.h"
 #include "core/coordinator/share_groups.h"
 #include "core/wire/error.h"
 #include "core/wire/schema/share/alter_share_group_offsets.h"
@@ -100,6 +101,9 @@ static bool alter_add_topic(struct offsets_call *call, const struct alter_share_
         out[p].partition_index = partition->partition_index;
         if (topic == NULL || image_partition_at(topic, partition->partition_index) == NULL)
             out[p].error_code = KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+        else if (!slice_is_null(decoded->ringmain_mirror) &&
+                 mirror_setting_hash(decoded->ringmain_mirror) != topic->config.mirror)
+            out[p].error_code = KAFKA_ERROR_POLICY_VIOLATION; /* as for OffsetCommit */
         else
             call->change.items[call->change.count++] =
                 (struct share_group_partition){.topic_id = topic->id,

@@ -86,6 +86,13 @@ def apply_validates_first_and_deletes_only_when_asked(cluster: Cluster) -> list[
     require_equal("pruned", changes(cluster, few, *EVERYTHING, "--yes"), ["update config orders", "delete topic 1e3"])
     require_stable(cluster, few, *EVERYTHING)
 
+    mirror = "site-a/source/" + "A" * 22
+    must(cluster, "topic", "create", "copied", "--config", f"ringmain.mirror={mirror}")
+    must(cluster, "topic", "alter", "listed", "--config", f"ringmain.mirror={mirror}")
+    require("ringmain.mirror" not in must(cluster, "export"), "a mirror's setting is not exported")
+    require_refused(cluster, f"topics: [{{name: orders, config: {{ringmain.mirror: {mirror}}}}}]", 1, "undo a failover")
+    require_stable(cluster, few, *EVERYTHING)
+
     (cluster.folder / "password").write_text("first\n")
     user = f"users: [{{name: app, passwordFile: {cluster.folder}/password}}]"
     require_equal("a new user", changes(cluster, user), ["create user app"])

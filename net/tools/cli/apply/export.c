@@ -1,4 +1,5 @@
 /* `ringmain export`: the cluster's inventory as a JSON tree, which is printed as JSON or as YAML. */
+#include "core/config/mirror_setting.h"
 #include "core/wire/api.h"
 #include "io/base/utf8.h"
 #include "io/base/words.h"
@@ -19,7 +20,8 @@ static struct json *export_topics(const struct inventory *inventory)
             continue;
         struct json *settings = cli_json_object();
         for (int k = 0; k < topic->setting_count; k++)
-            if (!inventory_is_throttle(topic->settings[k].key))
+            if (!inventory_is_throttle(topic->settings[k].key) &&
+                !slice_equal_string(topic->settings[k].key, MIRROR_SETTING))
                 json_add(settings, topic->settings[k].key, cli_json_word(topic->settings[k].value));
         struct json *entry =
             CLI_JSON_OBJECT({"name", cli_json_text(topic->name)}, {"partitions", cli_json_int(topic->partitions)},

@@ -1,4 +1,5 @@
 /* Plans and sends the changes of topics and their settings. */
+#include "core/config/mirror_setting.h"
 #include "core/config/typos.h"
 #include "core/config/value_warnings.h"
 #include "core/controller/guards.h"
@@ -37,6 +38,9 @@ static struct plan_change topics_compare_settings(struct plan *plan, const struc
     for (int i = 0; i < wanted->setting_count; i++) {
         const struct inventory_setting *setting = &wanted->settings[i];
         struct plan_setting next = {setting->key, topics_value(found, setting->key), setting->value};
+        if (slice_equal_string(next.key, MIRROR_SETTING))
+            plan_fail(plan, setting->place,
+                      "Remove " MIRROR_SETTING " from the file, because it would undo a failover.");
         if (next.from != NULL && topics_is_same_value(plan->arena, next.key, next.from, next.to))
             continue;
         ARRAY_APPEND(plan->arena, change.topic.settings, change.topic.setting_count, &next);
@@ -46,7 +50,7 @@ static struct plan_change topics_compare_settings(struct plan *plan, const struc
     for (int i = 0; found != NULL && plan->apply->prunes[INVENTORY_CONFIGS] && i < found->setting_count; i++) {
         struct plan_setting next = {found->settings[i].key, found->settings[i].value, NULL};
         if (topics_value(wanted, next.key) == NULL && !inventory_is_throttle(next.key) &&
-            !slice_equal_string(next.key, PROTECTION_KEY))
+            !slice_equal_string(next.key, PROTECTION_KEY) && !slice_equal_string(next.key, MIRROR_SETTING))
             ARRAY_APPEND(plan->arena, change.topic.settings, change.topic.setting_count, &next);
     }
     change.record_count = change.topic.setting_count;
@@ -86,11 +90,14 @@ static void topics_plan_deletions(struct plan *plan)
     for (int i = 0; i < plan->found.topic_count; i++) {
         const struct inventory_topic *found = &plan->found.topics[i];
         const char *protection = topics_value(found, SLICE_LITERAL(PROTECTION_KEY));
+        const char *mirror = topics_value(found, SLICE_LITERAL(MIRROR_SETTING));
         if (found->is_internal || topics_is_of_application(plan->arena, found->name) ||
             INVENTORY_FIND(&found->name, wanted->topics, wanted->topic_count, array_compare_slices) != NULL)
             continue;
         if (protection != NULL && strcmp(protection, "true") == 0)
             plan_warn(plan, found->place, "Topic %.*s is kept, because it is protected.", SLICE_ARG(found->name));
+        else if (mirror != NULL && mirror[0] != '\0')
+            plan_warn(plan, found->place, "Topic %.*s is kept, because it is mirrored.", SLICE_ARG(found->name));
         else
             plan_add(
                 plan, PLAN_DELETE_TOPICS,

@@ -1,5 +1,6 @@
 /* Goal: protected topics and the keys ringmain.policy.* hold on every request that could get around them.
  * Method: four brokers folded from the controller's own records. */
+#include "core/config/mirror_setting.h"
 #include "core/controller/controller.h"
 #include "tests/unit/core/controller/cluster.h"
 
@@ -290,6 +291,75 @@ static void no_setting_refuses_every_connection(void **state)
     assert_int_equal(set(cluster, BROKER, "", "max.connections.per.ip", NULL), 0);
 }
 
+#define NO_TOPIC_ID "AAAAAAAAAAAAAAAAAAAAAA"
+#define MIRRORED    "site-a/source/" NO_TOPIC_ID
+
+enum { INVALID = KAFKA_ERROR_INVALID_CONFIG };
+
+static void register_with_feature(struct cluster *cluster, int32_t id, const char *name)
+{
+    struct register_broker_record_broker_feature feature = {.name = slice_from_string(name)};
+    struct meta_record record;
+    meta_record_init(&record, META_REGISTER_BROKER);
+    record.register_broker.broker_id = id;
+    record.register_broker.features.items = &feature;
+    record.register_broker.features.count = 1;
+    cluster_commit(cluster, &(struct meta_records){&record, 1, 1});
+}
+
+static void upgrade_brokers(struct cluster *cluster)
+{
+    for (int32_t id = 2; id <= 4; id++)
+        register_with_feature(cluster, id, MIRROR_FEATURE);
+}
+
+static void a_topic_becomes_mirrored_only_while_every_broker_supports_it(void **state)
+{
+    struct cluster *cluster = *state;
+    assert_int_equal(create(cluster, "old", 1, 1, NULL, NULL), 0);
+    assert_int_equal(create(cluster, "new", 1, 1, MIRROR_SETTING, MIRRORED), INVALID);
+    assert_non_null(strstr(message, "Broker 2 does not support"));
+    upgrade_brokers(cluster);
+    assert_int_equal(create(cluster, "new", 1, 1, MIRROR_SETTING, MIRRORED), 0);
+    register_with_feature(cluster, 4, "another"); /* a downgrade; the broker is fenced */
+    assert_int_equal(set(cluster, TOPIC, "old", MIRROR_SETTING, MIRRORED), INVALID);
+    assert_int_equal(set(cluster, TOPIC, "new", "retention.ms", "5"), 0);
+    assert_int_equal(set(cluster, TOPIC, "new", MIRROR_SETTING, NULL), 0);
+}
+
+static void a_mirror_needs_a_valid_value_and_a_topic_that_is_not_internal(void **state)
+{
+    static const char *const invalid[] = {
+        "site-a",     "site-a/" NO_TOPIC_ID, "/source/" NO_TOPIC_ID,      "a\"b/source/" NO_TOPIC_ID,
+        MIRRORED "A", "/" NO_TOPIC_ID,       "a/b/AAAAAAAAAAA/AAAAAAAAAA"};
+    struct cluster *cluster = *state;
+    upgrade_brokers(cluster);
+    for (size_t i = 0; i < COUNT_OF(invalid); i++)
+        assert_int_equal(create(cluster, "orders", 1, 1, MIRROR_SETTING, invalid[i]), INVALID);
+    assert_int_equal(create(cluster, "orders", 1, 1, MIRROR_SETTING, "a//" NO_TOPIC_ID), 0);
+    assert_int_equal(create(cluster, "_schemas", 1, 1, MIRROR_SETTING, "a/b/c/" NO_TOPIC_ID), 0);
+    assert_int_equal(create(cluster, "__remote_log_metadata", 1, 1, MIRROR_SETTING, MIRRORED), INVALID);
+    for (size_t i = 0; i < COUNT_OF(coordinator_topics); i++) {
+        assert_int_equal(create(cluster, coordinator_topics[i], 1, 1, MIRROR_SETTING, MIRRORED), INVALID);
+        assert_int_equal(create(cluster, coordinator_topics[i], 1, 1, NULL, NULL), 0);
+        assert_int_equal(set(cluster, TOPIC, coordinator_topics[i], MIRROR_SETTING, MIRRORED), INVALID);
+    }
+}
+
+static void alter_configs_neither_causes_nor_undoes_a_failover(void **state)
+{
+    struct cluster *cluster = *state;
+    upgrade_brokers(cluster);
+    assert_int_equal(create(cluster, "orders", 1, 1, MIRROR_SETTING, MIRRORED), 0);
+    assert_int_equal(replace(cluster, TOPIC, "orders", "retention.ms", "5"), 0);
+    assert_int_equal(find(cluster, "orders")->config.mirror, mirror_setting_hash(SLICE_LITERAL(MIRRORED)));
+    assert_int_equal(replace(cluster, TOPIC, "orders", MIRROR_SETTING, MIRRORED), 0);
+    assert_int_equal(replace(cluster, TOPIC, "orders", MIRROR_SETTING, ""), INVALID);
+    assert_int_equal(set(cluster, TOPIC, "orders", MIRROR_SETTING, NULL), 0);
+    assert_int_equal(replace(cluster, TOPIC, "orders", MIRROR_SETTING, MIRRORED), INVALID);
+    assert_int_equal(set(cluster, TOPIC, "orders", MIRROR_SETTING, MIRRORED), 0);
+}
+
 #define GUARD_TEST(name) cmocka_unit_test_setup_teardown(name, cluster_set_up, cluster_tear_down)
 
 int main(void)
@@ -302,6 +372,9 @@ int main(void)
         GUARD_TEST(the_least_retention_holds_on_every_request),
         GUARD_TEST(a_deleted_override_must_not_expose_a_lower_default),
         GUARD_TEST(no_setting_refuses_every_connection),
+        GUARD_TEST(a_topic_becomes_mirrored_only_while_every_broker_supports_it),
+        GUARD_TEST(a_mirror_needs_a_valid_value_and_a_topic_that_is_not_internal),
+        GUARD_TEST(alter_configs_neither_causes_nor_undoes_a_failover),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

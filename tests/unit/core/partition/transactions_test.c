@@ -330,6 +330,26 @@ static void markers_stay_while_a_replica_is_out_of_sync(void **state)
     assert_true(compacted_bytes() < MARKERS * MARKER_BYTES_MIN);
 }
 
+/* Otherwise a batch that arrives after a failover would open a transaction that no coordinator ends. */
+static void a_marker_that_a_mirrored_topic_skips_still_ends_the_verification(void **state)
+{
+    struct sent late = {.append = {.done = sent_done, .acks = -1}};
+    struct batch_header header = {.producer_id = 7, .attributes = BATCH_TRANSACTIONAL};
+    struct batch_builder builder;
+    broker.transaction_partition_verification_enable = true;
+    topic.config.mirror = 1;
+    assert_int_equal(partition_begin_verification(first(), &header, false, &late.append.guard), KAFKA_ERROR_NONE);
+    assert_int_equal(end_transaction(7, false, 0), KAFKA_ERROR_NONE);
+    topic.config.mirror = 0;
+    batch_builder_init(&builder, late.bytes, sizeof(late.bytes));
+    assert_true(batch_builder_add(&builder, 1000, SLICE_NULL, SLICE_LITERAL("v"), SLICE_NULL, 0));
+    partition_prepare(&late.append, late.bytes, batch_builder_finish(&builder, &header).length);
+    partition_append(first(), &late.append);
+    await(&late);
+    assert_int_equal(late.append.error, KAFKA_ERROR_NOT_ENOUGH_REPLICAS);
+    assert_int_equal(partition_log_end(first()), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -340,6 +360,7 @@ int main(void)
         ON_DISK(compaction_leaves_what_ends_a_transaction_of_a_snapshot),
         ON_DISK(deleted_records_do_not_hold_readers_back),
         ON_DISK(markers_stay_while_a_replica_is_out_of_sync),
+        ON_DISK(a_marker_that_a_mirrored_topic_skips_still_ends_the_verification),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -55,6 +55,8 @@ static inline void fixture_fill(struct message_node node, int which) // NOLINT(m
         void *value = field == NULL ? NULL : message_value(node, field);
         if (field == NULL || field->shape == WIRE_SHAPE_PART)
             continue;
+        if (strcmp(field->name, "ringmain_mirror") == 0) /* these topics are not mirrored */
+            continue;
         if (strcmp(field->name, "ringmain_registry_method") == 0) /* it would not be Kafka's DescribeCluster */
             continue;
         if (field->shape == WIRE_SHAPE_ONE && field->type == WIRE_TYPE_str)

@@ -203,7 +203,9 @@ static void a_record_that_the_queue_refuses_is_the_only_one_dropped(void **state
 
 static void a_misconfigured_queue_is_not_written_and_the_loss_is_counted(void **state)
 {
-    const char *names[] = {"dlq.missing", "dlq.ordinary", "dlq.not valid", "other"};
+    const char *names[] = {"dlq.missing", "dlq.ordinary", "dlq.not valid", "dlq.mirrored", "other"};
+    queue = handler_topic("dlq.mirrored", 1, IS_QUEUE "=true");
+    handler_configure(&queue, "ringmain.mirror", "site-a/source/AAAAAAAAAAAAAAAAAAAAAA");
     handler_topic("dlq.ordinary", 1, NULL);
     queue = handler_topic("other", 1, IS_QUEUE "=true");
     for (size_t i = 0; i < COUNT_OF(names); i++) {
