@@ -44,6 +44,7 @@ class Guide:
 CLICKS = ['"home"', '"cart"', '"help"']
 GUIDES = [
     Guide("README.md", "greetings", ["hello\nhello\nhello\n", '"value":"hello"', '"value":"hello"']),
+    Guide("docs/administration.md", "invoices", ["invoices", "paid\n", "billing"]),
     Guide("docs/sql.md", "sales", ['{"city":"Lima","n":1,"total":35.5}\n{"city":"Oslo","n":2,"total":200}\n']),
     Guide("docs/rest.md", "clicks", ['"offset":1', '"error_code":200', *CLICKS, *CLICKS, '"value_schema_id"', '"value":3']),
     Guide("docs/schema-registry.md", "payments", ['{"cents":250}\n', '{"total":350}\n']),
