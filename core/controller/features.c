@@ -118,7 +118,8 @@ static enum err add_level(struct controller *controller, const asked_update *ask
 {
     if (is_kraft(asked->feature)) { /* a record of the quorum, not of the cluster */
         controller->kraft_version = asked->max_version_level;
-        return ERR_OK;
+        /* As in Kafka, the response waits for this record, and so for the commit of the quorum's records before it. */
+        return meta_records_add(&controller->records, controller->arena, META_NO_OP) == NULL ? ERR_NO_MEMORY : ERR_OK;
     }
     struct meta_record *record = meta_records_add(&controller->records, controller->arena, META_FEATURE_LEVEL);
     if (record == NULL)

@@ -1,5 +1,6 @@
 /* Operations that change only the metadata: dynamic settings, ACLs, users, quotas and feature levels. */
 #include "core/meta/table.h"
+#include "replication/quorum/metadata.h"
 #include "tests/sim/shapes/internal.h"
 
 #include <stdio.h>
@@ -168,5 +169,8 @@ bool entities_upgrade_voters(struct shapes *shapes)
         return false;
     entities_request_level(shapes, "kraft.version", 1);
     shapes->is_dynamic = true;
+    health_await(shapes);
+    if (quorum_kraft_version(metadata_quorum(health_controller(shapes))) != 1)
+        cluster_broke(shapes->cluster, "K37: the quorum is static, but kraft.version=1 was acknowledged");
     return true;
 }

@@ -132,6 +132,15 @@ static void several_changes_are_all_made_or_none(void **state)
     assert_int_equal(response.error_code, KAFKA_ERROR_INVALID_UPDATE_VERSION);
 }
 
+/* Also if the level is unchanged, because a retry can find an upgrade that is not committed yet. */
+static void a_request_for_kraft_version_has_a_record_to_wait_for(void **state)
+{
+    struct update_features_response response;
+    const struct asked unchanged = {"kraft.version", 0, 1, NULL};
+    assert_int_equal(update(*state, &unchanged, 1, false, &response), 1);
+    assert_int_equal(update(*state, &unchanged, 1, true, &response), 0);
+}
+
 static void commit(struct cluster *cluster, const struct meta_records *records)
 {
     struct image_builder builder;
@@ -250,6 +259,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(every_change_is_made_or_refused_as_kafka_does, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_dependency_may_be_met_by_the_same_request, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_request_for_kraft_version_has_a_record_to_wait_for, set_up, tear_down),
         cmocka_unit_test_setup_teardown(several_changes_are_all_made_or_none, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_least_in_sync_is_the_clusters_alone_while_leaders_are_chosen_by_it, set_up,
                                         tear_down),
