@@ -181,6 +181,7 @@ static void nodes_lose(struct shapes *shapes, int i, unsigned drives,
     if (shapes->replica_count == 1)
         nodes_finish_clients(shapes);
     records_pause(shapes);
+    bool loses_metadata = (drives & nodes_metadata_drive(shapes, i)) != 0; /* the remedy can choose another drive */
     struct uuid directory_id = nodes_directory_id(shapes, i);
     for (int dir = 0; dir < SHAPES_DIRS_MAX; dir++)
         if ((drives >> dir & 1) != 0)
@@ -191,7 +192,7 @@ static void nodes_lose(struct shapes *shapes, int i, unsigned drives,
     remedy(shapes, i, drives);
     nodes_start(shapes, i);
     shapes->writes_left = SHAPES_WRITES;
-    if (!shapes->is_dynamic || !topology_is_voter(shapes, i) || (drives & nodes_metadata_drive(shapes, i)) == 0)
+    if (!shapes->is_dynamic || !topology_is_voter(shapes, i) || !loses_metadata)
         return;
     if (!shapes->joins_automatically)
         nodes_remove_voter(shapes, i, directory_id);
