@@ -4,6 +4,7 @@
  * --registry with --cluster: clients also use the schema registry.
  * --balancer with --cluster: the balancer is on, and brokers join or stay down.
  * --scrub with --cluster: the brokers scrub, and bits flip in all replicas of a partition.
+ * --mirror with --cluster: two mirrors write the topic until a failover, mirror/mirroring.h.
  * --operator: one broker or a cluster, whose files are moved, lost, damaged or restored from a copy before a start.
  * --large with any of these: every seed has a large machine, shape.h.
  * --limited with any of these: every seed has drives with limits of bandwidth and IOPS, limited_drive.h.
@@ -12,7 +13,7 @@
  * sim --scenario all|NAME [--hours N]: scripted cases of the balancer, with --seeds N for each or with --seed SEED.
  * sim --costs: the messages that a batch and an idle cluster cost, costs.h.
  * sim --shard-groups: the fetches and messages that a Java producer's load costs, shard_groups.h.
- * sim --walk cuts|io|allocations|quorum|tiering [--workers N] [--compacts] [--moves] [--every N] [--first SEED]:
+ * sim --walk cuts|io|allocations|quorum|tiering|mirror [--workers N] [--compacts] [--moves] [--every N] [--first SEED]:
  * walk.c; every N-th step of it, or --step N --variant N. docs/simulation.md says how to read a failure. */
 #include "tests/sim/balancer/scenarios.h"
 #include "tests/sim/cluster/cluster.h"
@@ -84,16 +85,16 @@ static void print_failure(uint64_t seed, const char *program)
         printf("FAIL seed %" PRIu64 "; again: %s %s --seed %" PRIu64 "\n", seed, program,
                plan.is_walk ? "--walk shapes" : "--shapes", seed);
     else if (plan.is_walk)
-        printf("FAIL step %" PRIu64 "; again: %s --walk tiering --first %" PRIu64 " --step %" PRIu64 " --variant %d\n",
-               failed.cut_step, program, failed.seed, failed.cut_step, failed.cuts_all);
+        printf("FAIL step %" PRIu64 "; again: %s --walk %s --first %" PRIu64 " --step %" PRIu64 " --variant %d\n",
+               failed.cut_step, program, plan.has_mirrors ? "mirror" : "tiering", failed.seed, failed.cut_step, failed.cuts_all);
     else if (plan.scenario != NULL)
         printf("FAIL scenario; again: %s --scenario %s --hours %d --seed %" PRIu64 "\n", program, failed.scenario,
                failed.hours, failed.seed);
     else
-        printf("FAIL seed %" PRIu64 "; again: %s%s%s%s%s%s%s%s%s --seed %" PRIu64 "\n", seed, program,
+        printf("FAIL seed %" PRIu64 "; again: %s%s%s%s%s%s%s%s%s%s --seed %" PRIu64 "\n", seed, program,
                is_cluster ? " --cluster" : "", plan.is_tiered ? " --tiered" : "", plan.is_large ? " --large" : "",
                plan.has_registry ? " --registry" : "", plan.has_balancer ? " --balancer" : "",
-               plan.has_operator ? " --operator" : "", plan.scrubs ? " --scrub" : "",
+               plan.has_operator ? " --operator" : "", plan.scrubs ? " --scrub" : "", plan.has_mirrors ? " --mirror" : "",
                limited_drive_is_in_all_seeds() ? " --limited" : "", seed);
 }
 
@@ -163,19 +164,20 @@ static int run_many(uint64_t first, uint64_t count, const char *program)
     return passed != count;
 }
 
-static int run_tiering_walk(const struct walk_options *options, const char *program)
+static int run_cluster_walk(const struct walk_options *options, const char *program)
 {
     struct cluster_result result;
     is_cluster = true;
     walk_every = options->every > 0 ? options->every : 1;
     plan = (struct cluster_plan){.seed = options->seed,
-                                 .is_tiered = true,
+                                 .is_tiered = strcmp(options->kind, "tiering") == 0,
+.has_mirrors = strcmp(options->kind, "mirror") == 0,
                                  .verbose = options->step > 0,
                                  .is_walk = true,
                                  .cut_step = options->step,
                                  .cuts_all = options->variant == 1};
     cluster_run(&plan, &result);
-    printf("walk tiering: %" PRIu64 " steps; %s\n", result.steps, result.report);
+    printf("walk %s: %" PRIu64 " steps; %s\n", options->kind, result.steps, result.report);
     return options->step > 0 ? 0 : run_many(2, result.steps / walk_every * 2, program);
 }
 
@@ -220,12 +222,13 @@ int main(int argc, char **argv)
     for (int i = 1; i + 1 < argc && !plan.has_shapes; i++)
         if (strcmp(argv[i], "--walk") == 0) {
             walk.kind = argv[i + 1];
-            if (strcmp(walk.kind, "tiering") == 0)
-                return run_tiering_walk(&walk, argv[0]);
+            if (strcmp(walk.kind, "tiering") == 0 || strcmp(walk.kind, "mirror") == 0)
+                return run_cluster_walk(&walk, argv[0]);
             return strcmp(walk.kind, "quorum") == 0 ? quorum_walk_run(&walk) : walk_run(&walk);
         }
     plan.has_operator = is_given(argc, argv, "--operator");
     is_cluster = plan.has_operator || plan.has_shapes || is_given(argc, argv, "--cluster");
+    plan.has_mirrors = is_given(argc, argv, "--mirror");
     plan.scrubs = is_given(argc, argv, "--scrub");
     plan.is_tiered = is_given(argc, argv, "--tiered");
     plan.has_registry = is_given(argc, argv, "--registry");

@@ -17,6 +17,7 @@ if [ "${2:-}" = sample ]; then
     run simulated-balancer 600 "$sim" --cluster --balancer --seeds 6
     run simulated-operator 600 "$sim" --operator --seeds 9
     run simulated-scrubbing 600 "$sim" --cluster --scrub --seeds 3
+    run simulated-mirrors 600 "$sim" --cluster --mirror --seeds 3
     run simulated-shapes 600 "$sim" --shapes --seeds 8
     finish sim
     exit
@@ -33,6 +34,7 @@ seeds() { # QUARTER
     simulate simulated-balancer "${BALANCER_SEEDS:-20}" --cluster --balancer
     simulate simulated-operator "${OPERATOR_SEEDS:-75}" --operator
     simulate simulated-scrubbing "${SCRUB_SEEDS:-10}" --cluster --scrub
+    simulate simulated-mirrors "${MIRROR_SEEDS:-70}" --cluster --mirror
     simulate simulated-shapes "${SHAPES_SEEDS:-80}" --shapes
 }
 
@@ -41,6 +43,7 @@ walks() { # PART: 4 for a quarter of the steps
     run walk-quorum 600 "$sim" --walk quorum --every $((10 * part))
     run walk-shapes 600 "$sim" --walk shapes --every $((1200 * part))
     run walk-tiering 600 "$sim" --walk tiering --every $((20 * part))
+    run walk-mirror 600 "$sim" --walk mirror --every $((7 * part))
     for walk in cuts io allocations; do
         run "walk-$walk" 600 "$sim" --walk "$walk" --every "$part"
         run "walk-$walk-transactions" 600 "$sim" --walk "$walk" --workers 2 --every $((10 * part))

@@ -19,6 +19,7 @@
 #include "tests/sim/cluster/cluster_walk.h"
 #include "tests/sim/cluster/cluster_world.h"
 #include "tests/sim/limited_drive.h"
+#include "tests/sim/mirror/mirroring.h"
 #include "tests/sim/operator/operator.h"
 #include "tests/sim/shapes/shapes.h"
 
@@ -84,6 +85,7 @@ void cluster_pass(struct cluster *cluster)
     cluster_walk_pass(cluster);
     shapes_pass(cluster);
     cluster_tiered_pass(cluster);
+    mirroring_turn(cluster);
     int64_t now_ns = sim_now_ns(cluster->sim);
     if (now_ns < cluster->next_tick_ns)
         return;
@@ -377,6 +379,7 @@ static void close_cluster(struct cluster *cluster)
     cluster_registry_close(cluster);
     cluster_close_gray(cluster);
     operator_close(cluster);
+    mirroring_close(cluster);
     shapes_close(cluster);
     balancing_close(cluster);
     sim_node_crash(cluster->client_node, SIM_KILL);
@@ -391,6 +394,7 @@ static void close_cluster(struct cluster *cluster)
     free(cluster->registry);
     free(cluster->balancing);
     free(cluster->operator_seed);
+    free(cluster->mirroring);
     cluster_tiered_close(cluster);
     cluster_walk_close(cluster);
 }
@@ -550,6 +554,17 @@ static void run_plan(struct cluster *cluster, const struct cluster_plan *plan, s
         run_faults(cluster);
 }
 
+static void run_with_mirrors(struct cluster *cluster, const struct cluster_plan *plan, struct cluster_result *result)
+{
+    if (plan->is_large)
+        cluster->shape = shape_draw(plan->seed, 1);
+    draw(cluster);
+    mirroring_open(cluster, plan);
+    cluster_draw_network(cluster);
+    open_cluster(cluster);
+    result->steps = mirroring_run(cluster);
+}
+
 void cluster_run(const struct cluster_plan *plan, struct cluster_result *result)
 {
     enum { MOSTLY_PPM = 980000 };
@@ -563,6 +578,8 @@ void cluster_run(const struct cluster_plan *plan, struct cluster_result *result)
     sim_network(cluster->sim)->whole_ppm = MOSTLY_PPM;
     if (plan->has_shapes)
         shapes_run(cluster, plan);
+    else if (plan->has_mirrors)
+        run_with_mirrors(cluster, plan, result);
     else
         run_plan(cluster, plan, result);
     result->trace = sim_trace_hash(cluster->sim);
@@ -578,6 +595,7 @@ void cluster_run(const struct cluster_plan *plan, struct cluster_result *result)
     clients_report(cluster, result->report, sizeof result->report);
     cluster_registry_report(cluster, result->report, sizeof result->report);
     operator_report(cluster, result->report, sizeof result->report);
+    mirroring_report(cluster, result->report, sizeof result->report);
     balancing_report(cluster, result);
     close_cluster(cluster);
     free(cluster);

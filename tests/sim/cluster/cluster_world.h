@@ -223,6 +223,7 @@ struct cluster {
     struct cluster_registry *registry;   /* NULL: it has no clients, or not yet */
     struct balancing *balancing;         /* NULL: the balancer is off */
     struct operator_seed *operator_seed; /* NULL: nobody touches the nodes' files */
+    struct mirroring *mirroring;         /* NULL: the topic is not mirrored */
     bool has_registry;
     struct cluster_inside inside;
     struct foreign_change foreign[FOREIGN_CHANGES_MAX];
