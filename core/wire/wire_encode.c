@@ -243,20 +243,18 @@ static void put_tag(struct encoder *e, const struct wire_field *field, const voi
 static void put_tags(struct encoder *e, const struct wire_struct *of, const void *in)
 {
     uint32_t count = 0;
-    int16_t highest = -1;
-    for (int i = 0; i < of->field_count; i++) {
-        if (is_sent_as_tag(e, &of->fields[i], in))
-            count++;
-        if (of->fields[i].tag > highest)
-            highest = of->fields[i].tag;
-    }
+    for (int i = 0; i < of->field_count; i++)
+        count += is_sent_as_tag(e, &of->fields[i], in);
     wire_put_uvarint(e->out, count);
-    if (count == 0)
-        return;
-    for (int16_t tag = 0; tag <= highest; tag++)
-        for (int i = 0; i < of->field_count; i++)
-            if (of->fields[i].tag == tag && is_sent_as_tag(e, &of->fields[i], in))
-                put_tag(e, &of->fields[i], (const uint8_t *)in + of->fields[i].offset);
+    for (int16_t last = UNTAGGED; count > 0; count--) {
+        const struct wire_field *next = NULL;
+        for (const struct wire_field *field = of->fields; field < of->fields + of->field_count; field++)
+            if (field->tag > last && (next == NULL || field->tag < next->tag) && is_sent_as_tag(e, field, in))
+                next = field;
+        ASSERT(next != NULL);
+        put_tag(e, next, (const uint8_t *)in + next->offset);
+        last = next->tag;
+    }
 }
 
 static void put_struct(struct encoder *e, const struct wire_struct *of, const void *in)
