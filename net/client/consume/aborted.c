@@ -24,9 +24,21 @@ static int32_t aborted_find(const struct aborted_filter *filter, int64_t produce
     return -1;
 }
 
+/* Redpanda begins a transaction with a control record whose longer key can look like that of an abort marker. */
+static bool aborted_ends_at(const struct batch_header *header, struct slice batch)
+{
+    enum { MARKER_KEY_BYTES = 4 };
+    struct marker marker;
+    struct batch_records records;
+    struct batch_record record;
+    if (marker_read(batch, header, &marker) != ERR_OK || marker.commit)
+        return false;
+    batch_records_init(&records, slice_of(batch.data + BATCH_HEADER_BYTES, batch.length - BATCH_HEADER_BYTES), 1);
+    return batch_records_next(&records, &record) == ERR_OK && record.key.length == MARKER_KEY_BYTES;
+}
+
 bool aborted_skips(struct aborted_filter *filter, const struct batch_header *header, struct slice batch)
 {
-    struct marker marker;
     for (; filter->next < filter->count && filter->list[filter->next].first_offset <= batch_last_offset(header);
          filter->next++)
         if (aborted_find(filter, filter->list[filter->next].producer_id) < 0)
@@ -34,7 +46,7 @@ bool aborted_skips(struct aborted_filter *filter, const struct batch_header *hea
     int32_t at = header->attributes & BATCH_TRANSACTIONAL ? aborted_find(filter, header->producer_id) : -1;
     if (at < 0 || !(header->attributes & BATCH_CONTROL))
         return at >= 0;
-    if (marker_read(batch, header, &marker) == ERR_OK && !marker.commit)
+    if (aborted_ends_at(header, batch))
         filter->list[at] = filter->list[--filter->open];
     return false;
 }
