@@ -6,7 +6,7 @@ produce    those of Produce, as fuzz_produce.c wants them; fetch: the same of Fe
 broker     the requests among them in rows of a few, as fuzz_broker.c wants them
 txn        an id in each state and events after it, as fuzz_txn.c wants them
 batch      the batches of tests/data/batches, for each codec of the topic
-fetched    the same batches, as a client reads them
+fetched    the same batches, as a client reads them; mirror: from their second record
 recovery   a partition's directory put together from the batches of tests/data/batches
 key_store  a new key and certificate as PEM, JKS and PKCS12; principal: mapping rules with a subject
 search     filters with records that they match, as fuzz_search.c wants them
@@ -129,6 +129,7 @@ def client_batches(out):
         for first in range(0x80, 0x85):
             write(f"{out}/batch", f"{os.path.basename(path)}-{first}", bytes([first]) + open(path, "rb").read())
         write(f"{out}/fetched", os.path.basename(path), b"\x80" + open(path, "rb").read())
+        write(f"{out}/mirror", os.path.basename(path), b"\x81" + open(path, "rb").read())
 
 
 def sized(data):

@@ -1,0 +1,34 @@
+/* net/tools/mirror/rewrite.h -- turns the source's batches into a run of batches that the destination appends.
+ *
+ *   source   [0 1 2] [commit] [4 5 aborted] [abort] [7 8]         [12]
+ *   run      [0 1 2] [empty, 3 to 6               ] [7 8] [empty] [12]
+ *
+ * Invariants: a run has the committed records at their offsets, in batches without a producer, and empty batches for
+ * all other offsets. Only messages of formats 0 and 1, and a batch that begins before the run, are decompressed.
+ * Pure. Memory: run->bytes, until compress_buffer_fini. Errors leave the run valid: ERR_CORRUPT and ERR_LIMIT are those
+ * of the next batch, and ERR_INVALID means that the run would have more than MIRROR_RUN_OFFSETS_MAX offsets.
+ */
+#ifndef RINGMAIN_NET_TOOLS_MIRROR_REWRITE_H
+#define RINGMAIN_NET_TOOLS_MIRROR_REWRITE_H
+
+#include "net/tools/mirror/batches.h"
+
+/* A segment's indexes hold relative offsets of 31 bits, so each batch of this size takes a segment. */
+#define MIRROR_BATCH_OFFSETS_MAX ((int64_t)INT32_MAX)
+#define MIRROR_RUN_OFFSETS_MAX   INT64_C(10000000000000)
+
+struct mirror_run {
+    struct compress_buffer bytes;
+    int64_t offset, end_offset;
+    /* Of the last batch with records, or 0. Empty batches get it, because one without any marks lost records. */
+    int64_t timestamp;
+    int64_t _empty_offset; /* of the last batch if it is empty; otherwise end_offset */
+};
+
+void mirror_run_init(struct mirror_run *run, struct mem *mem, int64_t offset, int64_t timestamp);
+/* Adds empty batches up to end_offset. */
+enum err mirror_run_cover(struct mirror_run *run, int64_t end_offset) MUST_CHECK;
+/* Adds the current and all following batches. */
+enum err mirror_run_add(struct mirror_run *run, struct mirror_batches *batches) MUST_CHECK;
+
+#endif
