@@ -7,6 +7,7 @@
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/apply/command.h"
 #include "net/tools/cli/cli.h"
+#include "net/tools/cli/mirror/command.h"
 #include "net/tools/cli/options/values.h"
 #include "net/tools/cli/top/clients.h"
 #include "net/tools/cli/top/slow.h"
@@ -52,6 +53,7 @@ static const char usage[] =
     "  log-dirs        Show the log directories, and move replicas between them.\n"
     "  scrub           Verify the stored records, and repair corrupt replicas.\n"
     "  tier            Test, show and verify tiered storage, and restore a cluster from its bucket.\n"
+    "  mirror          Copy topics from another cluster with the same offsets, and switch over.\n"
     "  features        Show, upgrade and downgrade the feature levels of the cluster.\n"
     "  client          List the clients by their load, and disconnect them.\n"
     "  quota           Describe, alter and delete client quotas.\n"
@@ -88,7 +90,7 @@ static const struct {
     {"slow", slow_command},       {"sql", sql_command},         {"client", clients_command},
     {"quota", quota_command},     {"bundle", bundle_command},   {"features", features_command},
     {"log-dirs", log_dirs_command}, {"tier", tier_command},
-    {"apply", apply_command},     {"export", export_command},
+    {"apply", apply_command},     {"export", export_command},   {"mirror", mirror_command},
     {"setup", setup_command},     {"secure", secure_command},
     {"top", top_command},         {"start", main_start},        {"topic", topic_command},
     {"config", config_command},   {"cluster", cluster_command}, {"produce", produce_command},

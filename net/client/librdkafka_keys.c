@@ -25,7 +25,11 @@ struct librdkafka_keys {
 
 static bool librdkafka_line_is_literal(struct slice line)
 {
+    const struct slice prefixes[] = {SLICE_LITERAL("source."), SLICE_LITERAL("destination.")}; /* of a mirror's file */
     line = slice_trim(text_file_skip_mark(line));
+    for (size_t i = 0; i < COUNT_OF(prefixes); i++)
+        if (slice_starts_with(line, prefixes[i]))
+            line = slice_of(line.data + prefixes[i].length, line.length - prefixes[i].length);
     return slice_starts_with(line, SLICE_LITERAL("sasl.username")) ||
            slice_starts_with(line, SLICE_LITERAL("sasl.password")) ||
            slice_starts_with(line, SLICE_LITERAL("sasl.oauthbearer.client.secret"));

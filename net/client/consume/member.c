@@ -389,12 +389,13 @@ static void member_join(struct member *member)
         member_fail_for_memory(member);
         return;
     }
+    int32_t session_ms = member->options.session_timeout_ms;
     int range_index = member->options.prefers_range ? 0 : 1;
     protocols[range_index].name = SLICE_LITERAL(ASSIGNOR_RANGE);
     protocols[1 - range_index].name = SLICE_LITERAL(ASSIGNOR_COOPERATIVE_STICKY);
     protocols[0].metadata = protocols[1].metadata = subscription;
     *request = (struct join_group_request){.group_id = member->options.group,
-                                           .session_timeout_ms = MEMBER_SESSION_MS,
+                                           .session_timeout_ms = session_ms > 0 ? session_ms : MEMBER_SESSION_MS,
                                            .rebalance_timeout_ms = member->options.rebalance_timeout_ms,
                                            .member_id = slice_from_string(member->_id),
                                            .group_instance_id = member->options.instance_id,

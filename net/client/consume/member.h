@@ -32,6 +32,7 @@ struct member_options {
     struct slice group;                       /* the caller's, as is the next */
     struct slice instance_id;                 /* null: it is not a static member */
     bool prefers_range;                       /* to cooperative-sticky; it offers both */
+    int32_t session_timeout_ms;               /* 0: Kafka's default */
     int32_t rebalance_timeout_ms;
     int32_t commit_interval_ms; /* 0: the member commits nothing by itself */
 };

@@ -40,22 +40,39 @@ static void command_config_report(const char *path, const struct config_problem 
         cli_error("%s%s: %s.", kind, path, problem->text);
 }
 
-bool command_config_parse(struct cli *cli, const char *path, struct arena *arena, struct config_settings *properties)
+/* Prints the errors, and the warnings from `first_warning` on. */
+static bool command_config_accept(const char *path, enum err err, const struct config_problems *problems,
+                                  int first_warning)
+{
+    for (int i = 0; i < problems->count; i++)
+        if (problems->items[i].is_error || i >= first_warning)
+            command_config_report(path, &problems->items[i]);
+    return problems->error_count == 0 && (err == ERR_OK || cli_out_of_memory());
+}
+
+bool command_config_load(const char *path, struct arena *arena, struct config_settings *properties)
 {
     struct slice text = SLICE_NULL;
     struct config_problems problems = {0};
     if (!command_config_read(path, arena, &text))
         return false;
     enum err err = config_parse_properties(text, arena, properties, &problems);
-    if (err == ERR_OK)
-        err = config_providers_resolve(io_fs(cli->client.io), arena, properties, &problems);
+    return command_config_accept(path, err, &problems, problems.count);
+}
+
+bool command_config_resolve(struct cli *cli, const char *path, struct arena *arena, struct config_settings *properties)
+{
+    struct config_problems problems = {0};
+    enum err err = config_providers_resolve(io_fs(cli->client.io), arena, properties, &problems);
     int provider_count = problems.count; /* their warnings are about keys that are not used */
     if (err == ERR_OK && problems.error_count == 0)
         err = librdkafka_keys_translate(io_fs(cli->client.io), arena, properties, &problems);
-    for (int i = 0; i < problems.count; i++)
-        if (problems.items[i].is_error || i >= provider_count)
-            command_config_report(path, &problems.items[i]);
-    return problems.error_count == 0 && (err == ERR_OK || cli_out_of_memory());
+    return command_config_accept(path, err, &problems, provider_count);
+}
+
+bool command_config_parse(struct cli *cli, const char *path, struct arena *arena, struct config_settings *properties)
+{
+    return command_config_load(path, arena, properties) && command_config_resolve(cli, path, arena, properties);
 }
 
 bool command_config_use_servers(struct cli *cli, const char *path, const struct config_settings *properties)

@@ -15,5 +15,8 @@ bool command_config_apply(struct cli *cli, const char *path) MUST_CHECK;
 /* Its first and last step, for a command that applies the security settings itself. */
 bool command_config_parse(struct cli *cli, const char *path, struct arena *arena, struct config_settings *properties);
 bool command_config_use_servers(struct cli *cli, const char *path, const struct config_settings *properties);
+/* The two parts of command_config_parse. The second replaces variables and librdkafka's keys. */
+bool command_config_load(const char *path, struct arena *arena, struct config_settings *properties);
+bool command_config_resolve(struct cli *cli, const char *path, struct arena *arena, struct config_settings *properties);
 
 #endif

@@ -1,0 +1,258 @@
+/* Reads the properties file of a mirror. An unknown key is an error, since a misspelled one could copy what should be
+ * excluded. Its text is not printed, since it could be a part of a password. */
+#include "core/config/suggestion.h"
+#include "io/base/decimal.h"
+#include "io/base/prefix.h"
+#include "io/base/words.h"
+#include "net/client/security.h"
+#include "net/start/secret_files.h"
+#include "net/tools/cli/command_config.h"
+#include "net/tools/cli/mirror/mirror.h"
+#include "net/tools/cli/options/values.h"
+
+enum { MIRROR_REFRESH_MIN_MS = 100 };
+
+enum mirror_key {
+    MIRROR_KEY_NAME,
+    MIRROR_KEY_TOPICS_INCLUDE,
+    MIRROR_KEY_TOPICS_EXCLUDE,
+    MIRROR_KEY_GROUPS_INCLUDE,
+    MIRROR_KEY_GROUPS_EXCLUDE,
+    MIRROR_KEY_REFRESH,
+    MIRROR_KEY_RATE,
+    MIRROR_KEY_ACLS,
+    MIRROR_KEY_LOCAL_PRINCIPALS,
+    MIRROR_KEY_FOLLOW_DELETIONS,
+    MIRROR_KEYS,
+};
+
+/* With their defaults. */
+static const struct config_setting mirror_keys[MIRROR_KEYS] = {
+    [MIRROR_KEY_NAME] = {.name = "name", .value = ""},
+    [MIRROR_KEY_TOPICS_INCLUDE] = {.name = "mirror.topics.include", .value = ""},
+    [MIRROR_KEY_TOPICS_EXCLUDE] = {.name = "mirror.topics.exclude", .value = "__.*"},
+    [MIRROR_KEY_GROUPS_INCLUDE] = {.name = "mirror.groups.include", .value = ".*"},
+    [MIRROR_KEY_GROUPS_EXCLUDE] = {.name = "mirror.groups.exclude", .value = ""},
+    [MIRROR_KEY_REFRESH] = {.name = "mirror.metadata.refresh.interval.ms", .value = "30000"},
+    [MIRROR_KEY_RATE] = {.name = "mirror.replication.throttled.rate", .value = "0"},
+    [MIRROR_KEY_ACLS] = {.name = "mirror.acls", .value = "false"},
+    [MIRROR_KEY_LOCAL_PRINCIPALS] = {.name = "mirror.acls.local.principals", .value = ""},
+    [MIRROR_KEY_FOLLOW_DELETIONS] = {.name = "mirror.follow.deletions", .value = "true"},
+};
+
+static const char *const mirror_prefixes[MIRROR_SIDES] = {"source.", "destination."};
+
+struct mirror_file {
+    struct mirror *mirror;
+    struct arena *arena;
+    const char *path;
+    struct config_settings written;
+    struct config_setting keys[MIRROR_KEYS];
+};
+
+static bool mirror_file_refuse(const struct mirror_file *file, enum mirror_key key, const char *reason)
+{
+    const struct config_setting *setting = &file->keys[key];
+    return setting->line > 0 ? cli_error("%s:%d: %s %s.", file->path, setting->line, setting->name, reason)
+                             : cli_error("%s: %s is missing. It %s.", file->path, setting->name, reason);
+}
+
+static struct slice mirror_file_value(const struct mirror_file *file, enum mirror_key key)
+{
+    return slice_trim(slice_from_string(file->keys[key].value));
+}
+
+static bool mirror_file_take_key(struct mirror_file *file, const struct config_setting *setting)
+{
+    struct suggestion suggestion = {.typed = setting->name};
+    if (string_starts_with(setting->name, mirror_prefixes[MIRROR_SOURCE]) ||
+        string_starts_with(setting->name, mirror_prefixes[MIRROR_DESTINATION]) ||
+        string_starts_with(setting->name, "config.providers"))
+        return true;
+    for (int key = 0; key < MIRROR_KEYS; key++) {
+        suggestion_consider(&suggestion, mirror_keys[key].name);
+        if (strcmp(setting->name, mirror_keys[key].name) == 0) {
+            file->keys[key] = *setting;
+            return true;
+        }
+    }
+    if (suggestion.best != NULL)
+        return cli_error("%s:%d: The key is unknown. Did you mean %s?", file->path, setting->line, suggestion.best);
+    return cli_error("%s:%d: The key is unknown. A client's keys begin with 'source.' or 'destination.'.", file->path,
+                     setting->line);
+}
+
+static bool mirror_file_number(const struct mirror_file *file, enum mirror_key key, int64_t least, int64_t most,
+                               int64_t *number)
+{
+    char reason[WHY_SIZE];
+    *number = decimal_parse(mirror_file_value(file, key), most);
+    why_set(reason, "must be a whole number from %lld to %lld", (long long)least, (long long)most);
+    return *number >= least || mirror_file_refuse(file, key, reason);
+}
+
+static bool mirror_file_flag(const struct mirror_file *file, enum mirror_key key, bool *flag)
+{
+    *flag = words_equal(mirror_file_value(file, key), "true");
+    return *flag || words_equal(mirror_file_value(file, key), "false") ||
+           mirror_file_refuse(file, key, "must be true or false");
+}
+
+/* ---- patterns ---------------------------------------------------------------------------------------------------- */
+
+/* The comma in a{1,3} separates nothing. */
+static struct slice mirror_file_next_pattern(const char **rest)
+{
+    const char *start = *rest, *at = start;
+    for (bool is_in_braces = false; *at != '\0' && (*at != ',' || is_in_braces); at++)
+        is_in_braces = *at == '{' || (is_in_braces && *at != '}');
+    *rest = at + (*at == ',');
+    return slice_trim(slice_of(start, (size_t)(at - start)));
+}
+
+static bool mirror_file_patterns(const struct mirror_file *file, enum mirror_key key, struct mirror_patterns *patterns)
+{
+    char why[WHY_SIZE];
+    for (const char *rest = file->keys[key].value; *rest != '\0';) {
+        struct slice text = mirror_file_next_pattern(&rest);
+        struct mirror_pattern pattern = {.text = arena_string(file->arena, text.data, text.length)};
+        if (text.length == 0)
+            continue;
+        ARRAY_APPEND(file->arena, patterns->items, patterns->count, &pattern);
+        enum err err =
+            file->arena->failed ? ERR_NO_MEMORY : pattern_compile(file->arena->mem, text, &pattern.compiled, why);
+        if (err == ERR_NO_MEMORY)
+            return cli_out_of_memory();
+        if (err != ERR_OK) {
+            why_set(why, "has the invalid regular expression '%s': %s", pattern.text, why);
+            return mirror_file_refuse(file, key, why);
+        }
+        patterns->items[patterns->count - 1] = pattern;
+    }
+    return true;
+}
+
+static enum pattern_answer mirror_patterns_match(struct mirror_round *round, const struct mirror_patterns *patterns,
+                                                 struct slice name)
+{
+    for (int i = 0; i < patterns->count; i++) {
+        enum pattern_answer match = pattern_match(patterns->items[i].compiled, name);
+        if (match == PATTERN_TOO_MUCH)
+            mirror_problem(round, "The regular expression '%s' takes too long to match.", patterns->items[i].text);
+        if (match != PATTERN_NO)
+            return match;
+    }
+    return PATTERN_NO;
+}
+
+bool mirror_filter_selects(struct mirror_round *round, const struct mirror_filter *filter, struct slice name)
+{
+    return mirror_patterns_match(round, &filter->include, name) == PATTERN_YES &&
+           mirror_patterns_match(round, &filter->exclude, name) == PATTERN_NO;
+}
+
+static void mirror_patterns_free(struct mirror_patterns *patterns)
+{
+    for (int i = 0; i < patterns->count; i++)
+        if (patterns->items[i].compiled != NULL)
+            pattern_free(patterns->items[i].compiled);
+}
+
+void mirror_filter_free(struct mirror_filter *filter)
+{
+    mirror_patterns_free(&filter->include);
+    mirror_patterns_free(&filter->exclude);
+}
+
+/* ---- the file ---------------------------------------------------------------------------------------------------- */
+
+/* The key has no default, because without it the destination's own nodes and administrators lose their ACLs. */
+static bool mirror_file_principals(const struct mirror_file *file)
+{
+    const struct config_setting *setting = &file->keys[MIRROR_KEY_LOCAL_PRINCIPALS];
+    struct names listed = names_split(file->arena, setting->value, ";");
+    bool is_valid = !file->mirror->copies_acls || setting->line > 0;
+    for (int i = 0; i < listed.count && !file->arena->failed; i++) {
+        struct slice principal = slice_trim(slice_from_string(listed.items[i]));
+        is_valid &= principal.length == 0 ||
+                    (strchr(listed.items[i], ':') != NULL && strstr(listed.items[i], ",User:") == NULL);
+        names_add(&file->mirror->local_principals, file->arena,
+                  arena_string(file->arena, principal.data, principal.length));
+    }
+    return is_valid || mirror_file_refuse(file, MIRROR_KEY_LOCAL_PRINCIPALS,
+                                          "must list those who keep their ACLs in the destination, as in "
+                                          "User:mirror;User:admin, or be empty");
+}
+
+static bool mirror_file_own_keys(const struct mirror_file *file)
+{
+    struct mirror *mirror = file->mirror;
+    struct slice name = mirror_file_value(file, MIRROR_KEY_NAME);
+    mirror->name = arena_string(file->arena, name.data, name.length);
+    if (!mirror_name_is_valid(name))
+        return mirror_file_refuse(file, MIRROR_KEY_NAME, "must have 1 to 100 letters, digits, '.', '_' or '-'");
+    return mirror_file_patterns(file, MIRROR_KEY_TOPICS_INCLUDE, &mirror->topics.include) &&
+           (mirror->topics.include.count > 0 ||
+            mirror_file_refuse(file, MIRROR_KEY_TOPICS_INCLUDE, "must list regular expressions, such as .* for all")) &&
+           mirror_file_patterns(file, MIRROR_KEY_TOPICS_EXCLUDE, &mirror->topics.exclude) &&
+           mirror_file_patterns(file, MIRROR_KEY_GROUPS_INCLUDE, &mirror->groups.include) &&
+           mirror_file_patterns(file, MIRROR_KEY_GROUPS_EXCLUDE, &mirror->groups.exclude) &&
+           mirror_file_number(file, MIRROR_KEY_REFRESH, MIRROR_REFRESH_MIN_MS, INT32_MAX, &mirror->refresh_ms) &&
+           mirror_file_number(file, MIRROR_KEY_RATE, 0, INT64_MAX, &mirror->throttled_rate) &&
+           mirror_file_flag(file, MIRROR_KEY_ACLS, &mirror->copies_acls) &&
+           mirror_file_flag(file, MIRROR_KEY_FOLLOW_DELETIONS, &mirror->follows_deletions) &&
+           mirror_file_principals(file);
+}
+
+static bool mirror_file_client(const struct mirror_file *file, enum mirror_side side, struct client *client)
+{
+    const char *prefix = mirror_prefixes[side];
+    struct config_settings properties = {0};
+    for (int i = 0; i < file->written.count; i++) {
+        struct config_setting setting = file->written.items[i];
+        if (string_starts_with(setting.name, prefix))
+            setting.name += strlen(prefix);
+        else if (!string_starts_with(setting.name, "config.providers"))
+            continue;
+        ARRAY_APPEND(file->arena, properties.items, properties.count, &setting);
+    }
+    properties.capacity = properties.count;
+    if (file->arena->failed)
+        return cli_out_of_memory();
+    if (!command_config_resolve(file->mirror->cli, file->path, file->arena, &properties))
+        return false;
+    const char *servers = config_setting(&properties, "bootstrap.servers");
+    if (servers == NULL)
+        return cli_error("%s: %sbootstrap.servers is missing.", file->path, prefix);
+    servers = cli_value_brokers(servers);
+    if (servers == NULL)
+        return cli_out_of_memory();
+    if (client_set_bootstrap(client, servers) != ERR_OK)
+        return cli_error("%s: %sbootstrap.servers: %s", file->path, prefix, client->why);
+    return client_use_properties(client, &properties) == ERR_OK ||
+           cli_error("%s: in the %s's keys: %s", file->path, mirror_side_name(side), client->why);
+}
+
+static void mirror_file_run_loop(struct client *source)
+{
+    struct client *owner = &CONTAINER_OF(source, struct mirror, source)->cli->client;
+    owner->turn(owner);
+}
+
+bool mirror_file_read(struct mirror *mirror, const char *path)
+{
+    struct client *destination = &mirror->cli->client;
+    struct mirror_file file = {.mirror = mirror, .arena = &mirror->cli->arena, .path = path};
+    memcpy(file.keys, mirror_keys, sizeof mirror_keys);
+    if (!command_config_load(path, file.arena, &file.written))
+        return false;
+    for (int i = 0; i < file.written.count; i++)
+        if (!mirror_file_take_key(&file, &file.written.items[i]))
+            return false;
+    if (client_open_on(&mirror->source, destination->io, mirror_file_run_loop, destination->bootstrap,
+                       destination->timeout_ms) != ERR_OK)
+        return cli_error("%s", mirror->source.why);
+    secret_files_warn(io_fs(destination->io), &(struct settings_source){.file = path}, &file.written, file.arena);
+    return mirror_file_own_keys(&file) && mirror_file_client(&file, MIRROR_SOURCE, &mirror->source) &&
+           mirror_file_client(&file, MIRROR_DESTINATION, destination);
+}

@@ -1,0 +1,56 @@
+/* Moves the log start offsets of the copies to the source's, with one DeleteRecords request for each leader. */
+#include "net/tools/cli/mirror/mirror.h"
+
+static void mirror_log_starts_add(struct mirror_round *round, struct delete_records_request *request,
+                                  const struct mirror_partition *partition)
+{
+    int64_t wanted = round->mirror->follows_deletions ? partition->source_start : partition->empty_end;
+    struct delete_records_request_delete_records_partition item = {.partition_index = partition->assigned.index,
+                                                                   .offset = MIN(wanted, partition->copy_end)};
+    if (!mirror_partition_matches(partition) || item.offset <= partition->copy_start)
+        return;
+    const struct mirror_topic *topic = mirror_topic_find(round, partition->assigned.topic);
+    if (topic == NULL || !mirror_topic_follows(round, topic) ||
+        !mirror_topic_has_policy(topic, MIRROR_DESTINATION, "delete"))
+        return;
+    struct delete_records_request_delete_records_topic added = {.name = topic->name}, *last;
+    if (request->topics.count == 0 || !slice_equal(request->topics.items[request->topics.count - 1].name, topic->name))
+        ARRAY_APPEND(&round->arena, request->topics.items, request->topics.count, &added);
+    if (round->arena.failed)
+        return;
+    last = &request->topics.items[request->topics.count - 1];
+    ARRAY_APPEND(&round->arena, last->partitions.items, last->partitions.count, &item);
+}
+
+static void mirror_log_starts_check(struct mirror_round *round, const struct delete_records_response *response)
+{
+    for (int32_t t = 0; response != NULL && t < response->topics.count; t++) {
+        const struct delete_records_response_delete_records_topic_result *topic = &response->topics.items[t];
+        for (int32_t p = 0; p < topic->partitions.count; p++)
+            if (topic->partitions.items[p].error_code != KAFKA_ERROR_NONE)
+                mirror_refusal(round, MIRROR_DESTINATION, "move the log start of topic", topic->name,
+                               topic->partitions.items[p].error_code, SLICE_NULL);
+    }
+}
+
+void mirror_copy_log_starts(struct mirror_round *round, const struct mirror_copier *copier)
+{
+    const struct metadata_response *metadata = round->metadata[MIRROR_DESTINATION];
+    int count = metadata->brokers.count;
+    struct mirror_call *calls = ARENA_ARRAY(&round->arena, struct mirror_call, (size_t)count);
+    struct delete_records_request *requests = ARENA_ARRAY(&round->arena, struct delete_records_request, (size_t)count);
+    if (round->arena.failed)
+        return;
+    for (int i = 0; i < count; i++) {
+        int32_t node = metadata->brokers.items[i].node_id;
+        requests[i].timeout_ms = round->mirror->cli->client.timeout_ms / 2;
+        for (int32_t k = 0; k < copier->partition_count; k++)
+            if (copier->partitions[k]->leaders[MIRROR_DESTINATION].node == node)
+                mirror_log_starts_add(round, &requests[i], copier->partitions[k]);
+        if (requests[i].topics.count > 0)
+            calls[i] = (struct mirror_call){.node = node, .api_key = API_DELETE_RECORDS, .request = &requests[i]};
+    }
+    mirror_call_all(round, MIRROR_DESTINATION, calls, count);
+    for (int i = 0; i < count; i++)
+        mirror_log_starts_check(round, calls[i].response);
+}

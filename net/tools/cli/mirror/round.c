@@ -1,0 +1,133 @@
+/* The calls of a round, and its problems. */
+#include "net/tools/cli/mirror/mirror.h"
+
+void mirror_round_init(struct mirror_round *round, struct mirror *mirror)
+{
+    *round = (struct mirror_round){.mirror = mirror};
+    arena_init(&round->arena, mirror->cli->client.mem, MIRROR_ARENA_BYTES);
+}
+
+void mirror_round_fini(struct mirror_round *round)
+{
+    arena_fini(&round->arena);
+}
+
+bool mirror_round_is_clean(const struct mirror_round *round)
+{
+    return round->problems.count == 0 && !round->arena.failed && !mirror_is_interrupted(round->mirror);
+}
+
+/* ---- problems ---------------------------------------------------------------------------------------------------- */
+
+static PRINTF_LIKE(3, 0) const
+    char *mirror_round_note(struct mirror_round *round, struct names *list, const char *format, va_list arguments)
+{
+    const char *text = arena_vprintf(&round->arena, format, arguments);
+    if (text == NULL)
+        return "Out of memory.";
+    names_add_once(list, &round->arena, text);
+    return text;
+}
+
+const char *mirror_problem(struct mirror_round *round, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    const char *text = mirror_round_note(round, &round->problems, format, arguments);
+    va_end(arguments);
+    return text;
+}
+
+const char *mirror_warning(struct mirror_round *round, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    const char *text = mirror_round_note(round, &round->warnings, format, arguments);
+    va_end(arguments);
+    return text;
+}
+
+const char *mirror_refusal(struct mirror_round *round, enum mirror_side side, const char *what, struct slice name,
+                           int16_t error, struct slice message)
+{
+    if (message.length == 0)
+        message = slice_from_string(kafka_error_text(error));
+    if (slice_is_null(name))
+        return mirror_problem(round, "Cannot %s in the %s: %s: %.*s", what, mirror_side_name(side),
+                              kafka_error_name(error), SLICE_ARG(message));
+    return mirror_problem(round, "Cannot %s '%.*s' in the %s: %s: %.*s", what, SLICE_ARG(name), mirror_side_name(side),
+                          kafka_error_name(error), SLICE_ARG(message));
+}
+
+/* ---- calls ------------------------------------------------------------------------------------------------------- */
+
+static void mirror_call_done(struct network_call *exchange)
+{
+    struct mirror_call *call = CONTAINER_OF(exchange, struct mirror_call, _call);
+    if (exchange->err != ERR_OK)
+        return;
+    call->response =
+        arena_copy(exchange->response_arena, exchange->response, wire_api_find(call->api_key)->response->root->size);
+    network_release(exchange);
+}
+
+void mirror_call_all(struct mirror_round *round, enum mirror_side side, struct mirror_call *calls, int count)
+{
+    struct network_channel *channel = &round->mirror->channels[side];
+    struct client *client = &round->mirror->cli->client;
+    for (int i = 0; i < count; i++) {
+        struct mirror_call *call = &calls[i];
+        call->response = NULL;
+        call->_call = (struct network_call){
+            .done = mirror_call_done, .version_max = call->version_max, .response_arena = &round->arena};
+        if (call->request != NULL && !round->arena.failed && client->interrupts == 0)
+            round->arena.failed =
+                network_send(channel, &call->_call, call->node, call->api_key, call->request) != ERR_OK;
+    }
+    for (int i = 0; i < count; i++) {
+        struct network_call *exchange = &calls[i]._call;
+        while (network_is_in_flight(exchange)) {
+            if (client->interrupts > 0)
+                network_channel_close(channel);
+            client->turn(client);
+        }
+        if (exchange->err != ERR_OK && client->interrupts == 0)
+            mirror_problem(round, "A request to the %s failed. %s", mirror_side_name(side), exchange->why);
+        network_release(exchange);
+    }
+}
+
+void *mirror_call(struct mirror_round *round, enum mirror_side side, int32_t node, int16_t api_key, const void *request)
+{
+    struct mirror_call call = {.node = node, .api_key = api_key, .request = request};
+    mirror_call_all(round, side, &call, 1);
+    return call.response;
+}
+
+int mirror_call_brokers(struct mirror_round *round, enum mirror_side side, int16_t api_key, const void *request,
+                        struct mirror_call **calls)
+{
+    const struct metadata_response *metadata = round->metadata[side];
+    int count = metadata == NULL ? 0 : metadata->brokers.count;
+    *calls = ARENA_ARRAY(&round->arena, struct mirror_call, (size_t)count);
+    if (*calls == NULL)
+        return 0;
+    for (int i = 0; i < count; i++)
+        (*calls)[i] =
+            (struct mirror_call){.node = metadata->brokers.items[i].node_id, .api_key = api_key, .request = request};
+    mirror_call_all(round, side, *calls, count);
+    return count;
+}
+
+void mirror_list_offsets(struct mirror_round *round, enum mirror_side side, int64_t timestamp,
+                         struct offsets_item *items, int count)
+{
+    struct client *client = side == MIRROR_SOURCE ? &round->mirror->source : &round->mirror->cli->client;
+    struct offsets_query query = {.items = items, .count = (size_t)count};
+    for (int i = 0; i < count; i++) {
+        items[i].timestamp = timestamp;
+        items[i].offset = -1;
+    }
+    if (!offsets_wait(&query, client))
+        mirror_problem(round, "A request to the %s failed. %s", mirror_side_name(side), client->why);
+}

@@ -1,0 +1,252 @@
+/* Creates the destination's topics and partitions, and gives them the source's settings. */
+#include "core/meta/image.h"
+#include "io/base/decimal.h"
+#include "io/base/prefix.h"
+#include "net/tools/cli/mirror/mirror.h"
+
+enum { MIRROR_CREATED_PARTITIONS_MAX = 1000 }; /* in one request, unless one topic has more */
+
+typedef struct create_topics_request_creatable_topic mirror_new_topic;
+
+/* These decide which records a topic keeps and accepts, so their values are also copied from the brokers' defaults. The
+ * first three are always set, because the destination's own defaults could delete records that the source keeps. */
+static const char *const mirror_essential_keys[] = {
+    "cleanup.policy",        "retention.ms",      "retention.bytes",       "delete.retention.ms",
+    "min.compaction.lag.ms", "max.message.bytes", "message.timestamp.type"};
+
+bool mirror_setting_is_essential(struct slice key)
+{
+    for (size_t i = 0; i < COUNT_OF(mirror_essential_keys); i++)
+        if (slice_equal_string(key, mirror_essential_keys[i]))
+            return true;
+    return false;
+}
+
+static bool mirror_setting_deletes(const char *key)
+{
+    return string_starts_with(key, "retention.") || strcmp(key, "cleanup.policy") == 0;
+}
+
+/* It depends on the cluster's brokers, bucket or registry. */
+static bool mirror_setting_is_local(const char *key)
+{
+    static const char *const prefixes[] = {
+        "min.insync.replicas", "unclean.",  "leader.replication.", "follower.replication.", "remote.",
+        "local.retention.",    "ringmain.", "confluent."};
+    for (size_t i = 0; i < COUNT_OF(prefixes); i++)
+        if (string_starts_with(key, prefixes[i]))
+            return true;
+    return false;
+}
+
+static bool mirror_setting_is_copyable(struct mirror_round *round, const struct config_setting *setting)
+{
+    const struct config_key *key = config_topic_key(slice_from_string(setting->name));
+    char why[WHY_SIZE];
+    if (key == NULL)
+        mirror_warning(round, "The topic setting %s is unknown, and is not copied.", setting->name);
+    else if (strcmp(setting->value, "true") == 0 &&
+             (strcmp(key->name, "remote.storage.enable") == 0 || string_ends_with(key->name, ".schema.validation")))
+        mirror_warning(round, "The topic setting %s is not copied. Set it on the copies that need it.", key->name);
+    if (key == NULL || mirror_setting_is_local(key->name))
+        return false;
+    if (config_check_value(key, slice_from_string(setting->value), why))
+        return true;
+    mirror_warning(round, "The topic setting %s=%s is not copied: %s", key->name, setting->value, why);
+    return false;
+}
+
+static const char *mirror_setting_default(const char *key)
+{
+    return config_topic_key(slice_from_string(key))->fallback;
+}
+
+static struct config_settings mirror_settings_wanted(struct mirror_round *round, const struct mirror_topic_side *source)
+{
+    struct config_settings wanted = {0};
+    for (int i = 0; i < source->overrides.count; i++)
+        if (mirror_setting_is_copyable(round, &source->overrides.items[i]))
+            ARRAY_APPEND(&round->arena, wanted.items, wanted.count, &source->overrides.items[i]);
+    for (int i = 0; i < source->essentials.count; i++) {
+        const struct config_setting *setting = &source->essentials.items[i];
+        if (config_setting(&source->overrides, setting->name) == NULL &&
+            (mirror_setting_deletes(setting->name) ||
+             strcmp(setting->value, mirror_setting_default(setting->name)) != 0) &&
+            mirror_setting_is_copyable(round, setting))
+            ARRAY_APPEND(&round->arena, wanted.items, wanted.count, setting);
+    }
+    return wanted;
+}
+
+/* ---- new topics -------------------------------------------------------------------------------------------------- */
+
+/* Without mirror.follow.deletions a new topic still gets a retention.ms above the default, or its oldest records would
+ * expire as they arrive. */
+static bool mirror_setting_is_initial(const struct mirror *mirror, const struct config_setting *setting)
+{
+    if (mirror->follows_deletions || !string_starts_with(setting->name, "retention."))
+        return true;
+    int64_t value = decimal_parse(slice_from_string(setting->value), INT64_MAX);
+    return strcmp(setting->name, "retention.ms") == 0 &&
+           (value < 0 || value > decimal_parse(slice_from_string(mirror_setting_default(setting->name)), INT64_MAX));
+}
+
+static mirror_new_topic mirror_settings_new_topic(struct mirror_round *round, const struct mirror_topic *topic)
+{
+    struct config_settings wanted = mirror_settings_wanted(round, &topic->sides[MIRROR_SOURCE]);
+    mirror_new_topic created = {
+        .name = topic->name, .num_partitions = mirror_partition_count(topic, MIRROR_SOURCE), .replication_factor = -1};
+    struct create_topics_request_creatable_topic_config config = {
+        .name = SLICE_LITERAL(MIRROR_SETTING), .value = mirror_topic_value(round, topic, MIRROR_SOURCE)};
+    ARRAY_APPEND(&round->arena, created.configs.items, created.configs.count, &config);
+    for (int i = 0; i < wanted.count; i++) {
+        config.name = slice_from_string(wanted.items[i].name);
+        config.value = slice_from_string(wanted.items[i].value);
+        if (mirror_setting_is_initial(round->mirror, &wanted.items[i]))
+            ARRAY_APPEND(&round->arena, created.configs.items, created.configs.count, &config);
+    }
+    return created;
+}
+
+/* `repeated` is the error that means that another process has made the change first. */
+static void mirror_settings_note_creation(struct mirror_round *round, const char *what, struct slice name,
+                                          int16_t error, int16_t repeated, struct slice message)
+{
+    struct mirror_topic *topic = mirror_topic_find(round, name);
+    if (error == KAFKA_ERROR_NONE || error == repeated)
+        round->has_created = true;
+    else if (topic != NULL)
+        topic->cause = mirror_refusal(round, MIRROR_DESTINATION, what, name, error, message);
+}
+
+static void mirror_settings_send_topics(struct mirror_round *round, struct create_topics_request *request)
+{
+    const struct create_topics_response *response =
+        request->topics.count == 0
+            ? NULL
+            : mirror_call(round, MIRROR_DESTINATION, NETWORK_ANY_BROKER, API_CREATE_TOPICS, request);
+    for (int32_t i = 0; response != NULL && i < response->topics.count; i++) {
+        const struct create_topics_response_creatable_topic_result *result = &response->topics.items[i];
+        mirror_settings_note_creation(round, "create the topic", result->name, result->error_code,
+                                      KAFKA_ERROR_TOPIC_ALREADY_EXISTS, result->error_message);
+        if (result->error_code == KAFKA_ERROR_NONE && result->replication_factor == 1 &&
+            round->metadata[MIRROR_DESTINATION]->brokers.count > 1)
+            mirror_warning(round, "New copies get one replica, which is the destination's default.replication.factor.");
+    }
+    request->topics.items = NULL;
+    request->topics.count = 0;
+}
+
+void mirror_create_topics(struct mirror_round *round)
+{
+    struct create_topics_request request = {.timeout_ms = round->mirror->cli->client.timeout_ms,
+                                            .validate_only = round->is_dry_run};
+    int64_t partition_count = 0;
+    MIRROR_EACH_TOPIC (topic, round) {
+        if (topic->state != MIRROR_PENDING || !topic->sides[MIRROR_SOURCE].has_settings || round->has_other_source ||
+            mirror_partition_count(topic, MIRROR_SOURCE) == 0)
+            continue;
+        mirror_new_topic created = mirror_settings_new_topic(round, topic);
+        partition_count += created.num_partitions;
+        if (partition_count > MIRROR_CREATED_PARTITIONS_MAX) {
+            mirror_settings_send_topics(round, &request);
+            partition_count = created.num_partitions;
+        }
+        ARRAY_APPEND(&round->arena, request.topics.items, request.topics.count, &created);
+    }
+    mirror_settings_send_topics(round, &request);
+}
+
+/* ---- existing topics --------------------------------------------------------------------------------------------- */
+
+void mirror_change_add(struct mirror_round *round, mirror_change *change, const char *key, struct slice value)
+{
+    enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
+    struct incremental_alter_configs_request_alterable_config config = {
+        .name = slice_from_string(key),
+        .config_operation = slice_is_null(value) ? OPERATION_DELETE : OPERATION_SET,
+        .value = value};
+    change->resource_type = CONFIG_RESOURCE_TOPIC;
+    ARRAY_APPEND(&round->arena, change->configs.items, change->configs.count, &config);
+}
+
+void mirror_change_send(struct mirror_round *round, enum mirror_side side, mirror_change *changes, int count)
+{
+    enum { TOPICS_MAX = 200 }; /* the controller limits the records of one request */
+    for (int first = 0; first < count; first += TOPICS_MAX) {
+        struct incremental_alter_configs_request request = {
+            .resources = {changes + first, MIN(count - first, TOPICS_MAX)}, .validate_only = round->is_dry_run};
+        const struct incremental_alter_configs_response *response =
+            mirror_call(round, side, NETWORK_ANY_BROKER, API_INCREMENTAL_ALTER_CONFIGS, &request);
+        if (response == NULL)
+            return;
+        for (int32_t i = 0; i < response->responses.count; i++) {
+            const struct alter_configs_result *result = &response->responses.items[i];
+            if (result->error_code != KAFKA_ERROR_NONE)
+                mirror_refusal(round, side, "alter the settings of topic", result->resource_name, result->error_code,
+                               result->error_message);
+        }
+    }
+}
+
+static bool mirror_setting_is_followed(const struct mirror *mirror, const char *key)
+{
+    return !mirror_setting_is_local(key) && (mirror->follows_deletions || !mirror_setting_deletes(key));
+}
+
+static mirror_change mirror_settings_difference(struct mirror_round *round, const struct mirror_topic *topic)
+{
+    const struct config_settings *present = &topic->sides[MIRROR_DESTINATION].overrides;
+    struct config_settings wanted = mirror_settings_wanted(round, &topic->sides[MIRROR_SOURCE]);
+    mirror_change change = {.resource_name = topic->name};
+    for (int i = 0; i < wanted.count; i++) {
+        const char *key = wanted.items[i].name;
+        struct slice value = slice_from_string(
+            config_show_value(config_topic_key(slice_from_string(key)), wanted.items[i].value, &round->arena));
+        if (mirror_setting_is_followed(round->mirror, key) &&
+            !slice_equal(value, slice_from_string(config_setting(present, key))))
+            mirror_change_add(round, &change, key, value);
+    }
+    for (int i = 0; i < present->count; i++) {
+        const char *key = present->items[i].name;
+        if (mirror_setting_is_followed(round->mirror, key) && !mirror_setting_deletes(key) &&
+            config_setting(&wanted, key) == NULL)
+            mirror_change_add(round, &change, key, SLICE_NULL);
+    }
+    return change;
+}
+
+static void mirror_settings_add_partitions(struct mirror_round *round, const struct mirror_topic *topic)
+{
+    struct create_partitions_request_create_partitions_topic grown = {
+        .name = topic->name, .count = mirror_partition_count(topic, MIRROR_SOURCE), .assignments.count = -1};
+    struct create_partitions_request request = {
+        .topics = {&grown, 1}, .timeout_ms = round->mirror->cli->client.timeout_ms, .validate_only = round->is_dry_run};
+    if (grown.count <= mirror_partition_count(topic, MIRROR_DESTINATION))
+        return;
+    const struct create_partitions_response *response =
+        mirror_call(round, MIRROR_DESTINATION, NETWORK_ANY_BROKER, API_CREATE_PARTITIONS, &request);
+    if (response != NULL && response->results.count == 1)
+        mirror_settings_note_creation(round, "add partitions to the topic", topic->name,
+                                      response->results.items[0].error_code, KAFKA_ERROR_INVALID_PARTITIONS,
+                                      response->results.items[0].error_message);
+}
+
+/* A source without topic ids shows only by its records that a topic was created again. */
+void mirror_copy_settings(struct mirror_round *round, const struct mirror_copier *copier)
+{
+    mirror_change *changes = NULL;
+    int count = 0;
+    MIRROR_EACH_TOPIC (topic, round) {
+        const struct mirror_partition *first = mirror_copier_find(copier, topic->name, 0);
+        const struct mirror_topic_side *source = &topic->sides[MIRROR_SOURCE];
+        if (first == NULL || !mirror_topic_follows(round, topic) || !source->has_settings ||
+            (uuid_is_zero(source->metadata->topic_id) && !mirror_partition_matches(first)))
+            continue;
+        mirror_change change = mirror_settings_difference(round, topic);
+        if (change.configs.count > 0)
+            ARRAY_APPEND(&round->arena, changes, count, &change);
+        mirror_settings_add_partitions(round, topic);
+    }
+    mirror_change_send(round, MIRROR_DESTINATION, changes, count);
+}
