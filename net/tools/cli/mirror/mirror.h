@@ -148,7 +148,7 @@ void mirror_list_offsets(struct mirror_round *round, enum mirror_side side, int6
 
 /* ---- report.c ---- */
 
-/* Prints the document's "partitions" as a table and then the round's problems, or all as JSON. Returns the exit code. */
+/* Prints the document's "partitions" as a table and then the problems, or all as JSON. Returns the exit code. */
 int mirror_report(struct mirror_round *round, struct json *document);
 struct json *mirror_json_names(const struct names *names);
 

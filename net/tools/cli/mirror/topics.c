@@ -233,6 +233,14 @@ static void mirror_topics_classify_own(struct mirror_round *round, struct mirror
     }
 }
 
+/* The cluster id alone does not tell, because container images have a default one. */
+static bool mirror_topics_is_own_source(const struct mirror_topic *topic)
+{
+    const mirror_metadata *original = topic->sides[MIRROR_SOURCE].metadata;
+    return original != NULL && !uuid_is_zero(original->topic_id) &&
+           uuid_equal(original->topic_id, topic->sides[MIRROR_DESTINATION].metadata->topic_id);
+}
+
 /* False: the topic does not concern this mirror. */
 static bool mirror_topics_classify(struct mirror_round *round, struct mirror_topic *topic)
 {
@@ -240,6 +248,9 @@ static bool mirror_topics_classify(struct mirror_round *round, struct mirror_top
     struct mirror_setting setting;
     if (copy->metadata == NULL) {
         topic->state = MIRROR_PENDING;
+    } else if (mirror_topics_is_own_source(topic)) {
+        topic->state = MIRROR_STOPPED;
+        topic->cause = mirror_problem(round, "The source and the destination are the same cluster.");
     } else if (!copy->has_settings) {
         topic->state = MIRROR_WAITING;
         topic->cause = topic->cause != NULL ? topic->cause : "The destination has not described the topic.";
