@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 
 from tests.harness import programs
+from tests.harness.checks import require
 from tests.harness.load import Load
 from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.scenario import Need, Tier, scenario
@@ -118,3 +119,38 @@ def journal_size_for_each_shard_is_warned_of_once(cluster: Cluster) -> list[str]
         node.stop()
     count = node.log().count("set ringmain.journal.bytes=3145728")
     return [] if count == 1 else [f"there are {count} warnings"]
+
+
+def release_without_mirrors() -> str:
+    return programs.build_release("92c1fe1")  # 0.6
+
+
+@scenario(Tier.ALL, needs=[Need.PREVIOUS_RELEASE], nodes="Rbc,Rb", start=False, prepare=release_without_mirrors)
+def topics_are_mirrored_only_while_every_node_supports_it(cluster: Cluster) -> list[str]:
+    old, new = release_without_mirrors(), cluster.binary
+    setting = ("--config", "ringmain.mirror=site-a/source/" + "A" * 22)
+
+    def restart(controller: str, broker: str) -> None:
+        for node in reversed(cluster.nodes):
+            require(node.stop(), f"node {node.id} stops")
+        for node, binary in zip(cluster.nodes, (controller, broker), strict=True):
+            node.binary = binary
+            node.start()
+        require(cluster.wait_on_every_broker(lambda: len(cluster.alive()) == 2), "both brokers are registered")
+
+    def require_refusal(message: str, *words: str) -> None:
+        done = cluster.run(*words, text="local\n")
+        require(done.returncode == 1 and message in done.stderr, f"the refusal says {message!r}: {done.stderr}")
+
+    cluster.node(1).binary = old
+    cluster.start()
+    require_refusal("Unknown topic config name", "topic", "create", "orders", *setting)
+    restart(new, old)
+    require_refusal("Broker 2 does not support", "topic", "create", "orders", *setting)
+    restart(new, new)
+    cluster.create("orders", *setting, replicas=2)
+    require_refusal("the mirror site-a writes it", "produce", "orders")
+    restart(old, old)
+    cluster.run("topic", "alter", "orders", "--delete-config", "ringmain.mirror").check_returncode()
+    cluster.run("produce", "orders", text="local\n").check_returncode()
+    return []
