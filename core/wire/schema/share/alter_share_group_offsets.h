@@ -9,9 +9,9 @@
     ONE(M, i64, start_offset, 0, LAST, NEVER, UNTAGGED, 0)
 WIRE_STRUCT(alter_share_group_offsets_request_partition, ALTER_SHARE_GROUP_OFFSETS_REQUEST_PARTITION)
 
-#define ALTER_SHARE_GROUP_OFFSETS_REQUEST_TOPIC(ONE, LIST, MANY, PART, M)                      \
-    ONE(M, str, topic_name, 0, LAST, NEVER, UNTAGGED, 0)                                       \
-    MANY(M, alter_share_group_offsets_request_partition, partitions, 0, LAST, NEVER, UNTAGGED) \
+#define ALTER_SHARE_GROUP_OFFSETS_REQUEST_TOPIC(ONE, LIST, MANY, PART, M)                                              \
+    ONE(M, str, topic_name, 0, LAST, NEVER, UNTAGGED, 0)                                                               \
+    MANY(M, alter_share_group_offsets_request_partition, partitions, 0, LAST, NEVER, UNTAGGED)                         \
     ONE(M, str, ringmain_mirror, 0, LAST, 0, 1000, DEFAULT_NULL) /* not Kafka's; as in Produce */
 WIRE_STRUCT(alter_share_group_offsets_request_topic, ALTER_SHARE_GROUP_OFFSETS_REQUEST_TOPIC)
 
