@@ -21,7 +21,7 @@ static void begin(struct mirror_batches *batches, struct slice bytes, int64_t of
     mirror_batches_begin(batches, &data, offset);
 }
 
-static void check_run(const struct mirror_run *run)
+static void check_run(const struct mirror_rewrite *run)
 {
     struct mirror_batches batches;
     int64_t offset = run->offset;
@@ -42,13 +42,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct mem mem = fuzz_mem((size_t)32 << 20);
     struct mirror_comparison comparison = {.mem = &mem};
     struct mirror_batches batches;
-    struct mirror_run run;
+    struct mirror_rewrite run;
     uint8_t *bytes = memcpy(malloc(size - 1), data + 1, size - 1);
     if (data[0] & 0x80)
         repair_crcs(bytes, size - 1);
-    mirror_run_init(&run, &mem, data[0] & 3, 0);
+    mirror_rewrite_init(&run, &mem, data[0] & 3, 0);
     begin(&batches, slice_of(bytes, size - 1), run.offset);
-    enum err err = mirror_run_add(&run, &batches);
+    enum err err = mirror_rewrite_add(&run, &batches);
     check_run(&run);
     mirror_comparison_seek(&comparison, run.offset);
     begin(&batches, slice_of(run.bytes.data, run.bytes.length), run.offset);

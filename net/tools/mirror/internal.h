@@ -58,7 +58,7 @@ void mirror_partition_lacks_memory(struct mirror_partition *partition);
 void mirror_partition_fetched(struct mirror_partition *partition, struct fetch_response_partition_data *data,
                               bool is_first);
 void mirror_partition_found_log_start(struct mirror_partition *partition, int64_t offset);
-void mirror_partition_appended(struct mirror_partition *partition, const struct mirror_run *run,
+void mirror_partition_appended(struct mirror_partition *partition, const struct mirror_rewrite *run,
                                const struct produce_response_partition_produce_response *response);
 
 /* Moves the partition to a fetcher for its leader on that side. */
@@ -68,7 +68,8 @@ void mirror_fetchers_close(struct mirror_copier *copier);
 
 struct mirror_writer *mirror_writer_of(struct mirror_copier *copier, int32_t node); /* NULL: out of memory */
 /* Queues the run and takes its bytes over, also on failure. An empty run only reports the source's end. */
-enum err mirror_writer_add(struct mirror_partition *partition, struct mirror_run *run, int64_t source_end) MUST_CHECK;
+enum err mirror_writer_add(struct mirror_partition *partition, struct mirror_rewrite *run,
+                           int64_t source_end) MUST_CHECK;
 bool mirror_writer_is_full(const struct mirror_writer *writer);
 void mirror_writers_send(struct mirror_copier *copier);
 void mirror_writers_close(struct mirror_copier *copier);

@@ -317,7 +317,7 @@ static void mirror_partition_compare(struct mirror_partition *partition, struct 
 
 void mirror_partition_begin(struct mirror_partition *partition)
 {
-    struct mirror_run probe;
+    struct mirror_rewrite probe;
     partition->_fetch_bytes = mirror_partition_purpose(partition) == MIRROR_INSPECT ? MIRROR_INSPECT_BYTES : INT32_MAX;
     if (mirror_partition_purpose(partition) == MIRROR_VERIFY) {
         partition->copy_start = partition->assigned.start_offset;
@@ -328,7 +328,7 @@ void mirror_partition_begin(struct mirror_partition *partition)
     partition->phase = MIRROR_PROBING;
     partition->comparison.equal_count = partition->comparison.absent_count = partition->_search_step = 0;
     partition->_writer = mirror_writer_of(partition->_copier, partition->leaders[MIRROR_DESTINATION].node);
-    mirror_run_init(&probe, partition->_copier->mem, 0, 0);
+    mirror_rewrite_init(&probe, partition->_copier->mem, 0, 0);
     if (partition->_writer == NULL || mirror_writer_add(partition, &probe, -1) != ERR_OK)
         mirror_partition_lacks_memory(partition);
 }
@@ -336,7 +336,7 @@ void mirror_partition_begin(struct mirror_partition *partition)
 /* ---- copying ----------------------------------------------------------------------------------------------------- */
 
 /* Takes the run's bytes over. */
-static enum err mirror_partition_append(struct mirror_partition *partition, struct mirror_run *run)
+static enum err mirror_partition_append(struct mirror_partition *partition, struct mirror_rewrite *run)
 {
     int64_t now_ns = mirror_partition_now_ns(partition);
     bool must_report = partition->_reported_ns == 0 || now_ns - partition->_reported_ns > MIRROR_REPORT_MS * NS_PER_MS;
@@ -367,12 +367,12 @@ static void mirror_partition_check_tombstones(struct mirror_partition *partition
 
 static void mirror_partition_copy(struct mirror_partition *partition, struct mirror_batches *batches, size_t bytes)
 {
-    struct mirror_run run;
-    mirror_run_init(&run, partition->_copier->mem, partition->_fetch_offset, partition->_timestamp);
+    struct mirror_rewrite run;
+    mirror_rewrite_init(&run, partition->_copier->mem, partition->_fetch_offset, partition->_timestamp);
     batches->was_compacted &= batches->err == ERR_OK;
     enum err err = batches->err == ERR_OK ? compress_buffer_reserve(&run.bytes, bytes + BATCH_HEADER_BYTES) : ERR_OK;
     if (err == ERR_OK)
-        err = mirror_run_add(&run, batches);
+        err = mirror_rewrite_add(&run, batches);
     if (!slice_is_null(batches->bytes)) {
         partition->_fetch_epoch = batches->end_offset == run.end_offset ? batches->leader_epoch : -1;
         /* Kafka reads the high watermark before the records, which may therefore end above it. */
@@ -398,9 +398,9 @@ static void mirror_partition_copy(struct mirror_partition *partition, struct mir
 /* Covers the offsets that the source has deleted before they were copied. */
 static void mirror_partition_skip_deleted(struct mirror_partition *partition)
 {
-    struct mirror_run run;
-    mirror_run_init(&run, partition->_copier->mem, partition->_fetch_offset, partition->_timestamp);
-    enum err err = mirror_run_cover(&run, partition->source_start);
+    struct mirror_rewrite run;
+    mirror_rewrite_init(&run, partition->_copier->mem, partition->_fetch_offset, partition->_timestamp);
+    enum err err = mirror_rewrite_cover(&run, partition->source_start);
     partition->source_end = partition->_fetch_epoch = -1;
     if (run.offset == partition->copy_start)
         partition->empty_end = run.end_offset;
@@ -486,7 +486,7 @@ void mirror_partition_found_log_start(struct mirror_partition *partition, int64_
     }
 }
 
-void mirror_partition_appended(struct mirror_partition *partition, const struct mirror_run *run,
+void mirror_partition_appended(struct mirror_partition *partition, const struct mirror_rewrite *run,
                                const struct produce_response_partition_produce_response *response)
 {
     if (response->error_code != KAFKA_ERROR_NONE) {

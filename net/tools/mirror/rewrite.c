@@ -5,45 +5,45 @@
 /* Positions in a batch; core/wire/batch.h has the layout. */
 enum { AT_CRC = 17, AT_ATTRIBUTES = 21, AT_PRODUCER_ID = 43, AT_RECORD_COUNT = 57 };
 
-static uint32_t mirror_run_header_crc(const uint8_t *batch)
+static uint32_t mirror_rewrite_header_crc(const uint8_t *batch)
 {
     return crc32c(0, batch + AT_ATTRIBUTES, BATCH_HEADER_BYTES - AT_ATTRIBUTES);
 }
 
 /* The new CRC is derived from the old one, so it also detects records that were damaged in this process. */
-static void mirror_run_clear_producer(uint8_t *batch, size_t length)
+static void mirror_rewrite_clear_producer(uint8_t *batch, size_t length)
 {
-    uint32_t old_crc = mirror_run_header_crc(batch);
+    uint32_t old_crc = mirror_rewrite_header_crc(batch);
     put_u16(batch + AT_ATTRIBUTES, get_u16(batch + AT_ATTRIBUTES) & ~BATCH_TRANSACTIONAL);
     memset(batch + AT_PRODUCER_ID, 0xff, AT_RECORD_COUNT - AT_PRODUCER_ID);
-    uint32_t change = crc32c_shift(old_crc ^ mirror_run_header_crc(batch), (int32_t)(length - BATCH_HEADER_BYTES));
+    uint32_t change = crc32c_shift(old_crc ^ mirror_rewrite_header_crc(batch), (int32_t)(length - BATCH_HEADER_BYTES));
     put_u32(batch + AT_CRC, get_u32(batch + AT_CRC) ^ change);
 }
 
-static enum err mirror_run_append(struct mirror_run *run, struct slice batch, const struct batch_header *header)
+static enum err mirror_rewrite_append(struct mirror_rewrite *run, struct slice batch, const struct batch_header *header)
 {
-    enum err err = mirror_run_cover(run, header->base_offset);
+    enum err err = mirror_rewrite_cover(run, header->base_offset);
     if (err == ERR_OK)
         err = compress_buffer_reserve(&run->bytes, batch.length);
     if (err != ERR_OK)
         return err;
     uint8_t *copy = memcpy(run->bytes.data + run->bytes.length, batch.data, batch.length);
     batch_set_offset(copy, header->base_offset, -1);
-    mirror_run_clear_producer(copy, batch.length);
+    mirror_rewrite_clear_producer(copy, batch.length);
     run->bytes.length += batch.length;
     run->end_offset = run->_empty_offset = batch_last_offset(header) + 1;
     run->timestamp = MAX(header->max_timestamp, 0);
     return ERR_OK;
 }
 
-void mirror_run_init(struct mirror_run *run, struct mem *mem, int64_t offset, int64_t timestamp)
+void mirror_rewrite_init(struct mirror_rewrite *run, struct mem *mem, int64_t offset, int64_t timestamp)
 {
-    *run = (struct mirror_run){
+    *run = (struct mirror_rewrite){
         .offset = offset, .end_offset = offset, .timestamp = MAX(timestamp, 0), ._empty_offset = offset};
     compress_buffer_init(&run->bytes, mem);
 }
 
-enum err mirror_run_cover(struct mirror_run *run, int64_t end_offset)
+enum err mirror_rewrite_cover(struct mirror_rewrite *run, int64_t end_offset)
 {
     struct batch_header header;
     if (end_offset - run->offset > MIRROR_RUN_OFFSETS_MAX)
@@ -66,7 +66,8 @@ enum err mirror_run_cover(struct mirror_run *run, int64_t end_offset)
 /* ---- batches that are encoded again ------------------------------------------------------------------------------ */
 
 /* Collects the records in `body`, and their count, offsets and timestamps in `header`. */
-static enum err mirror_run_decode(struct fetched *records, struct compress_buffer *body, struct batch_header *header)
+static enum err mirror_rewrite_decode(struct fetched *records, struct compress_buffer *body,
+                                      struct batch_header *header)
 {
     struct fetched_record record;
     enum err err;
@@ -95,7 +96,8 @@ static enum err mirror_run_decode(struct fetched *records, struct compress_buffe
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-static enum err mirror_run_encode(const struct batch_header *header, struct slice body, struct compress_buffer *batch)
+static enum err mirror_rewrite_encode(const struct batch_header *header, struct slice body,
+                                      struct compress_buffer *batch)
 {
     struct batch_header empty;
     enum err err = compress_buffer_reserve(batch, BATCH_HEADER_BYTES);
@@ -113,18 +115,19 @@ static enum err mirror_run_encode(const struct batch_header *header, struct slic
     return err;
 }
 
-static enum err mirror_run_add_encoded(struct mirror_run *run, const struct batch_header *header, struct slice body)
+static enum err mirror_rewrite_add_encoded(struct mirror_rewrite *run, const struct batch_header *header,
+                                           struct slice body)
 {
     struct compress_buffer batch;
     compress_buffer_init(&batch, run->bytes.mem);
-    enum err err = mirror_run_encode(header, body, &batch);
+    enum err err = mirror_rewrite_encode(header, body, &batch);
     if (err == ERR_OK)
-        err = mirror_run_append(run, slice_of(batch.data, batch.length), header);
+        err = mirror_rewrite_append(run, slice_of(batch.data, batch.length), header);
     compress_buffer_fini(&batch);
     return err;
 }
 
-static enum err mirror_run_convert(struct mirror_run *run, const struct mirror_batches *batches)
+static enum err mirror_rewrite_convert(struct mirror_rewrite *run, const struct mirror_batches *batches)
 {
     struct batch_header header = {.attributes =
                                       batches->header.attributes & (BATCH_CODEC_MASK | BATCH_LOG_APPEND_TIME)};
@@ -132,31 +135,31 @@ static enum err mirror_run_convert(struct mirror_run *run, const struct mirror_b
     struct fetched records;
     compress_buffer_init(&body, run->bytes.mem);
     mirror_batches_open(batches, run->bytes.mem, run->end_offset, batches->end_offset, &records);
-    enum err err = mirror_run_decode(&records, &body, &header);
+    enum err err = mirror_rewrite_decode(&records, &body, &header);
     fetched_fini(&records);
     if (err == ERR_OK && header.record_count > 0)
-        err = mirror_run_add_encoded(run, &header, slice_of(body.data, body.length));
+        err = mirror_rewrite_add_encoded(run, &header, slice_of(body.data, body.length));
     compress_buffer_fini(&body);
-    return err == ERR_OK ? mirror_run_cover(run, batches->end_offset) : err;
+    return err == ERR_OK ? mirror_rewrite_cover(run, batches->end_offset) : err;
 }
 
 /* ---- whole batches ----------------------------------------------------------------------------------------------- */
 
-static enum err mirror_run_add_batch(struct mirror_run *run, const struct mirror_batches *batches)
+static enum err mirror_rewrite_add_batch(struct mirror_rewrite *run, const struct mirror_batches *batches)
 {
     const struct batch_header *header = &batches->header;
     if (!mirror_batches_has_records(batches) || batches->end_offset <= run->end_offset)
-        return mirror_run_cover(run, batches->end_offset);
+        return mirror_rewrite_cover(run, batches->end_offset);
     if (header->magic < BATCH_MAGIC || header->base_offset < run->end_offset ||
         header->last_offset_delta >= MIRROR_BATCH_OFFSETS_MAX)
-        return mirror_run_convert(run, batches);
-    return mirror_run_append(run, batches->bytes, header);
+        return mirror_rewrite_convert(run, batches);
+    return mirror_rewrite_append(run, batches->bytes, header);
 }
 
-enum err mirror_run_add(struct mirror_run *run, struct mirror_batches *batches)
+enum err mirror_rewrite_add(struct mirror_rewrite *run, struct mirror_batches *batches)
 {
     for (; batches->err == ERR_OK; mirror_batches_next(batches)) {
-        enum err err = mirror_run_add_batch(run, batches);
+        enum err err = mirror_rewrite_add_batch(run, batches);
         if (err != ERR_OK)
             return err;
     }

@@ -17,7 +17,7 @@
 #define MIRROR_BATCH_OFFSETS_MAX ((int64_t)INT32_MAX)
 #define MIRROR_RUN_OFFSETS_MAX   INT64_C(10000000000000)
 
-struct mirror_run {
+struct mirror_rewrite {
     struct compress_buffer bytes;
     int64_t offset, end_offset;
     /* Of the last batch with records, or 0. Empty batches get it, because one without any marks lost records. */
@@ -25,10 +25,10 @@ struct mirror_run {
     int64_t _empty_offset; /* of the last batch if it is empty; otherwise end_offset */
 };
 
-void mirror_run_init(struct mirror_run *run, struct mem *mem, int64_t offset, int64_t timestamp);
+void mirror_rewrite_init(struct mirror_rewrite *run, struct mem *mem, int64_t offset, int64_t timestamp);
 /* Adds empty batches up to end_offset. */
-enum err mirror_run_cover(struct mirror_run *run, int64_t end_offset) MUST_CHECK;
+enum err mirror_rewrite_cover(struct mirror_rewrite *run, int64_t end_offset) MUST_CHECK;
 /* Adds the current and all following batches. */
-enum err mirror_run_add(struct mirror_run *run, struct mirror_batches *batches) MUST_CHECK;
+enum err mirror_rewrite_add(struct mirror_rewrite *run, struct mirror_batches *batches) MUST_CHECK;
 
 #endif

@@ -15,7 +15,7 @@ typedef struct produce_request_partition_produce_data mirror_produce_partition;
 struct mirror_append {
     struct list link;
     struct mirror_reference reference;
-    struct mirror_run run;
+    struct mirror_rewrite run;
     int64_t source_end;
 };
 
@@ -152,7 +152,7 @@ void mirror_writers_send(struct mirror_copier *copier)
         }
 }
 
-enum err mirror_writer_add(struct mirror_partition *partition, struct mirror_run *run, int64_t source_end)
+enum err mirror_writer_add(struct mirror_partition *partition, struct mirror_rewrite *run, int64_t source_end)
 {
     struct mirror_writer *writer = partition->_writer;
     struct mirror_append *append = MEM_NEW(writer->copier->mem, struct mirror_append);

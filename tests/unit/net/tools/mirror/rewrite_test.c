@@ -127,10 +127,10 @@ static struct mirror_batches *log_fetch(const struct log *log, int64_t offset, s
 static enum err log_copy_once(const struct log *source, struct log *copy, size_t extra, long failing_allocation)
 {
     struct response response;
-    struct mirror_run run;
-    mirror_run_init(&run, mem, copy->end_offset, 0);
+    struct mirror_rewrite run;
+    mirror_rewrite_init(&run, mem, copy->end_offset, 0);
     test_mem_fail_at(mem, failing_allocation);
-    enum err err = mirror_run_add(&run, log_fetch(source, copy->end_offset, extra, &response));
+    enum err err = mirror_rewrite_add(&run, log_fetch(source, copy->end_offset, extra, &response));
     test_mem_fail_at(mem, 0);
     assert_true(err != ERR_OK || run.end_offset > run.offset);
     assert_int_equal(compress_pack(COMPRESS_NONE, 0, slice_of(run.bytes.data, run.bytes.length), &copy->bytes), ERR_OK);
@@ -286,11 +286,11 @@ static void a_batch_that_cannot_be_decompressed_is_copied_and_compared(void **st
 
 static void skipped_offsets_take_the_fewest_batches_up_to_a_limit(void **state)
 {
-    struct mirror_run run;
-    mirror_run_init(&run, mem, 0, 0);
-    assert_int_equal(mirror_run_cover(&run, 5), ERR_OK);
-    assert_int_equal(mirror_run_cover(&run, 100000000000), ERR_OK);
-    assert_int_equal(mirror_run_cover(&run, MIRROR_RUN_OFFSETS_MAX + 1), ERR_INVALID);
+    struct mirror_rewrite run;
+    mirror_rewrite_init(&run, mem, 0, 0);
+    assert_int_equal(mirror_rewrite_cover(&run, 5), ERR_OK);
+    assert_int_equal(mirror_rewrite_cover(&run, 100000000000), ERR_OK);
+    assert_int_equal(mirror_rewrite_cover(&run, MIRROR_RUN_OFFSETS_MAX + 1), ERR_INVALID);
     assert_int_equal(run.bytes.length, 47 * BATCH_HEADER_BYTES);
     compress_buffer_fini(&run.bytes);
 }
