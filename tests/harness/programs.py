@@ -13,7 +13,7 @@ from tests.harness.cache import cached, locked
 from tests.harness.nodes import KAFKA, TOP, Cluster, kafka_libs
 
 PREVIOUS_RELEASE = "722165f"  # 0.2
-LATEST_RELEASE = "cad0198"  # 0.5
+LATEST_RELEASE = "92c1fe1"  # 0.6
 
 
 def _run(*command: str | Path) -> None:
