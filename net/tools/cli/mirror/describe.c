@@ -148,6 +148,7 @@ int mirror_describe(struct mirror_round *round)
         }
     }
     mirror_copier_close(&copier);
+    mirror_verify_writable(round);
     if (!round->mirror->cli->json && process_count >= 0)
         printf("The mirror %s has %d running process%s.\n\n", round->mirror->name, process_count,
                process_count == 1 ? "" : "es");

@@ -1,8 +1,9 @@
 /* Copies committed offsets, and the start offsets of share groups. Each step sends the requests of all groups at once.
  *
  *   source:       ListGroups -> DescribeGroups (before Kafka 2.6) -> OffsetFetch or DescribeShareGroupOffsets
- *   destination:  ListGroups -> FindCoordinator -> OffsetFetch (of used groups) -> OffsetCommit or its equivalent
+ *   destination:  FindCoordinator -> OffsetFetch -> ListGroups -> OffsetCommit, or their equivalents
  *
+ * A coordinator that has responded to OffsetFetch has loaded the group, so its list is then complete.
  * Unchanged offsets are committed too, so that they do not expire in the destination. Start offsets never do. */
 #include "io/base/prefix.h"
 #include "io/base/words.h"
@@ -22,7 +23,8 @@ struct mirror_group {
     bool has_any_offset, has_selected_offset;
     struct group_position *positions; /* those to copy, sorted */
     int position_count;
-    int unchanged_count; /* of those, as far as the destination's have been read */
+    struct group_position *present; /* in the destination, sorted */
+    int present_count;
 };
 
 struct mirror_groups {
@@ -32,6 +34,8 @@ struct mirror_groups {
     struct mirror_group *items;
     struct mirror_call *calls;
     int count;
+    struct mirror_call *unlisted; /* FindCoordinator for the groups that only the destination lists */
+    int unlisted_count;
 };
 
 static bool mirror_group_is_share(const struct mirror_group *group)
@@ -46,10 +50,11 @@ static bool mirror_group_has_members(const struct mirror_group *group, enum mirr
 }
 
 /* A group has moved if it has no members in the source and has had some in the destination. It must not be rewound
- * while they restart. */
+ * while they restart. A share group does not show whether it has had any. */
 static bool mirror_group_has_moved(const struct mirror_group *group)
 {
-    return !mirror_group_has_members(group, MIRROR_SOURCE) && group->sides[MIRROR_DESTINATION].protocol_type.length > 0;
+    return !mirror_group_is_share(group) && !mirror_group_has_members(group, MIRROR_SOURCE) &&
+           group->sides[MIRROR_DESTINATION].protocol_type.length > 0;
 }
 
 /* True if there is no error. */
@@ -89,20 +94,43 @@ static void mirror_groups_request(struct mirror_groups *groups, struct mirror_ca
 
 /* ---- groups and their states ------------------------------------------------------------------------------------- */
 
+static void mirror_group_find(struct mirror_groups *groups, struct mirror_group *group, struct mirror_call *call)
+{
+    call->node = NETWORK_ANY_BROKER;
+    call->api_key = API_FIND_COORDINATOR;
+    call->request = network_coordinator_request(&groups->round->arena, CLIENT_COORDINATOR_GROUP, group->id);
+}
+
+static void mirror_group_find_done(struct mirror_groups *groups, struct mirror_group *group, const void *message)
+{
+    struct find_coordinator_response_coordinator found = network_coordinator(message);
+    group->sides[MIRROR_DESTINATION].coordinator = found.node_id;
+    if (!mirror_group_accept(groups, group, "find the coordinator of group", found.error_code))
+        group->position_count = 0;
+}
+
 static void mirror_groups_take_listed(struct mirror_groups *groups, int32_t node,
                                       const struct list_groups_response_listed_group *listed)
 {
     struct mirror_round *round = groups->round;
     struct mirror_listing listing = {node, listed->group_state.length > 0 ? listed->group_state : SLICE_LITERAL(""),
                                      listed->protocol_type};
-    struct mirror_group group = {.id = listed->group_id, .sides[MIRROR_SOURCE] = listing}, *known;
-    if (groups->side == MIRROR_DESTINATION) {
-        known = bsearch(&group, groups->items, (size_t)groups->count, sizeof group, array_compare_slices);
-        if (known != NULL)
-            known->sides[MIRROR_DESTINATION] = listing;
-    } else if (!slice_starts_with(group.id, SLICE_LITERAL(MIRROR_GROUP_PREFIX)) &&
-               mirror_filter_selects(round, &round->mirror->groups, group.id)) {
+    struct mirror_group group = {.id = listed->group_id, .sides[MIRROR_SOURCE] = listing}, *known = NULL;
+    if (slice_starts_with(group.id, SLICE_LITERAL(MIRROR_GROUP_PREFIX)) ||
+        !mirror_filter_selects(round, &round->mirror->groups, group.id))
+        return;
+    if (groups->side == MIRROR_SOURCE) {
         ARRAY_APPEND(&round->arena, groups->items, groups->count, &group);
+        return;
+    }
+    if (groups->count > 0)
+        known = bsearch(&group, groups->items, (size_t)groups->count, sizeof group, array_compare_slices);
+    if (known != NULL && known->sides[MIRROR_DESTINATION].coordinator == node) {
+        known->sides[MIRROR_DESTINATION] = listing;
+    } else if (known == NULL && round->is_final) {
+        struct mirror_call call = {0};
+        mirror_group_find(groups, &group, &call);
+        ARRAY_APPEND(&round->arena, groups->unlisted, groups->unlisted_count, &call);
     }
 }
 
@@ -141,27 +169,6 @@ static void mirror_group_describe_done(struct mirror_groups *groups, struct mirr
         mirror_group_accept(groups, group, "commit the offsets of group", KAFKA_ERROR_GROUP_AUTHORIZATION_FAILED);
 }
 
-static void mirror_group_find(struct mirror_groups *groups, struct mirror_group *group, struct mirror_call *call)
-{
-    if (mirror_group_has_members(group, MIRROR_DESTINATION)) {
-        mirror_warning(groups->round, "The group '%.*s' has members in the destination, so its offsets are not copied.",
-                       SLICE_ARG(group->id));
-        group->position_count = 0;
-    } else if (slice_is_null(group->sides[MIRROR_DESTINATION].state)) {
-        call->node = NETWORK_ANY_BROKER;
-        call->api_key = API_FIND_COORDINATOR;
-        call->request = network_coordinator_request(&groups->round->arena, CLIENT_COORDINATOR_GROUP, group->id);
-    }
-}
-
-static void mirror_group_find_done(struct mirror_groups *groups, struct mirror_group *group, const void *message)
-{
-    struct find_coordinator_response_coordinator found = network_coordinator(message);
-    group->sides[MIRROR_DESTINATION].coordinator = found.node_id;
-    if (!mirror_group_accept(groups, group, "find the coordinator of group", found.error_code))
-        group->position_count = 0;
-}
-
 /* ---- reading offsets --------------------------------------------------------------------------------------------- */
 
 static void mirror_group_take_source_offset(struct mirror_groups *groups, struct mirror_group *group,
@@ -183,31 +190,25 @@ static void mirror_group_take_source_offset(struct mirror_groups *groups, struct
 static void mirror_group_take_offset(struct mirror_groups *groups, struct mirror_group *group,
                                      struct group_position position, int16_t error)
 {
-    if (groups->side == MIRROR_SOURCE) {
+    if (groups->side == MIRROR_SOURCE)
         mirror_group_take_source_offset(groups, group, position, error);
-        return;
-    }
-    struct group_position *copied =
-        bsearch(&position, group->positions, (size_t)group->position_count, sizeof position, group_position_compare);
-    if (copied != NULL && position.offset > copied->offset && mirror_group_has_moved(group))
-        *copied = position;
-    group->unchanged_count += copied != NULL && position.offset == copied->offset;
+    else
+        ARRAY_APPEND(&groups->round->arena, group->present, group->present_count, &position);
 }
 
 static void mirror_group_fetch(struct mirror_groups *groups, struct mirror_group *group, struct mirror_call *call)
 {
     struct describe_share_group_offsets_request_group share = {.group_id = group->id, .topics.count = -1};
-    if (groups->side == MIRROR_DESTINATION && group->sides[MIRROR_DESTINATION].protocol_type.length == 0)
-        return;
     if (mirror_group_is_share(group))
         mirror_groups_request(groups, call, API_DESCRIBE_SHARE_GROUP_OFFSETS, 0,
                               &(struct describe_share_group_offsets_request){
                                   .groups = {arena_copy(&groups->round->arena, &share, sizeof share), 1}});
     else
-        mirror_groups_request(groups, call, API_OFFSET_FETCH, MIRROR_OFFSET_FETCH_VERSION,
-                              &(struct offset_fetch_request){.group_id = group->id,
-                                                             .topics.count = -1,
-                                                             .require_stable = groups->round->is_final});
+        mirror_groups_request(
+            groups, call, API_OFFSET_FETCH, MIRROR_OFFSET_FETCH_VERSION,
+            &(struct offset_fetch_request){.group_id = group->id,
+                                           .topics.count = -1,
+                                           .require_stable = groups->round->is_final && groups->side == MIRROR_SOURCE});
 }
 
 static int16_t mirror_group_take_share_offsets(struct mirror_groups *groups, struct mirror_group *group,
@@ -248,12 +249,52 @@ static void mirror_group_fetch_done(struct mirror_groups *groups, struct mirror_
 {
     int16_t error = mirror_group_is_share(group) ? mirror_group_take_share_offsets(groups, group, message)
                                                  : mirror_group_take_committed(groups, group, message);
-    if (!mirror_group_accept(groups, group, "read the offsets of group", error))
+    if (error != KAFKA_ERROR_GROUP_ID_NOT_FOUND &&
+        !mirror_group_accept(groups, group, "read the offsets of group", error))
         group->position_count = 0;
     ARRAY_SORT(group->positions, group->position_count, group_position_compare);
+    ARRAY_SORT(group->present, group->present_count, group_position_compare);
 }
 
 /* ---- writing offsets --------------------------------------------------------------------------------------------- */
+
+/* Returns whether the positions are to be written, and raises those of a group that has moved. */
+static bool mirror_group_decide(struct mirror_round *round, struct mirror_group *group)
+{
+    bool is_ahead = false, is_behind = false;
+    if (group->present_count > 0 && slice_is_null(group->sides[MIRROR_DESTINATION].state)) {
+        mirror_problem(round, "The destination has offsets of group '%.*s', but does not list it.",
+                       SLICE_ARG(group->id));
+        return false;
+    }
+    for (struct group_position *wanted = group->positions; wanted < group->positions + group->position_count;
+         wanted++) {
+        const struct group_position *present = NULL;
+        if (group->present_count > 0)
+            present =
+                bsearch(wanted, group->present, (size_t)group->present_count, sizeof *wanted, group_position_compare);
+        is_behind |= present == NULL || present->offset < wanted->offset;
+        if (present == NULL || present->offset <= wanted->offset)
+            continue;
+        is_ahead = true;
+        if (mirror_group_has_moved(group))
+            *wanted = *present;
+    }
+    if (mirror_group_has_members(group, MIRROR_DESTINATION)) {
+        (round->is_final && is_behind ? mirror_problem : mirror_warning)(
+            round,
+            "The group '%.*s' has members in the destination, so its offsets are not copied. Stop them, or add it to "
+            "mirror.groups.exclude.",
+            SLICE_ARG(group->id));
+        return false;
+    }
+    if (is_ahead && mirror_group_has_moved(group))
+        mirror_warning(round,
+                       "The group '%.*s' has had members in the destination and is ahead there, so it is not rewound. "
+                       "If you have reset it in the source, reset it there too.",
+                       SLICE_ARG(group->id));
+    return is_ahead || is_behind || round->has_switched || !mirror_group_is_share(group);
+}
 
 /* With it, the coordinator refuses the offsets once the topic is writable. */
 static struct slice mirror_groups_condition(const struct mirror_groups *groups, struct slice topic)
@@ -273,8 +314,6 @@ static void mirror_group_alter_share(struct mirror_groups *groups, struct mirror
     struct arena *arena = &groups->round->arena;
     struct alter_share_group_offsets_request request = {.group_id = group->id};
     struct alter_share_group_offsets_request_topic topic = {0};
-    if (group->unchanged_count == group->position_count && !groups->round->has_switched)
-        return;
     for (int i = 0; i < group->position_count; i++) {
         struct alter_share_group_offsets_request_partition item = {.partition_index = group->positions[i].partition,
                                                                    .start_offset = group->positions[i].offset};
@@ -348,27 +387,64 @@ static void mirror_group_report(struct mirror_round *round, const struct mirror_
                        SLICE_ARG(group->id));
 }
 
+/* ListGroups leaves out, without any error, the groups that the user may not describe. */
+static void mirror_groups_check_access(struct mirror_groups *groups)
+{
+    struct slice unused = SLICE_LITERAL(MIRROR_GROUP_PREFIX);
+    const struct describe_groups_response *response =
+        mirror_call(groups->round, MIRROR_SOURCE, NETWORK_ANY_BROKER, API_DESCRIBE_GROUPS,
+                    &(struct describe_groups_request){.groups = {&unused, 1}});
+    if (response != NULL && response->groups.count == 1 &&
+        response->groups.items[0].error_code == KAFKA_ERROR_GROUP_AUTHORIZATION_FAILED)
+        (groups->count == 0 ? mirror_problem : mirror_warning)(
+            groups->round, "The source may hide groups, because the mirror's user lacks Describe on them. To copy "
+                           "none, leave mirror.groups.include empty.");
+}
+
+/* It also leaves out those whose partition of the offsets topic has no leader. That topic may be hidden as well. */
+static void mirror_groups_check_coordinators(struct mirror_groups *groups)
+{
+    struct mirror_round *round = groups->round;
+    struct leader leader;
+    int16_t error = KAFKA_ERROR_NONE;
+    for (int32_t i = 0; error == KAFKA_ERROR_NONE; i++)
+        error = leaders_find(round->metadata[MIRROR_SOURCE], SLICE_LITERAL("__consumer_offsets"), i, &leader);
+    bool is_offline = error == KAFKA_ERROR_LEADER_NOT_AVAILABLE;
+    mirror_call_all(round, MIRROR_SOURCE, groups->unlisted, groups->unlisted_count);
+    for (int i = 0; i < groups->unlisted_count; i++)
+        is_offline |=
+            groups->unlisted[i].response != NULL &&
+            network_coordinator(groups->unlisted[i].response).error_code == KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE;
+    if (is_offline)
+        mirror_problem(round, "Some groups have no coordinator in the source, so their offsets cannot be read.");
+}
+
 void mirror_copy_offsets(struct mirror_round *round, const struct mirror_copier *copier)
 {
     struct mirror_groups groups = {.round = round, .copier = copier, .side = MIRROR_SOURCE};
-    if (round->mirror->groups.include.count == 0)
+    if (round->mirror->groups.include.count == 0 || round->metadata[MIRROR_SOURCE] == NULL)
         return;
     mirror_groups_list(&groups);
     groups.count = ARRAY_SORT_UNIQUE(groups.items, groups.count, array_compare_slices);
     groups.calls = ARENA_ARRAY(&round->arena, struct mirror_call, (size_t)groups.count);
-    if (groups.count == 0 || groups.calls == NULL)
+    if (groups.calls == NULL)
         return;
+    if (round->is_dry_run || round->is_final)
+        mirror_groups_check_access(&groups);
     mirror_groups_step(&groups, mirror_group_describe, mirror_group_describe_done);
     mirror_groups_step(&groups, mirror_group_fetch, mirror_group_fetch_done);
     for (int i = 0; i < groups.count; i++)
         mirror_group_report(round, &groups.items[i]);
     groups.side = MIRROR_DESTINATION;
-    mirror_groups_list(&groups);
     mirror_groups_step(&groups, mirror_group_find, mirror_group_find_done);
-    if (round->is_dry_run) {
+    mirror_groups_step(&groups, mirror_group_fetch, mirror_group_fetch_done);
+    mirror_groups_list(&groups);
+    for (int i = 0; i < groups.count; i++)
+        if (groups.items[i].position_count > 0 && !mirror_group_decide(round, &groups.items[i]))
+            groups.items[i].position_count = 0;
+    if (round->is_dry_run)
         mirror_groups_step(&groups, mirror_group_describe, mirror_group_describe_done);
-    } else {
-        mirror_groups_step(&groups, mirror_group_fetch, mirror_group_fetch_done);
+    else
         mirror_groups_step(&groups, mirror_group_commit, mirror_group_commit_done);
-    }
+    mirror_groups_check_coordinators(&groups);
 }

@@ -114,6 +114,7 @@ void mirror_inspect(struct mirror_round *round, struct mirror_copier *copier)
                      "Offsets %lld to %lld are skipped, because the source deleted them before they were copied.",
                      (long long)partition->copy_end, (long long)partition->source_start - 1);
     }
+    mirror_verify_log_starts(round, copier);
     mirror_round_init(&optional, round->mirror);
     optional.metadata[MIRROR_SOURCE] = round->metadata[MIRROR_SOURCE];
     mirror_inspect_transactions(&optional, copier);

@@ -53,7 +53,7 @@ typedef struct metadata_response_metadata_response_topic mirror_metadata;
 /* A topic in one of the clusters. */
 struct mirror_topic_side {
     const mirror_metadata *metadata; /* NULL: the cluster does not list it */
-    bool has_settings;
+    bool has_settings, is_on_ringmain;
     struct config_settings overrides;
     struct config_settings essentials; /* the effective values of the keys of mirror_setting_is_essential */
     struct slice setting;              /* of ringmain.mirror; may be empty */
@@ -142,7 +142,7 @@ void *mirror_call(struct mirror_round *round, enum mirror_side side, int32_t nod
 /* The calls have the order of the brokers in round->metadata. Returns their number. */
 int mirror_call_brokers(struct mirror_round *round, enum mirror_side side, int16_t api_key, const void *request,
                         struct mirror_call **calls);
-/* Sets each item's offset. It is -1 after a failure, which is a problem of the round. */
+/* Sets each item's offset, or -1 and a problem. A timestamp of 0 stands for the items' own. */
 void mirror_list_offsets(struct mirror_round *round, enum mirror_side side, int64_t timestamp,
                          struct offsets_item *items, int count);
 
@@ -173,7 +173,8 @@ typedef struct incremental_alter_configs_request_alter_configs_resource mirror_c
 bool mirror_setting_is_essential(struct slice key);
 /* A null value removes the key. */
 void mirror_change_add(struct mirror_round *round, mirror_change *change, const char *key, struct slice value);
-void mirror_change_send(struct mirror_round *round, enum mirror_side side, mirror_change *changes, int count);
+/* False: a change has an error that is not retriable. */
+bool mirror_change_send(struct mirror_round *round, enum mirror_side side, mirror_change *changes, int count);
 
 /* ---- what a round copies; each of these leaves out the partitions that the copier does not have ---- */
 
@@ -195,6 +196,13 @@ void mirror_inspect(struct mirror_round *round, struct mirror_copier *copier);
 void mirror_require_healthy(struct mirror_round *round, const struct mirror_copier *copier);
 /* The members of the mirror's group. -1: the destination does not have the group. */
 int mirror_count_processes(struct mirror_round *round);
+
+/* ---- verify.c; these add problems ---- */
+
+/* For a copy whose retention has deleted records that the source's keeps. */
+void mirror_verify_log_starts(struct mirror_round *round, const struct mirror_copier *copier);
+/* For a writable topic that lacks the source's last records, and so was not promoted. */
+void mirror_verify_writable(struct mirror_round *round);
 
 /* ---- the subcommands, which return the exit code ---- */
 

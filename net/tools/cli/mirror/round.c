@@ -125,9 +125,10 @@ void mirror_list_offsets(struct mirror_round *round, enum mirror_side side, int6
     struct client *client = side == MIRROR_SOURCE ? &round->mirror->source : &round->mirror->cli->client;
     struct offsets_query query = {.items = items, .count = (size_t)count};
     for (int i = 0; i < count; i++) {
-        items[i].timestamp = timestamp;
+        items[i].timestamp = timestamp != 0 ? timestamp : items[i].timestamp;
         items[i].offset = -1;
     }
-    if (!offsets_wait(&query, client))
+    /* One request to a hung broker uses up the whole wait, and its partitions have other leaders by then. */
+    if (!offsets_wait(&query, client) && (query.err != ERR_TIMEOUT || !offsets_wait(&query, client)))
         mirror_problem(round, "A request to the %s failed. %s", mirror_side_name(side), client->why);
 }

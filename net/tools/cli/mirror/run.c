@@ -98,6 +98,9 @@ static void mirror_process_take_topics(struct mirror_process *process, struct mi
     MIRROR_EACH_TOPIC (topic, round) {
         if (topic->state == MIRROR_STOPPED)
             mirror_problem(round, "The topic '%.*s' is not copied. %s", SLICE_ARG(topic->name), topic->cause);
+        if (topic->state == MIRROR_WRITABLE)
+            mirror_warning(round, "The topic '%.*s' is writable in the destination, so it is not copied.",
+                           SLICE_ARG(topic->name));
         if (topic->state != MIRROR_MIRRORING)
             continue;
         struct mirror_assignment partition = mirror_topic_assignment(topic, 0);

@@ -8,8 +8,8 @@ enum { MIRROR_CREATED_PARTITIONS_MAX = 1000 }; /* in one request, unless one top
 
 typedef struct create_topics_request_creatable_topic mirror_new_topic;
 
-/* These decide which records a topic keeps and accepts, so their values are also copied from the brokers' defaults. The
- * first three are always set, because the destination's own defaults could delete records that the source keeps. */
+/* These decide which records a topic keeps and accepts, so a copy gets their effective values, whatever the defaults of
+ * either cluster are. */
 static const char *const mirror_essential_keys[] = {
     "cleanup.policy",        "retention.ms",      "retention.bytes",       "delete.retention.ms",
     "min.compaction.lag.ms", "max.message.bytes", "message.timestamp.type"};
@@ -56,11 +56,6 @@ static bool mirror_setting_is_copyable(struct mirror_round *round, const struct 
     return false;
 }
 
-static const char *mirror_setting_default(const char *key)
-{
-    return config_topic_key(slice_from_string(key))->fallback;
-}
-
 static struct config_settings mirror_settings_wanted(struct mirror_round *round, const struct mirror_topic_side *source)
 {
     struct config_settings wanted = {0};
@@ -69,10 +64,7 @@ static struct config_settings mirror_settings_wanted(struct mirror_round *round,
             ARRAY_APPEND(&round->arena, wanted.items, wanted.count, &source->overrides.items[i]);
     for (int i = 0; i < source->essentials.count; i++) {
         const struct config_setting *setting = &source->essentials.items[i];
-        if (config_setting(&source->overrides, setting->name) == NULL &&
-            (mirror_setting_deletes(setting->name) ||
-             strcmp(setting->value, mirror_setting_default(setting->name)) != 0) &&
-            mirror_setting_is_copyable(round, setting))
+        if (config_setting(&source->overrides, setting->name) == NULL && mirror_setting_is_copyable(round, setting))
             ARRAY_APPEND(&round->arena, wanted.items, wanted.count, setting);
     }
     return wanted;
@@ -86,9 +78,10 @@ static bool mirror_setting_is_initial(const struct mirror *mirror, const struct 
 {
     if (mirror->follows_deletions || !string_starts_with(setting->name, "retention."))
         return true;
+    const char *usual = config_topic_key(slice_from_string(setting->name))->fallback;
     int64_t value = decimal_parse(slice_from_string(setting->value), INT64_MAX);
     return strcmp(setting->name, "retention.ms") == 0 &&
-           (value < 0 || value > decimal_parse(slice_from_string(mirror_setting_default(setting->name)), INT64_MAX));
+           (value < 0 || value > decimal_parse(slice_from_string(usual), INT64_MAX));
 }
 
 static mirror_new_topic mirror_settings_new_topic(struct mirror_round *round, const struct mirror_topic *topic)
@@ -170,23 +163,26 @@ void mirror_change_add(struct mirror_round *round, mirror_change *change, const 
     ARRAY_APPEND(&round->arena, change->configs.items, change->configs.count, &config);
 }
 
-void mirror_change_send(struct mirror_round *round, enum mirror_side side, mirror_change *changes, int count)
+bool mirror_change_send(struct mirror_round *round, enum mirror_side side, mirror_change *changes, int count)
 {
     enum { TOPICS_MAX = 200 }; /* the controller limits the records of one request */
+    bool is_possible = true;
     for (int first = 0; first < count; first += TOPICS_MAX) {
         struct incremental_alter_configs_request request = {
             .resources = {changes + first, MIN(count - first, TOPICS_MAX)}, .validate_only = round->is_dry_run};
         const struct incremental_alter_configs_response *response =
             mirror_call(round, side, NETWORK_ANY_BROKER, API_INCREMENTAL_ALTER_CONFIGS, &request);
         if (response == NULL)
-            return;
+            break;
         for (int32_t i = 0; i < response->responses.count; i++) {
             const struct alter_configs_result *result = &response->responses.items[i];
             if (result->error_code != KAFKA_ERROR_NONE)
                 mirror_refusal(round, side, "alter the settings of topic", result->resource_name, result->error_code,
                                result->error_message);
+            is_possible &= result->error_code == KAFKA_ERROR_NONE || kafka_error_retriable(result->error_code);
         }
     }
+    return is_possible;
 }
 
 static bool mirror_setting_is_followed(const struct mirror *mirror, const char *key)
@@ -246,6 +242,12 @@ void mirror_copy_settings(struct mirror_round *round, const struct mirror_copier
         mirror_change change = mirror_settings_difference(round, topic);
         if (change.configs.count > 0)
             ARRAY_APPEND(&round->arena, changes, count, &change);
+        if (round->mirror->follows_deletions && mirror_topic_has_policy(topic, MIRROR_DESTINATION, "compact") &&
+            !mirror_topic_has_policy(topic, MIRROR_SOURCE, "compact"))
+            mirror_warning(round,
+                           "The copy of '%.*s' is compacted for longer than the source. `ringmain mirror verify` shows "
+                           "whether it has lost records.",
+                           SLICE_ARG(topic->name));
         mirror_settings_add_partitions(round, topic);
     }
     mirror_change_send(round, MIRROR_DESTINATION, changes, count);

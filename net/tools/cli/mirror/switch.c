@@ -15,23 +15,24 @@ struct mirror_promotion {
     struct mirror_round *round;
     struct mirror_copier copier;
     bool reverses, has_changed_source;
+    bool is_impossible; /* waiting would not help */
 };
 
-static bool mirror_switch_has_copies(const struct mirror_round *round)
+static bool mirror_switch_has(const struct mirror_round *round, enum mirror_state state)
 {
     MIRROR_EACH_TOPIC (topic, round)
-        if (topic->state == MIRROR_MIRRORING)
+        if (topic->state == state)
             return true;
     return false;
 }
 
-/* Repeats a step until it adds no problem, for at most the client's timeout. */
+/* Repeats a step until it adds no problem, for long enough that a hung broker is fenced. */
 static bool mirror_switch_retry(struct mirror_round *round, const struct mirror_copier *copier,
                                 void (*step)(struct mirror_round *round, const struct mirror_copier *copier))
 {
     struct client *client = &round->mirror->cli->client;
     struct names earlier = round->problems, added;
-    int64_t until_ms = mirror_now_ms(round->mirror) + client->timeout_ms;
+    int64_t until_ms = mirror_now_ms(round->mirror) + 2 * (int64_t)client->timeout_ms;
     for (;; client_pause(client, MIRROR_SWITCH_PAUSE_MS)) {
         round->problems = (struct names){0};
         step(round, copier);
@@ -112,10 +113,11 @@ static int mirror_switch_report(struct mirror_round *round, const struct offsets
     return mirror_report(round, CLI_JSON_OBJECT({"partitions", rows}));
 }
 
+/* The ends are listed before the switch, because producers may be retrying already. A running process can still add
+ * records, so the copies have at least these offsets. */
 int mirror_failover(struct mirror_round *round)
 {
     struct offsets_item *ends = NULL;
-    int count = 0;
     if (!mirror_topics_read(round))
         return mirror_switch_report(round, NULL, 0);
     MIRROR_EACH_TOPIC (topic, round)
@@ -126,24 +128,23 @@ int mirror_failover(struct mirror_round *round)
                        round->other_mirror);
     else if (round->topic_count == 0)
         mirror_warning(round, "No topic belongs to the mirror %s, so nothing has changed.", round->mirror->name);
-    if (!mirror_switch_has_copies(round) || mirror_switch_topics(round)) {
-        client_pause(&round->mirror->cli->client,
-                     2 * MIRROR_SWITCH_PAUSE_MS); /* for appends that are being replicated */
-        count = mirror_topics_partitions(round, &ends);
-        mirror_list_offsets(round, MIRROR_DESTINATION, OFFSETS_LATEST, ends, count);
-    }
+    int count = mirror_topics_partitions(round, &ends);
+    mirror_list_offsets(round, MIRROR_DESTINATION, OFFSETS_LATEST, ends, count);
+    if (mirror_switch_has(round, MIRROR_MIRRORING))
+        mirror_switch_topics(round);
     return mirror_switch_report(round, ends, count);
 }
 
 /* ---- --reverse --------------------------------------------------------------------------------------------------- */
 
+/* Until nothing else stands in the way, this only finds out whether it could. */
 static void mirror_promotion_stop_producers(struct mirror_promotion *promotion)
 {
     struct mirror_round *round = promotion->round;
     mirror_change *changes = NULL;
     int count = 0;
     MIRROR_EACH_TOPIC (topic, round) {
-        if (topic->state != MIRROR_MIRRORING)
+        if (topic->state != MIRROR_MIRRORING || !topic->sides[MIRROR_SOURCE].has_settings)
             continue;
         struct slice present = topic->sides[MIRROR_SOURCE].setting,
                      wanted = mirror_topic_value(round, topic, MIRROR_DESTINATION);
@@ -151,16 +152,19 @@ static void mirror_promotion_stop_producers(struct mirror_promotion *promotion)
         mirror_change_add(round, &change, MIRROR_SETTING, wanted);
         if (present.length == 0)
             ARRAY_APPEND(&round->arena, changes, count, &change);
-        else if (!slice_equal(present, wanted))
-            mirror_problem(round, "The source's topic '%.*s' is a copy of a third cluster's, so it cannot be reversed.",
-                           SLICE_ARG(topic->name));
+        promotion->is_impossible |=
+            !topic->sides[MIRROR_SOURCE].is_on_ringmain || (present.length > 0 && !slice_equal(present, wanted));
     }
+    round->is_dry_run = true;
+    promotion->is_impossible = promotion->is_impossible || !mirror_change_send(round, MIRROR_SOURCE, changes, count);
+    round->is_dry_run = false;
+    if (promotion->is_impossible)
+        mirror_problem(round, "--reverse needs a source that runs a later Ringmain than 0.6, whose topics are no "
+                              "copies, and AlterConfigs on them.");
     if (!mirror_round_is_clean(round))
         return;
     promotion->has_changed_source = true;
     mirror_change_send(round, MIRROR_SOURCE, changes, count);
-    if (!mirror_round_is_clean(round))
-        mirror_problem(round, "--reverse needs a source of Ringmain 0.7 or later, and AlterConfigs on its topics.");
 }
 
 /* Only for topics that are still copies in the destination, so that no topic is writable in both clusters. */
@@ -261,11 +265,10 @@ static int mirror_promotion_compare_ends(struct mirror_promotion *promotion, str
     for (int i = 0; i < count; i++) {
         struct offsets_item *end = &(*ends)[i];
         const struct mirror_partition *copied = mirror_copier_find(&promotion->copier, end->topic, end->partition);
-        bool is_writable = copied == NULL || round->has_switched;
         end->offset = copied != NULL ? copied->copy_end : end->offset;
-        if (end->offset < 0 || source_ends[i].offset <= end->offset || (copied != NULL && promotion->reverses))
+        if (copied == NULL || promotion->reverses || source_ends[i].offset <= end->offset)
             continue;
-        if (is_writable)
+        if (round->has_switched)
             mirror_problem(
                 round, "Partition %d of topic '%.*s' is writable, but may lack the source's offsets %lld to %lld.",
                 end->partition, SLICE_ARG(end->topic), (long long)end->offset, (long long)source_ends[i].offset - 1);
@@ -287,13 +290,15 @@ static void mirror_promotion_prepare(struct mirror_promotion *promotion)
     mirror_topics_require_created(round);
     mirror_inspect(round, copier);
     mirror_require_healthy(round, copier);
-    if (!mirror_switch_has_copies(round))
+    mirror_verify_writable(round);
+    promotion->is_impossible = !mirror_switch_has(round, MIRROR_MIRRORING) && !mirror_switch_has(round, MIRROR_PENDING);
+    if (!mirror_switch_has(round, MIRROR_MIRRORING))
         return;
     mirror_copy_settings(round, copier);
     mirror_copy_acls(round);
     mirror_copy_offsets(round, copier);
     mirror_copy_log_starts(round, copier);
-    if (promotion->reverses && mirror_round_is_clean(round))
+    if (promotion->reverses)
         mirror_promotion_stop_producers(promotion);
     mirror_promotion_require_no_lag(round, copier);
     if (!mirror_round_is_clean(round))
@@ -312,7 +317,7 @@ static bool mirror_promotion_is_hopeless(const struct mirror_promotion *promotio
     for (int32_t i = 0; i < promotion->copier.partition_count; i++)
         if (promotion->copier.partitions[i]->state == MIRROR_STOPPED)
             return true;
-    return round->arena.failed ||
+    return promotion->is_impossible || round->arena.failed ||
            (round->metadata[MIRROR_SOURCE] != NULL && round->metadata[MIRROR_DESTINATION] != NULL &&
             round->topic_count < MAX(round->mirror->named_topics.count, 1));
 }
@@ -350,7 +355,7 @@ int mirror_promote(struct mirror_round *round, bool reverses, int64_t wait_ms)
         mirror_problem(round, "No topic was promoted.");
         if (promotion.has_changed_source)
             mirror_promotion_resume_producers(&promotion);
-    } else if (!mirror_switch_has_copies(round) || mirror_switch_topics(round)) {
+    } else if (!mirror_switch_has(round, MIRROR_MIRRORING) || mirror_switch_topics(round)) {
         if (round->has_switched && !mirror_switch_retry(round, &promotion.copier, mirror_copy_offsets))
             mirror_problem(round, "The topics are writable, but some groups may read records again.");
         count = mirror_promotion_compare_ends(&promotion, &ends);

@@ -147,6 +147,7 @@ static void mirror_topics_keep_settings(struct arena *arena, const cli_configs *
     for (int32_t i = 0; i < result->configs.count; i++) {
         const struct describe_configs_response_describe_configs_resource_result *found = &result->configs.items[i];
         bool is_override = found->config_source == CONFIG_SOURCE_TOPIC;
+        described->is_on_ringmain |= slice_equal_string(found->name, "ringmain.durability");
         if (slice_is_null(found->value) || (!is_override && !mirror_setting_is_essential(found->name)))
             continue;
         struct config_setting setting = {.name = arena_string(arena, found->name.data, found->name.length),
@@ -224,6 +225,11 @@ static void mirror_topics_classify_own(struct mirror_round *round, struct mirror
         topic->state = MIRROR_STOPPED;
         topic->cause = "The file no longer selects this topic. Fail over to keep the copy, or delete it.";
     }
+    if (!round->is_final && mirror_topic_is_copy(round, topic, MIRROR_SOURCE))
+        mirror_problem(round,
+                       "The topic '%.*s' is read-only in both clusters. If `ringmain mirror promote --reverse` was "
+                       "interrupted, repeat it.",
+                       SLICE_ARG(topic->name));
     if (source != NULL && !slice_equal(source->cluster_id, cluster_id)) {
         round->has_other_source = true;
         mirror_problem(round,
@@ -241,12 +247,25 @@ static bool mirror_topics_is_own_source(const struct mirror_topic *topic)
            uuid_equal(original->topic_id, topic->sides[MIRROR_DESTINATION].metadata->topic_id);
 }
 
+/* The process of the other direction may be running too. */
+static bool mirror_topics_was_original(const struct mirror_round *round, const struct mirror_topic *topic)
+{
+    struct mirror_setting setting;
+    return mirror_setting_parse(topic->sides[MIRROR_SOURCE].setting, &setting) &&
+           slice_equal_string(setting.name, round->mirror->name) &&
+           slice_equal(setting.cluster_id, round->metadata[MIRROR_DESTINATION]->cluster_id);
+}
+
 /* False: the topic does not concern this mirror. */
 static bool mirror_topics_classify(struct mirror_round *round, struct mirror_topic *topic)
 {
     const struct mirror_topic_side *copy = &topic->sides[MIRROR_DESTINATION];
     struct mirror_setting setting;
-    if (copy->metadata == NULL) {
+    if (copy->metadata == NULL && mirror_topics_was_original(round, topic)) {
+        topic->state = MIRROR_STOPPED;
+        topic->cause = "The source has this mirror's copy of a topic that the destination has deleted. To copy it "
+                       "back, fail it over in the source.";
+    } else if (copy->metadata == NULL) {
         topic->state = MIRROR_PENDING;
     } else if (mirror_topics_is_own_source(topic)) {
         topic->state = MIRROR_STOPPED;

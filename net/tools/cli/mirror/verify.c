@@ -1,33 +1,73 @@
 /* `ringmain mirror verify` compares every record up to the end that each copy had when the command began. A writable
  * topic is compared up to the source's end, which shows from where two sites differ after a failover. */
+#include "io/base/decimal.h"
 #include "net/tools/cli/mirror/mirror.h"
 #include "net/tools/cli/table.h"
 
-enum { MIRROR_VERIFIED_AT_ONCE = 64 }; /* partitions, each of which may need 512 KiB for digests */
+enum {
+    MIRROR_VERIFIED_AT_ONCE = 64, /* partitions, each of which may need 512 KiB for digests */
+    MIRROR_LAST_OFFSETS = 8,
+    MIRROR_CLOCK_SKEW_MS = 60000,
+};
 
 struct mirror_verification {
     struct mirror_round *round;
-    struct offsets_item *copy_starts, *copy_ends, *source_ends;
+    struct offsets_item *copy_starts, *copy_ends, *source_ends; /* each has the same partitions */
     int count;
-    struct json *rows;
+    struct json *rows; /* NULL: only the last records are compared, and a difference is a problem of the round */
     bool is_equal;
 };
 
-static bool mirror_verify_find_ranges(struct mirror_verification *verification)
+/* ---- log starts -------------------------------------------------------------------------------------------------- */
+
+/* Negative: no limit. */
+static int64_t mirror_verify_source_limit(const struct mirror_topic *topic, const char *key)
 {
-    struct mirror_round *round = verification->round;
-    mirror_topics_require_created(round);
-    int count = mirror_topics_partitions(round, &verification->copy_starts);
-    size_t size = (size_t)count * sizeof(struct offsets_item);
-    verification->count = count;
-    verification->copy_ends = arena_copy(&round->arena, verification->copy_starts, size);
-    verification->source_ends = arena_copy(&round->arena, verification->copy_starts, size);
-    if (round->arena.failed)
-        return false;
-    mirror_list_offsets(round, MIRROR_DESTINATION, OFFSETS_EARLIEST, verification->copy_starts, count);
-    mirror_list_offsets(round, MIRROR_DESTINATION, OFFSETS_LATEST, verification->copy_ends, count);
-    mirror_list_offsets(round, MIRROR_SOURCE, OFFSETS_LATEST, verification->source_ends, count);
-    return true;
+    return decimal_parse(slice_from_string(config_setting(&topic->sides[MIRROR_SOURCE].essentials, key)), INT64_MAX);
+}
+
+/* The two logs have different segments, so either may delete expired records first. */
+void mirror_verify_log_starts(struct mirror_round *round, const struct mirror_copier *copier)
+{
+    struct offsets_item *kept = NULL;
+    int count = 0;
+    for (int32_t i = 0; i < copier->partition_count; i++) {
+        const struct mirror_partition *partition = copier->partitions[i];
+        const struct mirror_topic *topic = mirror_topic_find(round, partition->assigned.topic);
+        if (topic->state != MIRROR_MIRRORING || !topic->sides[MIRROR_SOURCE].has_settings ||
+            !mirror_partition_matches(partition) || partition->copy_start <= MAX(partition->source_start, 0) ||
+            mirror_verify_source_limit(topic, "retention.bytes") >= 0)
+            continue;
+        int64_t retention_ms = mirror_verify_source_limit(topic, "retention.ms");
+        struct offsets_item item = {.topic = topic->name,
+                                    .partition = partition->assigned.index,
+                                    .timestamp = io_wall_ms(copier->io) - retention_ms + MIRROR_CLOCK_SKEW_MS};
+        if (retention_ms < 0 || item.timestamp < 0 || !mirror_topic_has_policy(topic, MIRROR_SOURCE, "delete"))
+            item.timestamp = OFFSETS_EARLIEST;
+        ARRAY_APPEND(&round->arena, kept, count, &item);
+    }
+    mirror_list_offsets(round, MIRROR_SOURCE, 0, kept, count);
+    for (int i = 0; i < count; i++) {
+        int64_t copy_start = mirror_copier_find(copier, kept[i].topic, kept[i].partition)->copy_start;
+        if (kept[i].offset >= 0 && kept[i].offset < copy_start)
+            (round->mirror->follows_deletions ? mirror_problem : mirror_warning)(
+                round,
+                "The copy of partition %d of topic '%.*s' has deleted offsets %lld to %lld, which the source keeps. "
+                "Delete the copy to mirror the topic again, or fail over without them.",
+                kept[i].partition, SLICE_ARG(kept[i].topic), (long long)kept[i].offset, (long long)copy_start - 1);
+    }
+}
+
+/* ---- records ----------------------------------------------------------------------------------------------------- */
+
+static struct offsets_item *mirror_verify_list(struct mirror_verification *verification, enum mirror_side side,
+                                               int64_t timestamp, const struct offsets_item *partitions)
+{
+    struct offsets_item *items =
+        arena_copy(&verification->round->arena, partitions, (size_t)verification->count * sizeof *items);
+    if (items != NULL)
+        mirror_list_offsets(verification->round, side, timestamp, items, verification->count);
+    return items;
 }
 
 static struct mirror_assignment mirror_verify_range(const struct mirror_verification *verification, int at)
@@ -35,15 +75,16 @@ static struct mirror_assignment mirror_verify_range(const struct mirror_verifica
     const struct offsets_item *start = &verification->copy_starts[at];
     const struct mirror_topic *topic = mirror_topic_find(verification->round, start->topic);
     struct mirror_assignment range = mirror_topic_assignment(topic, start->partition);
-    range.start_offset = start->offset;
     range.end_offset = start->offset < 0 ? -1 : verification->copy_ends[at].offset;
     if (topic->state == MIRROR_WRITABLE)
         range.end_offset = MIN(range.end_offset, verification->source_ends[at].offset);
+    range.start_offset =
+        verification->rows != NULL ? start->offset : MAX(start->offset, range.end_offset - MIRROR_LAST_OFFSETS);
     return range;
 }
 
-static void mirror_verify_add_row(struct mirror_verification *verification, int at,
-                                  const struct mirror_partition *partition)
+static void mirror_verify_take(struct mirror_verification *verification, int at,
+                               const struct mirror_partition *partition)
 {
     const struct mirror_assignment *range = &partition->assigned;
     int64_t source_end = verification->source_ends[at].offset;
@@ -57,44 +98,66 @@ static void mirror_verify_add_row(struct mirror_verification *verification, int 
     else if (range->setting.length == 0 && source_end > range->end_offset)
         cause = cli_table_cell(text, "The source and the copy differ at offset %lld, where the copy ends.",
                                (long long)range->end_offset);
-    if (partition->source_start >= 0 && partition->source_start < range->start_offset)
-        mirror_warning(verification->round, "The copy of '%.*s' has deleted old records that the source still has.",
-                       SLICE_ARG(range->topic));
     verification->is_equal &= cause == NULL;
-    json_push(verification->rows,
-              CLI_JSON_OBJECT({"topic", cli_json_text(range->topic)}, {"partition", cli_json_int(range->index)},
-                              {"records", cli_json_int(partition->comparison.equal_count)},
-                              {"on_one_side", cli_json_int(partition->comparison.absent_count)},
-                              {"lag", cli_json_known(is_known ? source_end - range->end_offset : -1)},
-                              {"cause", cli_json_text(slice_from_string(cause))}));
+    if (verification->rows != NULL)
+        json_push(verification->rows,
+                  CLI_JSON_OBJECT({"topic", cli_json_text(range->topic)}, {"partition", cli_json_int(range->index)},
+                                  {"records", cli_json_int(partition->comparison.equal_count)},
+                                  {"on_one_side", cli_json_int(partition->comparison.absent_count)},
+                                  {"lag", cli_json_known(is_known ? MAX(source_end - range->end_offset, 0) : -1)},
+                                  {"cause", cli_json_text(slice_from_string(cause))}));
+    else if (cause != NULL)
+        mirror_problem(verification->round,
+                       "Partition %d of topic '%.*s' is writable, but may lack records of the source. %s", range->index,
+                       SLICE_ARG(range->topic), cause);
 }
 
-static void mirror_verify_all(struct mirror_verification *verification)
+/* The source's ends are listed first, because the source may be a copy of a writable topic. */
+static void mirror_verify_all(struct mirror_verification *verification, const struct offsets_item *partitions)
 {
     struct mirror_round *round = verification->round;
     struct mirror_assignment ranges[MIRROR_VERIFIED_AT_ONCE];
     struct mirror_copier copier;
+    verification->source_ends = mirror_verify_list(verification, MIRROR_SOURCE, OFFSETS_LATEST, partitions);
+    verification->copy_starts = mirror_verify_list(verification, MIRROR_DESTINATION, OFFSETS_EARLIEST, partitions);
+    verification->copy_ends = mirror_verify_list(verification, MIRROR_DESTINATION, OFFSETS_LATEST, partitions);
     mirror_open_copier(round->mirror, MIRROR_VERIFY, &copier);
-    for (int first = 0; first < verification->count; first += MIRROR_VERIFIED_AT_ONCE) {
+    for (int first = 0; first < verification->count && !round->arena.failed; first += MIRROR_VERIFIED_AT_ONCE) {
         int count = MIN(verification->count - first, MIRROR_VERIFIED_AT_ONCE);
         for (int i = 0; i < count; i++)
             ranges[i] = mirror_verify_range(verification, first + i);
-        if (cli_is_terminal())
+        if (cli_is_terminal() && verification->rows != NULL)
             cli_error("Comparing partitions %d to %d of %d.", first + 1, first + count, verification->count);
         mirror_await_copier(round, &copier, ranges, count);
         if (round->arena.failed || mirror_is_interrupted(round->mirror))
             break;
         for (int i = 0; i < count; i++)
-            mirror_verify_add_row(verification, first + i, copier.partitions[i]);
+            mirror_verify_take(verification, first + i, copier.partitions[i]);
+        mirror_verify_log_starts(round, &copier);
     }
     mirror_copier_close(&copier);
+}
+
+void mirror_verify_writable(struct mirror_round *round)
+{
+    struct mirror_verification verification = {.round = round};
+    struct offsets_item *partitions;
+    int count = mirror_topics_partitions(round, &partitions);
+    for (int i = 0; i < count; i++)
+        if (mirror_topic_find(round, partitions[i].topic)->state == MIRROR_WRITABLE)
+            partitions[verification.count++] = partitions[i];
+    mirror_verify_all(&verification, partitions);
 }
 
 int mirror_verify(struct mirror_round *round)
 {
     struct mirror_verification verification = {.round = round, .rows = cli_json_array(), .is_equal = true};
-    if (mirror_topics_read(round) && round->metadata[MIRROR_SOURCE] != NULL && mirror_verify_find_ranges(&verification))
-        mirror_verify_all(&verification);
+    struct offsets_item *partitions;
+    if (mirror_topics_read(round) && round->metadata[MIRROR_SOURCE] != NULL) {
+        mirror_topics_require_created(round);
+        verification.count = mirror_topics_partitions(round, &partitions);
+        mirror_verify_all(&verification, partitions);
+    }
     int code = mirror_report(round, CLI_JSON_OBJECT({"partitions", verification.rows}));
     return verification.is_equal ? code : CLI_FAILED;
 }
