@@ -23,6 +23,7 @@ struct produce_exchange {
     struct exchange exchange;
     struct client_producer *producer;
     int32_t node;
+    int16_t epoch;
     struct sent_batch batches[CLIENT_TOPICS];
     struct produce_request_topic_produce_data topics[CLIENT_TOPICS];
     struct produce_request request;
@@ -312,12 +313,32 @@ static void batches_add(struct produce_exchange *produce, int topic, struct queu
                 batch->record_count);
 }
 
+/* A topic that was created again has not seen the retry of an aborted batch. If the epoch is unchanged, no broker can
+ * tell the late original from a batch of the next transaction (docs/guarantees.md). */
+static bool batches_may_arrive_late(const struct exchange *exchange)
+{
+    const struct produce_exchange *produce = CONTAINER_OF(exchange, const struct produce_exchange, exchange);
+    const struct client_producer *producer = produce->producer;
+    const struct clients *clients = producer->clients;
+    int transaction = clients->outcomes.batches[produce->batches[0].number].transaction;
+    if (transaction == producer->transaction || produce->epoch != producer->epoch ||
+        clients->outcomes.transactions[transaction] != TXN_NOT_COMMITTED)
+        return true;
+    struct uuid topic_id = batches_leader_at(clients->cluster, produce->node, RECREATED_TOPIC).topic_id;
+    for (int32_t i = 0; i < produce->request.topic_data.count; i++)
+        if (produce->batches[i].topic == RECREATED_TOPIC && !uuid_equal(produce->batches[i].leader.topic_id, topic_id))
+            return false;
+    return true;
+}
+
 static struct produce_exchange *batches_new_request(struct client_producer *producer, int32_t node)
 {
     struct produce_exchange *produce = calloc(1, sizeof *produce);
     produce->producer = producer;
     produce->node = node;
+    produce->epoch = producer->epoch;
     produce->exchange = (struct exchange){.done = batches_send_done,
+                                          .may_arrive_late = batches_may_arrive_late,
                                           .request = &produce->request,
                                           .api_key = API_PRODUCE,
                                           .version = producer->habits->produce_version};
