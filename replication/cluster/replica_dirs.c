@@ -65,7 +65,10 @@ static int replica_dirs_to_report(const struct cluster_node *node, const struct 
     bool is_in_sync = known->leader >= 0 && ids_contain(known->isr, known->isr_count, node->id);
     if (replica_dirs_is_lost(node, known, partition)) {
         bool is_recorded = uuid_equal(controller_directory_of(known, node->id), CONTROLLER_DIRECTORY_LOST);
-        return is_recorded && !is_in_sync ? -1 : log_dirs_count(node->dirs);
+        /* A missing log is fetched again only outside the ELR, and a report without a leader has left it there. */
+        bool must_leave_elr =
+            partition->_shard.is_missing && known->leader >= 0 && ids_contain(known->elr, known->elr_count, node->id);
+        return is_recorded && !is_in_sync && !must_leave_elr ? -1 : log_dirs_count(node->dirs);
     }
     if (partition->log == NULL)
         return -1;

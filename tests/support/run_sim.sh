@@ -63,6 +63,8 @@ fixed_cases() {
     run fenced-leader-large 600 "$sim" --cluster --large --first 90124 --seeds 1
     # A second crash follows an accepted loss that has left a gap in a compacted log.
     run crash-after-accepted-loss 600 "$sim" --operator --large --first 1007 --seeds 1
+    # An eligible replica reports its log as missing before another one is elected.
+    run missing-eligible-replica 600 "$sim" --shapes --first 1062 --seeds 1
     run costs 600 "$sim" --costs
     run shard-groups 600 "$sim" --shard-groups
     run replication 600 "$sim" --replication
