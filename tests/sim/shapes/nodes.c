@@ -175,6 +175,20 @@ static void nodes_leave_out(struct shapes *shapes, int i, unsigned drives)
     topology_set_dirs(shapes, i, shapes->dirs[i] & ~drives);
 }
 
+/* An interrupted start can have fetched the registration with the old drive. The next one then keeps the replicas of
+ * that drive offline, and the manual says to restart once more. */
+static void nodes_confirm_removal(struct shapes *shapes, int i)
+{
+    const struct host *host = &shapes->cluster->hosts[i];
+    int crash_count = shapes->crashes.count;
+    while (host->state != HOST_READY)
+        health_wait(shapes, "K34: node %d is not ready", i + 1);
+    if (shapes->crashes.count == crash_count || log_dirs_are_complete(host->broker->dirs))
+        return;
+    nodes_stop(shapes, i);
+    nodes_start(shapes, i);
+}
+
 static void nodes_lose(struct shapes *shapes, int i, unsigned drives,
                        void (*remedy)(struct shapes *shapes, int i, unsigned drives))
 {
@@ -192,6 +206,8 @@ static void nodes_lose(struct shapes *shapes, int i, unsigned drives,
     remedy(shapes, i, drives);
     nodes_start(shapes, i);
     shapes->writes_left = SHAPES_WRITES;
+    if (remedy == nodes_leave_out)
+        nodes_confirm_removal(shapes, i);
     if (!shapes->is_dynamic || !topology_is_voter(shapes, i) || !loses_metadata)
         return;
     if (!shapes->joins_automatically)
