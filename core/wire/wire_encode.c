@@ -220,18 +220,30 @@ static bool is_sent_as_tag(struct encoder *e, const struct wire_field *field, co
     return field->tag >= 0 && is_present(field, e->version) && !is_default(field, (const uint8_t *)in + field->offset);
 }
 
+static int uvarint_width(size_t value)
+{
+    int width = 1;
+    for (; value >= 0x80; value >>= 7)
+        width++;
+    return width;
+}
+
 /* A tagged field's size stands in front of it: it is written first, then moved back by the width of its size. */
 static void put_tag(struct encoder *e, const struct wire_field *field, const void *in)
 {
     wire_put_uvarint(e->out, (uint64_t)field->tag);
+    if (field->type == WIRE_TYPE_bytes && field->shape == WIRE_SHAPE_ONE) { /* it can be megabytes, of a known size */
+        size_t length = ((const struct slice *)in)->length;
+        wire_put_uvarint(e->out, (size_t)uvarint_width(length + 1) + length);
+        put_field(e, field, in);
+        return;
+    }
     size_t start = e->out->length;
     put_field(e, field, in);
     if (e->out->failed)
         return;
     size_t size = e->out->length - start;
-    int width = 1;
-    for (size_t rest = size; rest >= 0x80; rest >>= 7)
-        width++;
+    int width = uvarint_width(size);
     if (wire_reserve(e->out, (size_t)width) == NULL)
         return;
     memmove(e->out->data + start + width, e->out->data + start, size);

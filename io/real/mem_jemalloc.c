@@ -42,6 +42,9 @@ static void arena_close(struct mem_real *real)
 static void arena_trim(struct mem_real *real)
 {
 }
+void mem_real_keep_large_blocks(struct mem *mem)
+{
+}
 
 #else
 
@@ -114,6 +117,14 @@ static void arena_trim(struct mem_real *real)
     mallctl("tcache.flush", NULL, NULL, &real->tcache, sizeof(real->tcache));
     snprintf(name, sizeof(name), "arena.%u.purge", real->arena);
     mallctl(name, NULL, NULL, NULL, 0);
+}
+
+void mem_real_keep_large_blocks(struct mem *mem)
+{
+    char name[64];
+    size_t threshold = SIZE_MAX;
+    snprintf(name, sizeof(name), "arena.%u.oversize_threshold", CONTAINER_OF(mem, struct mem_real, mem)->arena);
+    mallctl(name, NULL, NULL, &threshold, sizeof(threshold)); /* without this control, the process is only slower */
 }
 
 #endif

@@ -13,5 +13,7 @@ void mem_real_close(struct mem *mem);
 void mem_real_trim(struct mem *mem); /* gives what is free back to the machine, at once */
 /* It is also trimmed whenever its use has fallen by more than this. The allocator alone keeps pages for ten seconds. */
 void mem_real_limit_unused(struct mem *mem, size_t bytes);
+/* For a flow of large buffers. Otherwise jemalloc returns 8 MiB of adjacent free blocks to the kernel at once. */
+void mem_real_keep_large_blocks(struct mem *mem);
 
 #endif

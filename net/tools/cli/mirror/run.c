@@ -3,6 +3,7 @@
 #include "io/base/backoff.h"
 #include "io/base/hash.h"
 #include "io/reactor/diag.h"
+#include "io/real/mem_real.h"
 #include "net/client/consume/member.h"
 #include "net/tools/cli/mirror/mirror.h"
 
@@ -227,6 +228,8 @@ int mirror_run(struct mirror *mirror)
 {
     struct mirror_process process = {
         .mirror = mirror, .io = mirror->cli->client.io, .progress.timer.fire = mirror_process_report};
+    if (mirror->cli->client.machine != NULL)
+        mem_real_keep_large_blocks(io_mem(process.io));
     arena_init(&process.arena, io_mem(process.io), MIRROR_ARENA_BYTES);
     mirror_round_init(&process.previous, mirror);
     mirror_open_copier(mirror, MIRROR_COPY, &process.copier);
