@@ -258,7 +258,7 @@ static void mirror_group_fetch_done(struct mirror_groups *groups, struct mirror_
 
 /* ---- writing offsets --------------------------------------------------------------------------------------------- */
 
-/* Returns whether the positions are to be written, and raises those of a group that has moved. */
+/* Returns whether the positions are to be written, and removes those that would overwrite a consumer's. */
 static bool mirror_group_decide(struct mirror_round *round, struct mirror_group *group)
 {
     bool is_ahead = false, is_behind = false;
@@ -267,19 +267,21 @@ static bool mirror_group_decide(struct mirror_round *round, struct mirror_group 
                        SLICE_ARG(group->id));
         return false;
     }
-    for (struct group_position *wanted = group->positions; wanted < group->positions + group->position_count;
-         wanted++) {
-        const struct group_position *present = NULL;
+    int count = 0;
+    for (int i = 0; i < group->position_count; i++) {
+        const struct group_position *wanted = &group->positions[i], *present = NULL;
         if (group->present_count > 0)
             present =
                 bsearch(wanted, group->present, (size_t)group->present_count, sizeof *wanted, group_position_compare);
-        is_behind |= present == NULL || present->offset < wanted->offset;
-        if (present == NULL || present->offset <= wanted->offset)
-            continue;
-        is_ahead = true;
-        if (mirror_group_has_moved(group))
-            *wanted = *present;
+        int64_t offset = present == NULL ? -1 : present->offset;
+        is_behind |= offset < wanted->offset;
+        is_ahead |= offset > wanted->offset;
+        bool stays =
+            round->has_switched ? offset >= wanted->offset : offset > wanted->offset && mirror_group_has_moved(group);
+        if (!stays)
+            group->positions[count++] = *wanted;
     }
+    group->position_count = count;
     if (mirror_group_has_members(group, MIRROR_DESTINATION)) {
         (round->is_final && is_behind ? mirror_problem : mirror_warning)(
             round,
@@ -293,7 +295,7 @@ static bool mirror_group_decide(struct mirror_round *round, struct mirror_group 
                        "The group '%.*s' has had members in the destination and is ahead there, so it is not rewound. "
                        "If you have reset it in the source, reset it there too.",
                        SLICE_ARG(group->id));
-    return is_ahead || is_behind || round->has_switched || !mirror_group_is_share(group);
+    return is_ahead || is_behind || !mirror_group_is_share(group);
 }
 
 /* With it, the coordinator refuses the offsets once the topic is writable. */
