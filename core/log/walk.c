@@ -109,7 +109,8 @@ static enum epoch_match walk_match_epoch(const struct walk_epochs *epochs, const
             high = middle;
     }
     /* A batch that fills the lost end of a log has the last of the epochs that it spans. */
-    bool is_filler = header->record_count == 0 && header->max_timestamp == BATCH_NO_TIMESTAMP;
+    bool is_filler = header->record_count == 0 && header->max_timestamp == BATCH_NO_TIMESTAMP &&
+                     header->base_timestamp == BATCH_NO_TIMESTAMP;
     if (low == 0 || is_filler || header->leader_epoch == -1 || header->leader_epoch == epochs->cache[low - 1].epoch)
         return EPOCH_SAME;
     uint32_t bits = (uint32_t)(header->leader_epoch ^ epochs->cache[low - 1].epoch);

@@ -263,7 +263,8 @@ static bool repair_accepts_gap(const struct partition *partition, struct log_pee
 /* Unlike compaction, a start that fills the lost end of a log gives its batch no timestamp. */
 static bool repair_may_replace_loss(const struct batch_header *header)
 {
-    return repair_first_offset(header) > header->base_offset && header->max_timestamp == BATCH_NO_TIMESTAMP;
+    return repair_first_offset(header) > header->base_offset && header->max_timestamp == BATCH_NO_TIMESTAMP &&
+           header->base_timestamp == BATCH_NO_TIMESTAMP;
 }
 
 /* False: the leader lacks the record at next_offset. */

@@ -56,6 +56,7 @@ struct mirror_partition *mirror_partition_new(struct mirror_copier *copier, cons
                                            ._references = 1,
                                            ._retry_ns = io_now_ns(copier->io),
                                            ._progress_ns = io_now_ns(copier->io),
+                                           ._timestamp = -1,
                                            ._diverged_offset = -1};
     uint8_t *text = (uint8_t *)(partition + 1);
     partition->assigned.topic.data = memcpy(text, assigned->topic.data, assigned->topic.length);

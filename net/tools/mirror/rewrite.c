@@ -32,14 +32,14 @@ static enum err mirror_rewrite_append(struct mirror_rewrite *run, struct slice b
     mirror_rewrite_clear_producer(copy, batch.length);
     run->bytes.length += batch.length;
     run->end_offset = run->_empty_offset = batch_last_offset(header) + 1;
-    run->timestamp = MAX(header->max_timestamp, 0);
+    run->timestamp = header->max_timestamp;
     return ERR_OK;
 }
 
 void mirror_rewrite_init(struct mirror_rewrite *run, struct mem *mem, int64_t offset, int64_t timestamp)
 {
     *run = (struct mirror_rewrite){
-        .offset = offset, .end_offset = offset, .timestamp = MAX(timestamp, 0), ._empty_offset = offset};
+        .offset = offset, .end_offset = offset, .timestamp = timestamp, ._empty_offset = offset};
     compress_buffer_init(&run->bytes, mem);
 }
 
@@ -58,7 +58,8 @@ enum err mirror_rewrite_cover(struct mirror_rewrite *run, int64_t end_offset)
         uint8_t *batch = run->bytes.data + run->bytes.length - BATCH_HEADER_BYTES;
         run->end_offset = MIN(end_offset, run->_empty_offset + MIRROR_BATCH_OFFSETS_MAX);
         batch_make_empty(batch, run->_empty_offset, run->end_offset, -1, &header);
-        batch_set_max_timestamp(batch, BATCH_HEADER_BYTES, run->timestamp);
+        /* The base timestamp of 0 tells a repair that this batch does not stand for lost records. */
+        batch_set_refit(batch, &(struct batch_refit){.length = BATCH_HEADER_BYTES, .max_timestamp = run->timestamp});
     }
     return ERR_OK;
 }

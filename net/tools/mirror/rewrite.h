@@ -20,7 +20,7 @@
 struct mirror_rewrite {
     struct compress_buffer bytes;
     int64_t offset, end_offset;
-    /* Of the last batch with records, or 0. Empty batches get it, because one without any marks lost records. */
+    /* Of the last batch with records, or -1. Empty batches get it, so that they do not affect retention. */
     int64_t timestamp;
     int64_t _empty_offset; /* of the last batch if it is empty; otherwise end_offset */
 };

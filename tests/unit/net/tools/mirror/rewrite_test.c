@@ -128,7 +128,7 @@ static enum err log_copy_once(const struct log *source, struct log *copy, size_t
 {
     struct response response;
     struct mirror_rewrite run;
-    mirror_rewrite_init(&run, mem, copy->end_offset, 0);
+    mirror_rewrite_init(&run, mem, copy->end_offset, -1);
     test_mem_fail_at(mem, failing_allocation);
     enum err err = mirror_rewrite_add(&run, log_fetch(source, copy->end_offset, extra, &response));
     test_mem_fail_at(mem, 0);
@@ -160,7 +160,7 @@ static void assert_is_copy(const struct log *copy, const struct log *source, int
         assert_int_equal(header.base_offset, offset);
         assert_true(header.producer_id == -1 && header.producer_epoch == -1 && header.base_sequence == -1);
         assert_int_equal(header.attributes & ~BATCH_CODEC_MASK, 0);
-        assert_true(header.max_timestamp >= 0 && header.last_offset_delta < INT32_MAX);
+        assert_true(header.base_timestamp >= 0 && header.max_timestamp != 0 && header.last_offset_delta < INT32_MAX);
         assert_true(header.record_count == 0 || header.record_count == header.last_offset_delta + 1);
     }
     assert_int_equal(offset, copy->end_offset);
