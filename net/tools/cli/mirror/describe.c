@@ -15,7 +15,7 @@ static void mirror_describe_require(struct mirror_round *round, struct mirror_to
 /* Returns the number of processes, or -1 if it is unknown. */
 static int mirror_describe_try_all(struct mirror_round *round, struct mirror_copier *copier)
 {
-    round->is_dry_run = true;
+    round->is_dry_run = round->renews_offsets = true;
     mirror_open_copier(round->mirror, MIRROR_INSPECT, copier);
     if (!mirror_topics_read(round))
         return -1;

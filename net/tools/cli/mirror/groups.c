@@ -3,8 +3,7 @@
  *   source:       ListGroups -> DescribeGroups (before Kafka 2.6) -> OffsetFetch or DescribeShareGroupOffsets
  *   destination:  FindCoordinator -> OffsetFetch -> ListGroups -> OffsetCommit, or their equivalents
  *
- * A coordinator that has responded to OffsetFetch has loaded the group, so its list is then complete.
- * Unchanged offsets are committed too, so that they do not expire in the destination. Start offsets never do. */
+ * A coordinator that has responded to OffsetFetch has loaded the group, so its list is then complete. */
 #include "io/base/prefix.h"
 #include "io/base/words.h"
 #include "net/client/consume/group_client.h"
@@ -261,7 +260,7 @@ static void mirror_group_fetch_done(struct mirror_groups *groups, struct mirror_
 /* Returns whether the positions are to be written, and removes those that would overwrite a consumer's. */
 static bool mirror_group_decide(struct mirror_round *round, struct mirror_group *group)
 {
-    bool is_ahead = false, is_behind = false;
+    bool is_ahead = false, is_behind = false, is_due = round->renews_offsets && !mirror_group_is_share(group);
     if (group->present_count > 0 && slice_is_null(group->sides[MIRROR_DESTINATION].state)) {
         mirror_problem(round, "The destination has offsets of group '%.*s', but does not list it.",
                        SLICE_ARG(group->id));
@@ -278,6 +277,8 @@ static bool mirror_group_decide(struct mirror_round *round, struct mirror_group 
         is_ahead |= offset > wanted->offset;
         bool stays =
             round->has_switched ? offset >= wanted->offset : offset > wanted->offset && mirror_group_has_moved(group);
+        is_due |= present == NULL ||
+                  (!stays && (offset != wanted->offset || slice_compare(present->metadata, wanted->metadata) != 0));
         if (!stays)
             group->positions[count++] = *wanted;
     }
@@ -295,7 +296,7 @@ static bool mirror_group_decide(struct mirror_round *round, struct mirror_group 
                        "The group '%.*s' has had members in the destination and is ahead there, so it is not rewound. "
                        "If you have reset it in the source, reset it there too.",
                        SLICE_ARG(group->id));
-    return is_ahead || is_behind || !mirror_group_is_share(group);
+    return is_due;
 }
 
 /* With it, the coordinator refuses the offsets once the topic is writable. */

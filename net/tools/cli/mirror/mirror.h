@@ -70,10 +70,11 @@ struct mirror_topic {
 struct mirror_round {
     struct mirror *mirror;
     struct arena arena;
-    bool is_dry_run;   /* changes are only validated */
-    bool is_final;     /* it belongs to a switch */
-    bool has_switched; /* the topics that it lists as mirroring are writable now */
-    bool has_created;  /* topics or partitions */
+    bool is_dry_run;     /* changes are only validated */
+    bool is_final;       /* it belongs to a switch */
+    bool has_switched;   /* the topics that it lists as mirroring are writable now */
+    bool has_created;    /* topics or partitions */
+    bool renews_offsets; /* unchanged ones are committed too, so that they do not expire */
     bool has_other_source;
     struct names problems, warnings;
     struct names groups;                              /* that have offsets to copy */

@@ -13,6 +13,7 @@ enum {
     MIRROR_STALE_PAUSE_MS = 1000,
     MIRROR_PROGRESS_MS = 5000,
     MIRROR_LEAVE_MS = 2000,
+    MIRROR_ROUNDS_PER_RENEWAL = 20,
 };
 
 struct mirror_process {
@@ -25,7 +26,7 @@ struct mirror_process {
     struct mirror_assignment *partitions; /* all of the mirror's */
     int partition_count;
     uint64_t subscribed_hash;
-    int64_t pause_ms;
+    int64_t pause_ms, round_count;
     struct mirror_round previous;
     struct names logged; /* the previous round's problems and warnings that the log has */
     struct {
@@ -182,6 +183,7 @@ static void mirror_process_round(struct mirror_process *process)
     struct mirror_round round;
     struct mirror_copier *copier = &process->copier;
     mirror_round_init(&round, process->mirror);
+    round.renews_offsets = ++process->round_count % MIRROR_ROUNDS_PER_RENEWAL == 0;
     copier->has_stale_setting = false;
     process->pause_ms = backoff_next(process->pause_ms, MIRROR_FIRST_PAUSE_MS, process->mirror->refresh_ms);
     if (mirror_topics_read(&round)) {
