@@ -29,6 +29,8 @@ tests:
       - {series: 'ringmain_offline_log_directories{job="bad",instance="n1"}', values: '1+0x60'}
       - {series: 'ringmain_metadata_failed{job="good",instance="n1"}', values: '0+0x60'}
       - {series: 'ringmain_metadata_failed{job="bad",instance="n1"}', values: '1+0x60'}
+      - {series: 'ringmain_mirror_lag_seconds{job="good",instance="n1",mirror="a",topic="t",partition="0"}', values: '60+0x60'}
+      - {series: 'ringmain_mirror_lag_seconds{job="bad",instance="n1",mirror="a",topic="t",partition="0"}', values: '61+0x60'}
       - {series: 'ringmain_scrub_overdue_directories{job="good",instance="n1",shard="0"}', values: '0+0x60'}
       - {series: 'ringmain_scrub_overdue_directories{job="bad",instance="n1",shard="0"}', values: '1+0x60'}
       - {series: 'ringmain_damaged_partitions{job="good",instance="n1",shard="0"}', values: '0+0x60'}
@@ -159,6 +161,7 @@ tests:
           - {labels: '{job="bad",alertname="RingmainDirectoryOffline"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainMetadataLogFailed"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainDamagedPartitions"}', value: 1}
+          - {labels: '{job="bad",alertname="RingmainMirrorLagging"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainScrubOverdue"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainDirectoryStalled"}', value: 1}
           - {labels: '{job="bad",alertname="RingmainDirectoryFullIn24Hours"}', value: 1}
@@ -385,3 +388,24 @@ tests:
         exp_samples:
           - {labels: '{instance="crashing",alertname="RingmainNodeRestarting"}', value: 1}
           - {labels: '{instance="recovering",alertname="RingmainNodeNotReady"}', value: 1}
+  - name: A dead mirror alerts once, and so does one stopped partition. A busy, restarted or promoted mirror does not.
+    interval: 1m
+    input_series:
+      - {series: 'ringmain_mirror_max_lag_seconds{job="without-partitions",instance="n1",shard="0"}', values: '5+60x10'}
+      - {series: 'ringmain_mirror_max_lag_seconds{job="dead",instance="n1",shard="0"}', values: '5+60x10'}
+      - {series: 'ringmain_mirror_lag_records{job="dead",instance="n1",mirror="a",topic="t",partition="0"}', values: '0+0x10'}
+      - {series: 'ringmain_mirror_lag_seconds{job="dead",instance="n1",mirror="a",topic="t",partition="0"}', values: '5+60x10'}
+      - {series: 'ringmain_mirror_lag_seconds{job="dead",instance="n2",mirror="a",topic="t",partition="1"}', values: '5+60x10'}
+      - {series: 'ringmain_mirror_lag_seconds{job="stopped",instance="n1",mirror="a",topic="t",partition="0"}', values: '5+0x10'}
+      - {series: 'ringmain_mirror_lag_seconds{job="stopped",instance="n1",mirror="a",topic="t",partition="1"}', values: '5+60x10'}
+      - {series: 'ringmain_mirror_lag_records{job="busy",instance="n1",mirror="a",topic="t",partition="0"}', values: '90000+0x10'}
+      - {series: 'ringmain_mirror_lag_seconds{job="busy",instance="n1",mirror="a",topic="t",partition="0"}', values: '1+0x10'}
+      - {series: 'ringmain_mirror_lag_seconds{job="restarted",instance="n1",mirror="a",topic="t",partition="0"}', values: '5+0x6 65+60x3'}
+      - {series: 'ringmain_mirror_lag_seconds{job="promoted",instance="n1",mirror="a",topic="t",partition="0"}', values: '5+60x8 stale'}
+    promql_expr_test:
+      - expr: count by (job, mirror) (ALERTS{alertstate="firing",alertname="RingmainMirrorLagging"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{job="dead",mirror="a"}', value: 1}
+          - {labels: '{job="stopped",mirror="a"}', value: 1}
+          - {labels: '{job="without-partitions"}', value: 1}

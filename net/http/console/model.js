@@ -2,6 +2,7 @@
 import {duration, plural} from "./format.js";
 
 const TIMEOUT_MS = 8000, DAY_S = 86400;
+export const MIRROR_LATE_MS = 60000; // as in the alert RingmainMirrorLagging
 const RATES = ["bytes_in", "bytes_out", "records_in", "requests"];
 
 export const sum = (items, value) => items.reduce((total, item) => total + (value(item) ?? 0), 0);
@@ -57,6 +58,8 @@ function digest(report, previous) {
     const rates = counters.map((counter, i) => (before && seconds > 0 ? Math.max(0, counter - before[i]) / seconds : null));
     return [name, {size, remoteSize, offsets, counters, rates}];
   }));
+  for (const [topic, name, knownPartitions, lag, lagSeconds] of report.mirrored_topics ?? [])
+    report.topics.get(topic).mirror = {name, knownPartitions, lag, lagMs: lagSeconds * 1000};
   report.history = report.history
     ?.filter((row, i, rows) => row[0] !== rows[i + 1]?.[0]) // a late sample can have the time of the next one
     .map(row => Object.fromEntries(report.history_columns.map((key, i) => [key, row[i]])));
@@ -76,11 +79,19 @@ function mergeHistories(histories) {
   return [...points.values()].sort((a, b) => a.time_ms - b.time_ms);
 }
 
+// From the leaders' reports. If isPartial, the lag of some partitions is unknown, and `lag` is a lower bound.
+function mirrorOf(parts, partitions) {
+  if (parts.length === 0) return null;
+  const lag = sum(parts, part => part.lag), isPartial = sum(parts, part => part.knownPartitions) < partitions;
+  return {name: parts[0].name, lag, isPartial, lagMs: Math.max(...parts.map(part => part.lagMs))};
+}
+
 function topicsOf(cluster, reports) {
   return cluster.topics.map(([name, partitions, replicas, offline, underMinIsr, underReplicated]) => {
     const parts = reports.map(report => report.topics.get(name)).filter(Boolean);
     const total = value => (parts.some(part => value(part) !== null) ? sum(parts, value) : null);
     return {name, partitions, replicas, offline, underMinIsr, underReplicated, isInternal: name.startsWith("__"),
+      mirror: mirrorOf(parts.flatMap(part => part.mirror ?? []), partitions),
       size: total(part => part.size), offsets: total(part => part.offsets), bytesIn: total(part => part.rates[0]),
       remoteSize: total(part => part.remoteSize), recordsIn: total(part => part.rates[1]), bytesOut: total(part => part.rates[2])};
   });
@@ -138,6 +149,14 @@ function nodeProblems(node) {
   return problems;
 }
 
+function mirrorProblems(topics) {
+  const late = new Map();
+  for (const {mirror} of topics)
+    if (mirror && mirror.lagMs > (late.get(mirror.name) ?? MIRROR_LATE_MS)) late.set(mirror.name, mirror.lagMs);
+  return [...late].map(([name, lagMs]) =>
+    ["warn", `The mirror ${name} is ${duration(lagMs)} behind, or is not running.`, "Run ringmain mirror describe with its file."]);
+}
+
 // Each is [tone, what has happened, what it means, the query of the page of its partitions].
 function problemsOf(cluster, nodes, topics, balancer) {
   const problems = [];
@@ -152,7 +171,7 @@ function problemsOf(cluster, nodes, topics, balancer) {
   }
   for (const {message, advice} of balancer?.enabled ? balancer.problems.filter(problem => problem.stalls) : [])
     problems.push(["warn", "The balancer is stalled.", `${message} ${advice}`.replaceAll("`", "")]);
-  return problems.concat(nodes.flatMap(nodeProblems));
+  return problems.concat(nodes.flatMap(nodeProblems), mirrorProblems(topics));
 }
 
 export class Model {

@@ -5,7 +5,7 @@ import * as format from "./format.js";
 import {groupTable, lagText, noGroupsText} from "./groups.js";
 import {get, lagOf, sum} from "./model.js";
 import {settingsTable} from "./settings.js";
-import {topicTable} from "./topics.js";
+import {mirroredTopicTable, topicTable} from "./topics.js";
 import {Table, badge, h, link, loadingPage, meter, notice, numberColumn, patch, styled, tabs, tile, title, toned} from "./widgets.js";
 
 const RESTRICTED = "Nothing to show. This needs the Describe permission on the cluster.";
@@ -106,18 +106,21 @@ function healthBadge({problems, isComplete}) {
 
 export function overviewPage() {
   const heading = h(".title"), notices = h(".notices"), tiles = h(".tiles"), load = charts("slowest broker");
-  const nodes = nodeTable("Nodes");
+  const nodes = nodeTable("Nodes"), mirrored = mirroredTopicTable();
+  mirrored.element.hidden = true;
   const topics = topicTable({heading: "Busiest topics", isCompact: true}), groups = groupTable({heading: "Groups with the most lag", isCompact: true});
   const top = (rows, value) => [...rows].sort((a, b) => value(b) - value(a)).slice(0, 5);
   return {
     element: h(".stack", heading, notices, tiles, h(".columns", load.all.slice(0, 2).map(chart => chart.element)),
-      nodes.element, h(".columns", topics.element, groups.element), h(".columns", load.all.slice(2).map(chart => chart.element))),
+      nodes.element, mirrored.element, h(".columns", topics.element, groups.element), h(".columns", load.all.slice(2).map(chart => chart.element))),
     update(snapshot) {
       patch(heading, title("Overview", null, healthBadge(snapshot)));
       patch(notices, snapshot.problems.map(problem => notice(...problem)));
       patch(tiles, overviewTiles(snapshot));
       load.setPoints(snapshot.history, whyNoHistory(snapshot.nodes));
       nodes.setRows(snapshot.nodes);
+      mirrored.setRows(snapshot.topics.filter(topic => topic.mirror));
+      mirrored.element.hidden = mirrored.rows.length === 0;
       topics.setRows(top(snapshot.topics.filter(topic => !topic.isInternal), topic => topic.bytesIn ?? 0), snapshot.topics);
       groups.emptyText = noGroupsText(snapshot);
       groups.setRows(top(snapshot.groups, group => group.lagRank), snapshot.groups);

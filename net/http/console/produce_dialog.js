@@ -9,7 +9,7 @@ import {fill, h, href, notice} from "./widgets.js";
 
 const SEPARATORS = ["|", "~", "#", "@"], AUTOMATIC = "By the key";
 
-export const isWritable = topic => !topic.isInternal && topic.name !== "_schemas";
+export const isWritable = topic => !topic.isInternal && !topic.mirror && topic.name !== "_schemas";
 const partitionCountOf = (snapshot, name) => snapshot.topics.find(topic => topic.name === name)?.partitions;
 const partitionOf = control => (control.value === "" ? null : Number(control.value));
 const produceWords = (name, partition) => ["produce", {name}, ...(partition === null ? [] : ["--partition", partition])];

@@ -2,14 +2,14 @@
 // onProduced() and close().
 import {Commands} from "./commands.js";
 import * as format from "./format.js";
-import {groupTable, noGroupsText} from "./groups.js";
+import {groupTable, lagText, noGroupsText} from "./groups.js";
 import {get, lagOf, loadTopic} from "./model.js";
 import {isWritable, produceButton} from "./produce_dialog.js";
 import {recordPage} from "./record_page.js";
 import {RecordList} from "./records.js";
 import {settingsTable} from "./settings.js";
 import {settingButton} from "./topic_dialog.js";
-import {healthOf, replicaBadges} from "./topics.js";
+import {healthOf, mirrorAge, replicaBadges} from "./topics.js";
 import {Table, badge, h, link, notice, numberColumn, patch, tabs, tile, title} from "./widgets.js";
 
 const partitionTable = () => new Table({heading: "Partitions", pageSize: 25, columns: [
@@ -30,6 +30,12 @@ const tieredTable = () => new Table({heading: "Tiered storage", pageSize: 25, co
   {title: "Upload", value: row => row.copy_state},
 ]});
 
+const mirroringTable = () => new Table({heading: "Mirroring", pageSize: 25, columns: [
+  {title: "Partition", value: row => row.index},
+  numberColumn("Lag", "mirror_lag"),
+  numberColumn("Behind by", "mirror_lag_ms", mirrorAge),
+]});
+
 function topicTiles(topic, settings) {
   const deletes = settings?.cleanup_policy.includes("delete");
   const retention = !settings ? "–" : deletes && settings.retention_ms !== null ? format.duration(settings.retention_ms) : "Unlimited";
@@ -38,6 +44,7 @@ function topicTiles(topic, settings) {
     tile("Partitions", format.count(topic.partitions), `Replication factor ${topic.replicas}`),
     tile(topic.remoteSize ? "Local size" : "Size", format.bytes(topic.size), `${format.short(topic.offsets)} offsets`),
     ...(topic.remoteSize ? [tile("Remote size", format.bytes(topic.remoteSize), "in tiered storage")] : []),
+    ...(topic.mirror ? [tile("Mirror lag", lagText(topic.mirror), `${format.duration(topic.mirror.lagMs)} behind`)] : []),
     tile("Produced", format.byteRate(topic.bytesIn), `${format.short(topic.recordsIn)} records/s`),
     tile("Consumed", format.byteRate(topic.bytesOut), "by all consumers"),
     tile("Retention", retention, settings ? `Policy ${settings.cleanup_policy}${limit}` : ""),
@@ -57,16 +64,18 @@ function recordsTab(name, query) {
 }
 
 function partitionsTab(name) {
-  const partitions = partitionTable(), tiered = tieredTable();
-  tiered.element.hidden = true;
+  const partitions = partitionTable(), tiered = tieredTable(), mirroring = mirroringTable();
+  tiered.element.hidden = mirroring.element.hidden = true;
   return {
-    cards: [partitions.element, tiered.element],
+    cards: [partitions.element, mirroring.element, tiered.element],
     commands: {"Add partitions": ["topic", "alter", {name}, "--partitions", "COUNT"]},
     refresh(detail) {
       const tieredRows = detail.partitions.filter(partition => partition.copy_state);
       partitions.setRows(detail.partitions);
       tiered.setRows(tieredRows);
       tiered.element.hidden = tieredRows.length === 0;
+      mirroring.setRows(detail.partitions.filter(partition => "mirror_lag" in partition));
+      mirroring.element.hidden = mirroring.rows.length === 0;
     },
   };
 }

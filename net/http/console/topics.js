@@ -1,17 +1,21 @@
 // The list of topics, and the partitions that have problems.
 import {Commands} from "./commands.js";
 import * as format from "./format.js";
-import {get} from "./model.js";
+import {lagText} from "./groups.js";
+import {MIRROR_LATE_MS, get} from "./model.js";
 import {createTopicButton} from "./topic_dialog.js";
-import {Table, badge, h, href, link, loadingPage, numberColumn, title} from "./widgets.js";
+import {Table, badge, h, href, link, loadingPage, numberColumn, title, toned} from "./widgets.js";
 
 const PROBLEMS = {"offline": ["Offline", "bad"], "under-min-isr": ["Below min ISR", "bad"], "under-replicated": ["Under-replicated", "warn"],
   "corrupt": ["Corrupt records", "bad"], "hanging": ["Hanging transaction", "warn"]};
 
+const isMirrorLate = topic => topic.mirror?.lagMs > MIRROR_LATE_MS;
+
 export function healthOf(topic) {
   if (topic.offline) return [`${format.count(topic.offline)} offline`, "bad"];
   if (topic.underMinIsr) return [`${format.count(topic.underMinIsr)} below min ISR`, "bad"];
-  return topic.underReplicated ? [`${format.count(topic.underReplicated)} under-replicated`, "warn"] : ["In sync", "good"];
+  if (topic.underReplicated) return [`${format.count(topic.underReplicated)} under-replicated`, "warn"];
+  return isMirrorLate(topic) ? ["Mirror is behind", "warn"] : ["In sync", "good"];
 }
 
 export function topicTable({heading, isCompact, tools}) {
@@ -21,7 +25,7 @@ export function topicTable({heading, isCompact, tools}) {
   if (isCompact) return new Table({heading, emptyText, columns: [name, ...rates, size], sort: 1, descending: true});
   return new Table({heading, emptyText, tools, search: topic => topic.name, columns: [
     name,
-    {title: "Status", value: topic => -(topic.offline * 1e12 + topic.underMinIsr * 1e6 + topic.underReplicated),
+    {title: "Status", value: topic => -(topic.offline * 1e12 + topic.underMinIsr * 1e6 + topic.underReplicated + (isMirrorLate(topic) ? 0.5 : 0)),
       show: (_, topic) => badge(...healthOf(topic))},
     numberColumn("Partitions", "partitions", format.count, "optional"),
     numberColumn("Replicas", "replicas", format.count, "optional"),
@@ -31,6 +35,15 @@ export function topicTable({heading, isCompact, tools}) {
     ...rates.map(column => ({...column, kind: "number.optional"})),
   ]});
 }
+
+export const mirrorAge = ms => toned(format.duration(ms), ms > MIRROR_LATE_MS && "warn");
+
+export const mirroredTopicTable = () => new Table({heading: "Mirrored topics", pageSize: 5, sort: 3, descending: true, columns: [
+  {title: "Topic", value: topic => topic.name, show: text => link("topics", text), kind: "name"},
+  {title: "Mirror", value: topic => topic.mirror.name, kind: "optional"},
+  {title: "Lag", value: topic => topic.mirror.lag, show: (_, topic) => lagText(topic.mirror), kind: "number"},
+  {title: "Behind by", value: topic => topic.mirror.lagMs, show: mirrorAge, kind: "number"},
+]});
 
 export function topicsPage() {
   let topics = [];

@@ -1,4 +1,5 @@
 /* The parts of a report that are about topics and groups. */
+#include "core/config/mirror_setting.h"
 #include "core/coordinator/groups.h"
 #include "core/group/overview.h"
 #include "core/wire/error.h"
@@ -16,6 +17,8 @@ static bool report_shows(const struct report *report, enum acl_resource resource
 struct topic_sum {
     int32_t replica_count;
     int64_t led_bytes, led_remote_bytes, led_offsets, bytes_in, records_in, bytes_out;
+    int32_t mirrored_count, mirror_reported_count;
+    int64_t mirror_lag_records, mirror_lag_seconds;
 };
 
 static void report_add_partition(struct topic_sum *sum, const struct metrics_partition *partition)
@@ -29,6 +32,34 @@ static void report_add_partition(struct topic_sum *sum, const struct metrics_par
     sum->led_bytes += partition->size_bytes;
     sum->led_remote_bytes += partition->remote_bytes;
     sum->led_offsets += partition->high_watermark - partition->start_offset;
+    if (!partition->is_mirrored)
+        return;
+    sum->mirrored_count++;
+    sum->mirror_reported_count += partition->mirror_lag_records >= 0;
+    sum->mirror_lag_records += MAX(partition->mirror_lag_records, 0);
+    sum->mirror_lag_seconds = MAX(partition->mirror_lag_seconds, sum->mirror_lag_seconds);
+}
+
+/* The rows have the topic, its mirror, the number of partitions that this node leads and whose lag in records is known,
+ * the sum of those lags, and the largest lag in seconds. */
+static void report_mirrored_topics(struct report *report, const struct image *image, const struct topic_sum *sums)
+{
+    struct json_writer *json = &report->json;
+    json_put_open(json, "mirrored_topics", '[');
+    for (int32_t i = 0; i < image->topic_count; i++) {
+        const struct image_topic *topic = image->topics[i];
+        if (sums[i].mirrored_count == 0 || topic->config.mirror == 0 ||
+            !report_shows(report, ACL_TOPIC, slice_from_string(topic->name)))
+            continue;
+        json_write_open(json, '[');
+        json_write_text(json, topic->name);
+        json_write_string(json, mirror_setting_name(topic->overrides, topic->override_count));
+        json_write_int(json, sums[i].mirror_reported_count);
+        json_write_int(json, sums[i].mirror_lag_records);
+        json_write_int(json, sums[i].mirror_lag_seconds);
+        json_write_close(json, ']');
+    }
+    json_write_close(json, ']');
 }
 
 /* Rows instead of objects, because there may be tens of thousands: name, size and offsets of the partitions that this
@@ -63,6 +94,7 @@ void report_topic_sums(struct report *report, const struct scrape_facts *facts)
         json_write_close(json, ']');
     }
     json_write_close(json, ']');
+    report_mirrored_topics(report, facts->image, sums);
     mem_free(json->buffer.mem, sums, size);
 }
 
@@ -115,6 +147,10 @@ void report_topic(struct report *report, const struct scrape_facts *facts)
         json_put_int(json, "size_bytes", partition->size_bytes);
         if (partition->is_tiered)
             report_tiered_partition(json, partition);
+        if (partition->is_mirrored) {
+            json_put_optional(json, "mirror_lag", partition->mirror_lag_records);
+            json_put_int(json, "mirror_lag_ms", partition->mirror_lag_seconds * 1000);
+        }
         json_write_close(json, '}');
     }
     json_write_close(json, ']');

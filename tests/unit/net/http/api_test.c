@@ -167,6 +167,23 @@ static void a_viewer_sees_only_what_the_acls_allow(void **state)
     assert_int_equal(count_of("records"), 1);
 }
 
+static void a_viewer_sees_the_mirrors_only_of_topics_that_it_may_describe(void **state)
+{
+    struct create_topics_request_creatable_topic_config setting = {
+        .name = SLICE_LITERAL("ringmain.mirror"), .value = SLICE_LITERAL("site-a/source/AAAAAAAAAAAAAAAAAAAAAA")};
+    struct create_topics_request_creatable_topic topic = {
+        .name = SLICE_LITERAL("copy"), .num_partitions = 2, .replication_factor = 1, .configs = {&setting, 1}};
+    struct create_topics_request create = {.topics = {&topic, 1}, .timeout_ms = 1000};
+    struct create_topics_response created;
+    assert_int_equal(client_call(&client, CLIENT_ANY_BROKER, API_CREATE_TOPICS, &create, &created, &arena), ERR_OK);
+    client_pause(&client, HISTORY_INTERVAL_MS);
+    assert_int_equal(get("/api/node", NULL), 200);
+    assert_int_equal(count_of("mirrored_topics"), 1);
+    host.broker->hooks.authorize = authorize;
+    assert_int_equal(get("/api/node", NULL), 200);
+    assert_int_equal(count_of("mirrored_topics"), 0);
+}
+
 static int16_t ask_for_report(const struct describe_cluster_request *request)
 {
     struct describe_cluster_response response;
@@ -373,6 +390,8 @@ int main(void)
     static char connection_limit[] = "listener.name.plaintext.max.connections=4";
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_viewer_sees_only_what_the_acls_allow, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_viewer_sees_the_mirrors_only_of_topics_that_it_may_describe, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(a_client_cannot_ask_for_a_report_as_somebody_else, set_up, tear_down),
         cmocka_unit_test_setup_teardown(records_need_loopback_or_a_login_and_long_ones_are_cut, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_report_has_the_load_of_a_drive_once_its_counters_can_be_read, set_up,

@@ -174,6 +174,17 @@ groups:
         annotations:
           summary: '{{ $labels.directory }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free.'
           runbook: docs/monitoring.md#data
+      # The leaders measure this time, so it also grows while no process runs or a partition is stopped.
+      # The second term covers partitions that have no series of their own.
+      - alert: RingmainMirrorLagging
+        expr: >-
+          max by (job, mirror) (ringmain_mirror_lag_seconds) > 60
+          or on (job) max by (job) (ringmain_mirror_max_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The mirror {{ with $labels.mirror }}{{ . }} {{ end }}into {{ $labels.job }} is {{ $value | humanizeDuration }} behind, or is not running.'
+          runbook: docs/monitoring.md#data
   - name: ringmain-clients
     rules:
       # On a quiet topic the lag of a stuck group does not grow. The series are absent while its coordinator moves.
