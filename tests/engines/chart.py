@@ -37,6 +37,16 @@ VALUES = {
     "monitoring": {"passwordSecret": {"name": "prometheus"}},
     "auth": {"superUsers": ["User:admin"]},
 }
+MIRROR = """name=site-a
+mirror.topics.include=orders
+source.bootstrap.servers=old-ringmain:9092
+destination.bootstrap.servers=ringmain:9092
+destination.security.protocol=SASL_SSL
+destination.ssl.ca.location=/etc/kafka/tls/ca.crt
+destination.sasl.mechanism=SCRAM-SHA-512
+destination.sasl.username=mirror
+destination.sasl.password=secret
+"""
 
 
 class Release:
@@ -205,4 +215,33 @@ def chart_installs_three_nodes_or_one(binary: str) -> list[str]:
             require_equal("a group's record", must(clients, "consume", "orders", "--group=g", "--beginning", "--count=1").strip(), "hello")
         listed = output("bash", "-ec", "set -o pipefail; kubectl exec one-ringmain-0 -- ringmain bundle --output - | tar -tz")
         require("storage/" in listed, f"the bundle describes the log directory: {listed}")
+    return []
+
+
+@scenario("kubernetes")
+def chart_runs_a_mirror_into_a_secured_cluster(binary: str) -> list[str]:
+    with kubernetes.running(binary) as cluster, cluster.clients("old-ringmain:9092") as source:
+        release, single = Release(cluster, source), f"--values={CHART}/values-single.yaml"
+        release.issue_certificate()
+        release.put_secret("mirror", {"password": "secret"})
+        cluster.helm("install", "old", CHART, single, "--wait")
+        cluster.helm("install", "ringmain", CHART, single, "--wait", "--set=tls.enabled=true,auth.enabled=true,networkPolicy.enabled=true",
+                     "--set=auth.superUsers={User:mirror},users[0].name=mirror,users[0].passwordSecret.name=mirror")
+        must(source, "produce", "orders", text="first\n")
+        file = source.folder / "site-a.properties"
+        file.write_text(MIRROR)
+        *commands, describe = code_blocks("docs/kubernetes.md", "sh")[1].replace(file.name, str(file)).splitlines()
+        output("bash", "-ec", "\n".join(commands))
+
+        def has_copied(count: int) -> bool:
+            state = json.loads(output("bash", "-c", f"{describe} --json || true") or "{}")
+            return state.get("processes") == 2 and [partition["copy_end"] for partition in state["partitions"]] == [count]
+
+        cluster.wait_until(lambda: has_copied(1), "two processes run, and the record is copied")
+        pods = [pod["metadata"]["name"] for pod in cluster.get(f"{kubernetes.PODS}?labelSelector=ringmain/mirror")["items"]]
+        require_equal("the mirror's TLS files", cluster.kubectl("exec", pods[0], "--", "ls", "/etc/kafka/tls").split(), ["ca.crt"])
+        require_equal("the evictions that are allowed", [cluster.evict(pod) for pod in (*pods, PODS[0])], [True] * 3)
+        must(source, "produce", "orders", text="second\n")
+        cluster.wait_until(lambda: cluster.is_ready(PODS[0]) and has_copied(2), "new pods continue")
+        require_equal("the copy", release.run("consume", "orders", "--beginning", "--count=2").split(), ["first", "second"])
     return []

@@ -22,11 +22,25 @@ REFUSALS = {
     "external.enabled=true,external.type=LoadBalancer": "needs external.domain",
     "external.loadBalancerSourceRanges[0]=10.0.0.0/8": "needs external.type",
     "config.listeners=A://:1": "must not have listeners",
+    "mirrors[0].name=a": "secret",
+    "mirrors[0].name=Site_A,mirrors[0].secret=a": "pattern",
+    "mirrors[0].name=a,mirrors[0].secret=a,mirrors[1].name=a,mirrors[1].secret=b": "the name a twice",
 }
 EVERYTHING = ("--values", f"{CHART}/values-production.yaml", "--namespace", "shop", "--set", "monitoring.podMonitor=true,monitoring.rules=true,"
               "monitoring.dashboard=true,monitoring.passwordSecret.name=scraper,tls.issuerRef.name=authority,clusterDomain=corp,"
               "external.enabled=true,external.type=LoadBalancer,external.domain=kafka.example.com",
               "--set-json", 'config={"log.retention.ms": 604800000, "log.cleanup.policy": ["compact", "delete"]}')
+
+
+def check_mirrors() -> None:
+    mirrors = [{"name": "a", "secret": "a"}, {"name": "b", "secret": "b", "processes": 3}, {"name": "c", "secret": "c", "processes": 0}]
+    deployments, policy = (output("helm", "template", "orders", CHART, *EVERYTHING, "--set-json", f"mirrors={json.dumps(mirrors)}",
+                                  "--show-only", f"templates/{name}.yaml") for name in ("mirrors", "network-policy"))
+    require_equal("the numbers of processes", re.findall(r"replicas: (.*)", deployments), ["1", "3", "0"])
+    label = "ringmain/destination: orders-ringmain"
+    require(label in deployments and not re.search(r"\bapp:", deployments), "the mirrors have their own label, and not that of the nodes")
+    rules = [rule.splitlines()[0] for rule in policy.split("\n    - ") if label in rule]
+    require_equal("what the mirrors may reach", rules, ["ports: [{port: 9092}]"])
 
 
 @scenario("kubernetes")
@@ -53,4 +67,5 @@ def chart_renders_its_values_and_the_example(binary: str) -> list[str]:
     require_equal("the number of alerts", text.count(" alert: "), (TOP / CHART / "files/alerts.yml").read_text().count(" alert: "))
     dashboard = json.loads(re.findall(r"^  ringmain\.json: (.*)", text, re.M)[0])
     require_equal("the dashboard", dashboard, (TOP / CHART / "files/dashboard.json").read_text())
+    check_mirrors()
     return []

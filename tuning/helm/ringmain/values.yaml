@@ -59,6 +59,15 @@ applyOptions: []
 # Helm runs a hook only when all pods are ready. Set false if a parent chart's pods wait for their topics or users.
 applyAsHook: true
 
+# Mirrors into this cluster (docs/mirroring.md), such as {name: site-a, secret: site-a, processes: 2}. The default is one
+# process, and 0 pauses a mirror. The Secret has the key mirror.properties, and its other keys are files in the working
+# directory. With TLS, this cluster's authority is in /etc/kafka/tls/ca.crt. With auth, add the mirror's user and ACLs above.
+mirrors: []
+# Of each process.
+mirrorResources:
+  requests: {cpu: 100m, memory: 256Mi}
+  limits: {memory: 512Mi}
+
 # A Service for each pod, for clients outside the cluster.
 external:
   enabled: false

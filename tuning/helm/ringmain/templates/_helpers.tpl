@@ -99,6 +99,13 @@ controllers={{ .Values.controllers }} clusterId={{ include "ringmain.clusterId" 
 {{- fail (printf "config must not have %s, which the chart sets." $key) -}}
 {{- end -}}
 {{- end -}}
+{{- $mirrors := list -}}
+{{- range $v.mirrors -}}
+{{- if has .name $mirrors -}}
+{{- fail (printf "mirrors has the name %s twice. To run more processes, set processes." .name) -}}
+{{- end -}}
+{{- $mirrors = append $mirrors .name -}}
+{{- end -}}
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "ringmain.name" .) -}}
 {{- $fixed := dig "metadata" "annotations" "ringmain/fixed" "" $running -}}
 {{- if and $fixed (ne $fixed (include "ringmain.fixed" .)) -}}

@@ -20,6 +20,12 @@ spec:
       from: {{- toYaml . | nindent 8 }}
       {{- end }}
     {{- end }}
+    {{- if .Values.mirrors }}
+    - ports: [{port: 9092}]
+      from:
+        - podSelector:
+            matchLabels: {ringmain/destination: {{ $name }}}
+    {{- end }}
     {{- if .Values.external.enabled }}
     - ports: [{port: 9095}]
     {{- end }}
