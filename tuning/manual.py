@@ -37,6 +37,7 @@ CLOSING_SECTIONS = {
     },
     "FILES": {
         "/etc/ringmain/ringmain.properties": "The configuration of ringmain.service.",
+        "/etc/ringmain/mirrors/NAME.properties": "The configuration of ringmain-mirror@NAME.service.",
         "/var/lib/ringmain": "The default log directory of ringmain.service.",
     },
 }

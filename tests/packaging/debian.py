@@ -65,8 +65,9 @@ def check_contents(checks: Results) -> None:
                  "/usr/share/bash-completion/completions/ringmain", "/usr/share/doc/ringmain/docs/install.md",
                  "/lib/systemd/system/ringmain@.service", "/lib/systemd/system/ringmain-tune.service",
                  "/usr/share/ringmain/profiles/server.profile", "/usr/share/ringmain/monitoring/alerts.yml",
-                 "/usr/share/ringmain/monitoring/dashboard.json"):
+                 "/usr/share/ringmain/monitoring/dashboard.json", "/lib/systemd/system/ringmain-mirror@.service"):
         checks.check(f"{path} is in the package", path in dpkg("--listfiles", "ringmain").split())
+    checks.check("other users cannot read the mirrors' files", permissions(CONFIG.with_name("mirrors")) == ("root", "ringmain", 0o750))
     checks.check("no unit is enabled", not list(Path("/etc/systemd/system").glob("*/ringmain*.service")))
     units = [path.name.replace("@", "@0") for path in Path("/lib/systemd/system").glob("ringmain*")]
     verified = run("systemd-analyze", "verify", "--man=no", *units)
@@ -161,6 +162,7 @@ def uninstall_removes_what_install_has_added(checks: Results, binary: str, work:
     paths = [f"DESTDIR={work}", "PREFIX=/opt", "UNITDIR=/units", f"BINARY={binary}"]
     make("install", *paths)
     checks.check("the unit has the prefix", "ExecStart=/opt/bin/ringmain " in (work / "units/ringmain.service").read_text())
+    checks.check("so has the mirror's", "ExecStart=/opt/bin/ringmain mirror " in (work / "units/ringmain-mirror@.service").read_text())
     template = (work / "units/ringmain@.service").read_text()
     for text in ("--membind=%i /opt/bin/ringmain start /etc/ringmain/ringmain-%i.properties", "StateDirectory=ringmain-%i\n"):
         checks.check(f"the template has {text}", text in template)

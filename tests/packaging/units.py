@@ -130,6 +130,36 @@ def upgrade_restarts_a_broker_that_is_still_starting(checks: Results, binary: st
 
 
 @test(Tier.ALL, prepare=make_root)
+def mirror_unit_restarts_unless_its_file_is_invalid(checks: Results, binary: str, work: Path) -> None:
+    unit, file, package = "ringmain-mirror@site-a", "/etc/ringmain/mirrors/site-a.properties", package_of(binary, work)
+    with machines(work, "old", "new") as (source, machine):
+        def copies(value: str) -> bool:
+            source.run(f"echo {value} | ringmain produce greetings -b old:9092")
+            consume = "ringmain consume greetings -b new:9092 --beginning --exit"
+            return wait_for(lambda: value in machine.attempt(consume).stdout, 3 * WAIT_SECONDS, 0.5)
+
+        for each in (source, machine):
+            install(each, package)
+            each.run(f"ringmain setup --cluster {each.name}; {RESTART}")
+        machine.write(file, "name=site-a\nsource.bootstrap.servers=old:9092\ndestination.bootstrap.servers=new:9092\n")
+        machine.attempt(f"systemctl enable --now {unit}")
+        has_failed = wait_for(lambda: machine.show("ActiveState", unit) == "failed", WAIT_SECONDS, 0.5)
+        checks.check("an invalid file is not retried", has_failed and machine.show("NRestarts", unit) == "0", machine.journal(unit))
+        machine.run(f"echo mirror.topics.include=greetings >>{file}")
+        source.run("ringmain topic create greetings -b old:9092")
+        machine.run(f"systemctl start {unit}")
+        checks.check("it copies", copies("first"), machine.journal(unit))
+        checks.check("it is unprivileged", machine.run(f"ps -o user= {machine.show('MainPID', unit)}") == "ringmain")
+        for what, command in (("kill", f"systemctl kill --signal=KILL {unit}"), ("upgrade", f"dpkg --install /srv/{package.name}")):
+            process = machine.show("MainPID", unit)
+            machine.run(command)
+            checks.check(f"a new process continues after the {what}", copies(what) and machine.show("MainPID", unit) != process, machine.journal(unit))
+        machine.run("dpkg --purge ringmain")
+        checks.check("a purge stops it", machine.attempt("pgrep -x ringmain").returncode == 1)
+        checks.check("and disables it", machine.run("find /etc/systemd/system -name 'ringmain-mirror*'") == "")
+
+
+@test(Tier.ALL, prepare=make_root)
 def service_outlasts_late_names_late_secrets_and_retired_drives(checks: Results, binary: str, work: Path) -> None:
     def recovers(what: str, repair: str) -> None:
         machine.attempt(RESTART)
