@@ -14,6 +14,7 @@
 //   groups=N      consumer groups of one consumer each (default 0)
 //   bytes=N       truncates the records to N bytes
 //   keyed=true    gives the records random keys
+//   copy=B/T      the consumers read the topic T of the brokers B, which is a copy with the same offsets
 //   backlog=N     writes N records before the run, which then ends when the consumers have caught up, and fails if that takes S seconds
 //
 // All other keys are settings of the clients, such as bootstrap.servers and compression.type.
@@ -68,6 +69,7 @@ public final class JavaLoad {
 
     private final Properties settings = new Properties();
     private final String topic;
+    private final String[] copy; // the brokers and the topic of the consumers
     private final double seconds, warmSeconds, rate;
     private final int producerCount, backlog, recordBytes;
     private final boolean isKeyed;
@@ -89,6 +91,8 @@ public final class JavaLoad {
             settings.put(pair[0], pair[1]);
         }
         topic = take("topic", null);
+        copy = take("copy", settings.get("bootstrap.servers") + "/" + topic).split("/(?=[^/]*$)");
+        require(copy.length == 2, "Expected copy=BROKERS/TOPIC.");
         seconds = Double.parseDouble(take("seconds", null));
         warmSeconds = Double.parseDouble(take("warm", String.valueOf(UNTIMED_SHARE * seconds)));
         rate = Double.parseDouble(take("rate", "0"));
@@ -212,15 +216,16 @@ public final class JavaLoad {
 
     private void consume(Tally tally) {
         Properties own = (Properties) settings.clone();
+        own.put("bootstrap.servers", copy[0]);
         own.put("group.id", "ringmain-bench-" + UUID.randomUUID());
         try (var consumer = new KafkaConsumer<>(own, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
-            consumer.subscribe(List.of(topic), new ConsumerRebalanceListener() {
+            consumer.subscribe(List.of(copy[1]), new ConsumerRebalanceListener() {
                 public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
                     require(isOver, "A consumer lost its partitions.");
                 }
 
                 public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
-                    partitions.forEach(partition -> consumer.seek(partition, firstOffsets.get(partition)));
+                    partitions.forEach(partition -> consumer.seek(partition, firstOffsets.get(new TopicPartition(topic, partition.partition()))));
                     consumer.pause(partitions);
                     joined.increment();
                 }

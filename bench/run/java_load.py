@@ -95,11 +95,14 @@ class Jvm:
             raise RuntimeError(f"{self.running}: {self.log.read_text()[-600:]}")
         return dict(json.loads(response))
 
+    def connect(self, title: str, words: str) -> None:
+        self.running = title
+        self._call(words)
+
     def prepare(self, side: Side, load: Load, seconds: float) -> None:
-        self.running = f"{side.target.name}, {load.title}"
         address = side.tls_words if load.uses_tls else f"bootstrap.servers={side.target.bootstrap}"
         length = f"backlog={int(BACKLOG_RECORDS_PER_S * seconds)} seconds={CATCH_UP_MAX_S}" if load.has_backlog else f"seconds={seconds}"
-        self._call(f"{address} topic={side.topic} {length} rate={load.rate} groups={load.groups} {load.words}")
+        self.connect(f"{side.target.name}, {load.title}", f"{address} topic={side.topic} {length} rate={load.rate} groups={load.groups} {load.words}")
 
     def run(self) -> dict[str, float]:
         """Adds the percentage of a core that this JVM's JIT compiler has used."""

@@ -23,6 +23,7 @@ import drive_bound
 import html_report
 import java_clients
 import lines as lines_of
+import mirroring
 import page_cache
 import replicated
 import special
@@ -31,7 +32,7 @@ import warm
 from servers import RINGMAIN, ROOT, Cores, Kafka, Limit, Ringmain, Stranger, load, remove, rss_bytes
 
 SETS = replicated.SETS | java_clients.SETS | drive_bound.SETS
-JAVA_LOADS = {*java_clients.LOADS, *drive_bound.WORKLOADS}  # these start their own clusters
+JAVA_LOADS = {*java_clients.LOADS, *drive_bound.WORKLOADS, "mirror"}  # these start their own clusters
 SETS["single"] = [*chart.SINGLE, "idle"]
 SETS["published"] = SETS["single"] + SETS["kafka"] + SETS["latency"]  # the figures of docs/performance.md
 LINE_OF = {key: line for line in ("replicated", "drive", *java_clients.SETS) for key in SETS[line]}  # workloads that share clusters
@@ -277,14 +278,14 @@ def parse():
     add_shared_options(parser, "")
     parser.add_argument("--minutes", type=float, default=40, help="runs are shortened where it would take longer")
     parser.add_argument("--baseline", metavar="BINARY", help="an earlier build to compare clusters with; the goals of java-* are against 0.5")
-    parser.add_argument("--warm-seconds", type=float, help="warm up Kafka's cluster for this time instead of until it is steady")
+    parser.add_argument("--warm-seconds", type=float, help="warm up Kafka's cluster or MirrorMaker for this time instead of until it is steady")
     parser.add_argument("--out", default="build/bench")
     parser.add_argument("--peer", default=os.environ.get("PEER", "kafka"))
     parser.add_argument("--restart-gib", type=float, default=10.0)
     options = parser.parse_args()
     options.fill, options.pause = 256e6, 0.3
     options.restart_bytes = options.restart_gib * 2**30
-    complete_shared_options(parser, options, 5, [*special.LINES, *sorted(JAVA_LOADS)])
+    complete_shared_options(parser, options, 5, [*special.LINES, *sorted(JAVA_LOADS - set(special.LINES))])
     if options.baseline and not os.access(options.baseline, os.X_OK):
         parser.error(f"{options.baseline} is not an executable")
     if options.peer == "kafka" and not shutil.which("java"):
@@ -311,6 +312,8 @@ def download(options):
     has_java_clients = {"replicated-tools", *JAVA_LOADS} & set(options.only) if options.only else not options.smoke
     if options.peer == "kafka" or (has_java_clients and shutil.which("java")):
         subprocess.run([f"{ROOT}/tests/support/kafka_jars.sh"], check=options.peer == "kafka")
+    if options.peer == "kafka" and has_java_clients and (not options.only or "mirror" in options.only):
+        mirroring.mirror_maker_jars()
     for key, module in (("share", "share"), ("consumer-groups", "groups")):
         if shutil.which("go") and (not options.only or key in options.only):
             subprocess.run(["go", "list", "-deps", "./..."], cwd=f"{ROOT}/bench/{module}", stdout=subprocess.DEVNULL)
@@ -368,7 +371,7 @@ def main():
             bench.say("io_uring is not available: Ringmain is measured on epoll, and the backends are not compared")
             chosen = [line for line in chosen if line.limit != "io_uring"]
         with_peer = [line for line in chosen if not line.config]
-        warming_their_own = {"replicated", "on-disk", "tls", "consumer-groups", "share", "drive", *java_clients.SETS, *replicated.SETS["standard"]}
+        warming_their_own = {"replicated", "on-disk", "tls", "consumer-groups", "share", "drive", "mirror", *java_clients.SETS, *replicated.SETS["standard"]}
         if bench.peer and not (wanted and set(wanted) <= warming_their_own) and not options.smoke:
             bench.warm(with_peer)
         number = 0

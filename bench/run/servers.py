@@ -80,6 +80,7 @@ def wait_for_port(port, process, what):
 class Ringmain:
     name = "ringmain"
     tls_address = None  # of a second listener
+    proxied_listener: tuple[str, ...] = ()  # the address of a further listener, and the one that it advertises
 
     def __init__(self, cores, directory, settings=(), cpus=None, binary=RINGMAIN, cache=None):
         self.directory, self.settings, self.cpus = directory, list(settings), cpus or cores.broker
@@ -95,6 +96,9 @@ class Ringmain:
         listeners = f"PLAINTEXT://{self.address}" + (f",SSL://{self.tls_address}" if self.tls_address else "")
         # Brokers that take turns on the same cores must all be pinned, which by default only the first one is.
         common = ["ringmain.pin.threads=true"] + [f"{key}={value}" for key, value in self.cache.settings().items()]
+        if self.proxied_listener:
+            listeners, advertised = (f"{listeners},PROXIED://{address}" for address in self.proxied_listener)
+            common += [f"advertised.listeners={advertised}", "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,PROXIED:PLAINTEXT"]
         for setting in [f"listeners={listeners}", f"log.dirs={self.directory}/data",
                         "log.segment.delete.delay.ms=0"] + common + self.settings:
             command += ["--override", setting]

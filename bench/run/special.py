@@ -14,6 +14,7 @@ import flooded
 import gateway
 import java_clients
 import large_server
+import mirroring
 import queries
 import registry
 import replicated
@@ -192,11 +193,11 @@ LINES = {"many-shards": many_shards, "open": open_loop, "durable": durable, "par
          "consumer-groups": consumer_groups.run, "share": share.run, "large-server": large_server.run,
          "rest": gateway.run, "sql": queries.run, "tls": secure.run, "tiered": tiered.run, "replicated": replicated.run,
          "on-disk": replicated.run_on_disk, "registry": registry.run, "floods": flooded.run, **standard_cluster.LINES,
-         **java_clients.LINES, "drive": drive_bound.run}
+         **java_clients.LINES, "drive": drive_bound.run, "mirror": mirroring.run}
 # The last round only: after so many bytes a shared disk is slow for minutes. Seconds that they take.
 LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "consumer-groups": 450, "sql": 40, "tls": 120, "tiered": 200, "replicated": 900,
         "large-server": 300, "floods": 270, "on-disk": 120, "standard-1": 200, "standard-16": 500, "standard-52": 200,
-        "java": 500, "kafka": 2400, "latency": 450, "drive": 1800}
+        "java": 500, "kafka": 2400, "latency": 450, "drive": 1800, "mirror": 750}
 
 # row: title, number, suffix, goal against the limit, goal against the peer
 ROWS = {
@@ -213,6 +214,7 @@ ROWS = {
     **secure.ROWS,
     **queries.ROWS,
     **gateway.ROWS,
+    **mirroring.ROWS,
     **flooded.ROWS,
     **registry.ROWS,
     **tiered.ROWS,
@@ -244,7 +246,8 @@ ROWS = {
 # Goals of ours alone: (row, most) and (row, other row, most ratio, or that much more is allowed)
 ABSOLUTE = {**durability.ABSOLUTE, **queries.ABSOLUTE, **replicated.ABSOLUTE, **gateway.ABSOLUTE, **tiered.ABSOLUTE,
             **large_server.ABSOLUTE, **registry.ABSOLUTE, **standard_cluster.ABSOLUTE, **flooded.ABSOLUTE, **java_clients.ABSOLUTE,
-            **drive_bound.ABSOLUTE, "idle-connection": 4096, "idle-partition": 4096, "idle-used-partition": 4096, "idle-rss": 33.6,
+            **drive_bound.ABSOLUTE, **mirroring.ABSOLUTE,
+            "idle-connection": 4096, "idle-partition": 4096, "idle-used-partition": 4096, "idle-rss": 33.6,
             "idle-wakeups": 5, "idle-cores": 0.0005,
             "start-empty": 50, "start-clean": 100}
 RELATIVE = {**durability.RELATIVE, **large_server.RELATIVE, **replicated.RELATIVE,

@@ -138,6 +138,7 @@ def in_rotation(build: str) -> Iterator[Case]:
     smoke = "python3 bench/run/main.py --peer none --smoke"
     yield part.suite("benchmark smoke", 600, smoke, Mode.APART, HELPERS)
     yield part.suite("benchmark smoke on a model of a drive", 600, f"{smoke} --only drive-four", Mode.APART, HELPERS)
+    yield part.suite("benchmark smoke of the mirror", 600, f"{smoke} --only mirror --peer kafka", Mode.APART, HELPERS)
 
     part = Part("fuzzers", Tier.ALL)
     yield part.background(FUZZERS, f"{MAKE} SAN=fuzzer fuzzers", function="step")
