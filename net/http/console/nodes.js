@@ -51,18 +51,22 @@ const nodeTable = heading => new Table({heading, columns: [
   {title: "Disk", value: diskOf, show: meterOrDash},
 ]});
 
+function directoryBadge(state, {saturated}) {
+  if (state !== "online") return badge(state[0].toUpperCase() + state.slice(1), "bad");
+  return saturated ? badge("Online, saturated", "warn") : badge("Online", "good");
+}
+
 const directoryTable = () => new Table({heading: "Log directories", emptyText: RESTRICTED, key: row => `${row.node} ${row.path}`, columns: [
   nodeColumn,
   {title: "Path", value: row => row.path, show: path => h("span.mono", {title: path}, path), kind: "name"},
-  {title: "State", value: row => row.state, show: state => badge(state[0].toUpperCase() + state.slice(1), state === "online" ? "good" : "bad")},
+  {title: "State", value: row => row.state, show: directoryBadge},
   {title: "Used", value: row => (row.total_bytes ? 1 - row.free_bytes / row.total_bytes : null), show: meterOrDash},
   numberColumn("Free", "free_bytes", format.bytes, "optional"),
   numberColumn("Size", "total_bytes", format.bytes, "optional"),
   numberColumn("Full in", "full_seconds", seconds =>
     (typeof seconds === "number" ? toned(format.duration(seconds * 1000), seconds < 86400 && "warn") : "–"), "optional"),
   numberColumn("Written per byte", "write_amplification", ratio => ratio?.toFixed(2) ?? "–", "optional"),
-  {title: "Busy", value: row => row.busy ?? null, kind: "optional",
-    show: (busy, row) => (row.saturated ? badge("Saturated", "warn") : meterOrDash(busy))},
+  numberColumn("Busy", "busy", format.percent, "optional"),
 ]});
 
 function charts(note) {
