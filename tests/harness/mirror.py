@@ -65,6 +65,7 @@ class Mirror:
         self.source, self.destination, self.name = source, destination, name
         self.folder = Path(tempfile.mkdtemp(prefix="mirror-", dir=destination.folder))
         self.file = self.folder / f"{name}.properties"
+        self.file.touch(0o600)
         self.processes: list[subprocess.Popen[str]] = []
         self.printed = ""  # by all commands but `run`
         self.settings = {
