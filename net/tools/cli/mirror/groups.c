@@ -49,11 +49,10 @@ static bool mirror_group_has_members(const struct mirror_group *group, enum mirr
 }
 
 /* A group has moved if it has no members in the source and has had some in the destination. It must not be rewound
- * while they restart. A share group does not show whether it has had any. */
+ * while they restart. A share group does not show whether it has had any, so it counts as moved. */
 static bool mirror_group_has_moved(const struct mirror_group *group)
 {
-    return !mirror_group_is_share(group) && !mirror_group_has_members(group, MIRROR_SOURCE) &&
-           group->sides[MIRROR_DESTINATION].protocol_type.length > 0;
+    return !mirror_group_has_members(group, MIRROR_SOURCE) && group->sides[MIRROR_DESTINATION].protocol_type.length > 0;
 }
 
 /* True if there is no error. */
@@ -293,7 +292,7 @@ static bool mirror_group_decide(struct mirror_round *round, struct mirror_group 
     }
     if (is_ahead && mirror_group_has_moved(group))
         mirror_warning(round,
-                       "The group '%.*s' has had members in the destination and is ahead there, so it is not rewound. "
+                       "The group '%.*s' is idle in the source and ahead in the destination, so it is not rewound. "
                        "If you have reset it in the source, reset it there too.",
                        SLICE_ARG(group->id));
     return is_due;
@@ -393,13 +392,14 @@ static void mirror_group_report(struct mirror_round *round, const struct mirror_
 /* ListGroups leaves out, without any error, the groups that the user may not describe. */
 static void mirror_groups_check_access(struct mirror_groups *groups)
 {
+    bool wants_all = strcmp(groups->round->mirror->groups.include.items[0].text, ".*") == 0;
     struct slice unused = SLICE_LITERAL(MIRROR_GROUP_PREFIX);
     const struct describe_groups_response *response =
         mirror_call(groups->round, MIRROR_SOURCE, NETWORK_ANY_BROKER, API_DESCRIBE_GROUPS,
                     &(struct describe_groups_request){.groups = {&unused, 1}});
     if (response != NULL && response->groups.count == 1 &&
         response->groups.items[0].error_code == KAFKA_ERROR_GROUP_AUTHORIZATION_FAILED)
-        (groups->count == 0 ? mirror_problem : mirror_warning)(
+        (groups->count == 0 && wants_all ? mirror_problem : mirror_warning)(
             groups->round, "The source may hide groups, because the mirror's user lacks Describe on them. To copy "
                            "none, leave mirror.groups.include empty.");
 }

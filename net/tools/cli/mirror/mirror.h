@@ -72,6 +72,7 @@ struct mirror_round {
     struct arena arena;
     bool is_dry_run;     /* changes are only validated */
     bool is_final;       /* it belongs to a switch */
+    bool is_hopeless;    /* the switch must not wait for another round */
     bool has_switched;   /* the topics that it lists as mirroring are writable now */
     bool has_created;    /* topics or partitions */
     bool renews_offsets; /* unchanged ones are committed too, so that they do not expire */

@@ -228,6 +228,20 @@ static void mirror_settings_add_partitions(struct mirror_round *round, const str
                                       response->results.items[0].error_message);
 }
 
+static void mirror_settings_check_compaction(struct mirror_round *round, const struct mirror_topic *topic)
+{
+    if (!mirror_topic_has_policy(topic, MIRROR_DESTINATION, "compact") ||
+        mirror_topic_has_policy(topic, MIRROR_SOURCE, "compact"))
+        return;
+    bool ends_switch = round->is_final && round->mirror->follows_deletions;
+    round->is_hopeless |= ends_switch;
+    (ends_switch ? mirror_problem : mirror_warning)(
+        round,
+        "The copy of '%.*s' is compacted for longer than the source. Once their cleanup.policy is the same, `ringmain "
+        "mirror verify` shows whether it has lost records.",
+        SLICE_ARG(topic->name));
+}
+
 /* A source without topic ids shows only by its records that a topic was created again. */
 void mirror_copy_settings(struct mirror_round *round, const struct mirror_copier *copier)
 {
@@ -242,12 +256,7 @@ void mirror_copy_settings(struct mirror_round *round, const struct mirror_copier
         mirror_change change = mirror_settings_difference(round, topic);
         if (change.configs.count > 0)
             ARRAY_APPEND(&round->arena, changes, count, &change);
-        if (round->mirror->follows_deletions && mirror_topic_has_policy(topic, MIRROR_DESTINATION, "compact") &&
-            !mirror_topic_has_policy(topic, MIRROR_SOURCE, "compact"))
-            mirror_warning(round,
-                           "The copy of '%.*s' is compacted for longer than the source. `ringmain mirror verify` shows "
-                           "whether it has lost records.",
-                           SLICE_ARG(topic->name));
+        mirror_settings_check_compaction(round, topic);
         mirror_settings_add_partitions(round, topic);
     }
     mirror_change_send(round, MIRROR_DESTINATION, changes, count);

@@ -15,7 +15,6 @@ struct mirror_promotion {
     struct mirror_round *round;
     struct mirror_copier copier;
     bool reverses, has_changed_source;
-    bool is_impossible; /* waiting would not help */
 };
 
 static bool mirror_switch_has(const struct mirror_round *round, enum mirror_state state)
@@ -143,6 +142,7 @@ static void mirror_promotion_stop_producers(struct mirror_promotion *promotion)
     struct mirror_round *round = promotion->round;
     mirror_change *changes = NULL;
     int count = 0;
+    bool is_impossible = false;
     MIRROR_EACH_TOPIC (topic, round) {
         if (topic->state != MIRROR_MIRRORING || !topic->sides[MIRROR_SOURCE].has_settings)
             continue;
@@ -152,13 +152,14 @@ static void mirror_promotion_stop_producers(struct mirror_promotion *promotion)
         mirror_change_add(round, &change, MIRROR_SETTING, wanted);
         if (present.length == 0)
             ARRAY_APPEND(&round->arena, changes, count, &change);
-        promotion->is_impossible |=
+        is_impossible |=
             !topic->sides[MIRROR_SOURCE].is_on_ringmain || (present.length > 0 && !slice_equal(present, wanted));
     }
     round->is_dry_run = true;
-    promotion->is_impossible = promotion->is_impossible || !mirror_change_send(round, MIRROR_SOURCE, changes, count);
+    is_impossible = is_impossible || !mirror_change_send(round, MIRROR_SOURCE, changes, count);
     round->is_dry_run = false;
-    if (promotion->is_impossible)
+    round->is_hopeless |= is_impossible;
+    if (is_impossible)
         mirror_problem(round, "--reverse needs a source that runs a later Ringmain than 0.6, whose topics are no "
                               "copies, and AlterConfigs on them.");
     if (!mirror_round_is_clean(round))
@@ -291,7 +292,7 @@ static void mirror_promotion_prepare(struct mirror_promotion *promotion)
     mirror_inspect(round, copier);
     mirror_require_healthy(round, copier);
     mirror_verify_writable(round);
-    promotion->is_impossible = !mirror_switch_has(round, MIRROR_MIRRORING) && !mirror_switch_has(round, MIRROR_PENDING);
+    round->is_hopeless = !mirror_switch_has(round, MIRROR_MIRRORING) && !mirror_switch_has(round, MIRROR_PENDING);
     if (!mirror_switch_has(round, MIRROR_MIRRORING))
         return;
     mirror_copy_settings(round, copier);
@@ -317,7 +318,7 @@ static bool mirror_promotion_is_hopeless(const struct mirror_promotion *promotio
     for (int32_t i = 0; i < promotion->copier.partition_count; i++)
         if (promotion->copier.partitions[i]->state == MIRROR_STOPPED)
             return true;
-    return promotion->is_impossible || round->arena.failed ||
+    return round->is_hopeless || round->arena.failed ||
            (round->metadata[MIRROR_SOURCE] != NULL && round->metadata[MIRROR_DESTINATION] != NULL &&
             round->topic_count < MAX(round->mirror->named_topics.count, 1));
 }

@@ -143,6 +143,11 @@ void mirror_verify_writable(struct mirror_round *round)
     struct mirror_verification verification = {.round = round};
     struct offsets_item *partitions;
     int count = mirror_topics_partitions(round, &partitions);
+    MIRROR_EACH_TOPIC (topic, round)
+        if (topic->state == MIRROR_WRITABLE &&
+            mirror_partition_count(topic, MIRROR_DESTINATION) < mirror_partition_count(topic, MIRROR_SOURCE))
+            mirror_problem(round, "The topic '%.*s' is writable, but has fewer partitions than the source's.",
+                           SLICE_ARG(topic->name));
     for (int i = 0; i < count; i++)
         if (mirror_topic_find(round, partitions[i].topic)->state == MIRROR_WRITABLE)
             partitions[verification.count++] = partitions[i];
