@@ -46,7 +46,7 @@ static bool must_roll(const struct log *log, const struct segment *segment, cons
     int64_t waited_ms =
         segment->first_timestamp >= 0 ? newest_ms - segment->first_timestamp : now_ms - segment->created_ms;
     if (segment->size + (int64_t)header->size > log_phase_limit_bytes(log, config->segment_bytes) ||
-        last_offset - segment->base_offset > INT32_MAX)
+        last_offset - segment->base_offset >= INT32_MAX) /* recovery takes a wider span for a jump */
         return true;
     bool is_due =
         waited_ms > segment_ms(log) ||

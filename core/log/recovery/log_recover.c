@@ -165,7 +165,8 @@ enum err log_scan_segment(struct log *log, struct fs *fs, struct segment *segmen
                         .pos = scan->from_pos,
                         .next_offset = scan->next_offset,
                         /* the index has room for no more */
-                        .below_offset = scan->below_offset > 0 ? scan->below_offset : segment->base_offset + INT32_MAX,
+                        .below_offset =
+                            scan->below_offset > 0 ? scan->below_offset : segment->base_offset + INT32_MAX + 1,
                         .known_end = scan->ends_there ? scan->known_end : 0,
                         .crc = scan->crc,
                         .bytes = mem_alloc(log->mem, WALK_BYTES), /* recovery of many logs reads little of each */
