@@ -260,7 +260,7 @@ static bool repair_accepts_gap(const struct partition *partition, struct log_pee
            (is_first && !is_corrupt ? own.base_offset : repair_first_offset(&own)) >= end_offset;
 }
 
-/* Unlike compaction, a start that fills the lost end of a log gives its batch no timestamp. */
+/* Unlike compaction and a mirror, a start that fills the lost end of a log gives its batch no timestamp. */
 static bool repair_may_replace_loss(const struct batch_header *header)
 {
     return repair_first_offset(header) > header->base_offset && header->max_timestamp == BATCH_NO_TIMESTAMP &&
@@ -272,7 +272,7 @@ static bool repair_check_batch(struct partition *partition, struct log_peek *pee
                                bool trusts_gaps)
 {
     int64_t *next_offset = &partition->_repair->check.next_offset, end_offset = batch_last_offset(header) + 1;
-    int64_t first_offset = repair_first_offset(header);
+    int64_t first_offset = repair_may_replace_loss(header) ? end_offset : header->base_offset;
     if (first_offset > *next_offset && (!trusts_gaps || repair_may_replace_loss(header)) &&
         !repair_accepts_gap(partition, peek, first_offset))
         return false;
