@@ -96,6 +96,26 @@ static bool read_skips_batch(const struct log_read *read, const struct batch_hea
            batch_last_offset(header) + 1 < read->below;
 }
 
+/* kafka-go goes back to offset 1 after a response that has only an empty batch, so it waits for the next records. */
+static bool read_withholds_batch(const struct log_read *read, const struct batch_header *header)
+{
+    return read->_stage == STAGE_BEGIN && read->skips_empty && read->ends_with_empty && read_is_empty_batch(header);
+}
+
+static bool read_looks_for_empty(const struct log_read *read)
+{
+    const struct segment *segment = read->_segment;
+    return read->ends_with_empty && (read->pos < segment->nonempty_pos || segment->nonempty_end_pos < segment->size);
+}
+
+/* False also if the buffer does not have that header. */
+static bool read_has_records_at(const uint8_t *bytes, size_t length, size_t at)
+{
+    struct batch_header header;
+    return at < length && batch_read_stored(bytes + at, length - at, &header) == ERR_OK &&
+           !read_is_empty_batch(&header);
+}
+
 /* One place is found: the batch that holds the offset begins at pos. True: the whole answer is there. */
 static bool found(struct log_read *read, int64_t pos, size_t batch_bytes)
 {
@@ -104,7 +124,7 @@ static bool found(struct log_read *read, int64_t pos, size_t batch_bytes)
         read->pos = pos;
         read->first_batch_bytes = batch_bytes;
         read->_stage = STAGE_END;
-        if (read->ends_with_empty) {
+        if (read_looks_for_empty(read)) {
             read->_scan_pos = pos;
             return false;
         }
@@ -227,9 +247,10 @@ static bool scan_buffer(struct log_read *read, const uint8_t *bytes, size_t leng
             break;
         int64_t pos = read->_scan_pos + (int64_t)at, end_pos = pos + (int64_t)header.size;
         if (batch_last_offset(&header) >= target_offset(read) && !read_skips_batch(read, &header))
-            return found(read, pos, header.size); /* false: the second place begins elsewhere */
+            return read_withholds_batch(read, &header) || found(read, pos, header.size);
         if (read->_stage == STAGE_END && read->ends_with_empty &&
-            (read_is_empty_batch(&header) || end_pos - read->pos >= read->max_bytes)) {
+            (end_pos - read->pos >= read->max_bytes ||
+             (read_is_empty_batch(&header) && !read_has_records_at(bytes, length, at + header.size)))) {
             read->is_in_older_segment = read_is_empty_batch(&header) && batch_last_offset(&header) + 1 < read->below;
             return found(read, end_pos, 0);
         }
@@ -325,7 +346,8 @@ static bool guess(struct log_read *read, struct index_entry entry, struct batch_
     return pos > 0 && read_now(read, bytes, sizeof(bytes), pos, &got) == ERR_OK &&
            batch_read_stored(bytes, got, header) == ERR_OK && is_possible(read, header, pos) &&
            header->base_offset <= read->offset && read->offset <= last_offset &&
-           batch_last_offset(header) == last_offset && !read_skips_batch(read, header);
+           batch_last_offset(header) == last_offset && !read_skips_batch(read, header) &&
+           !read_withholds_batch(read, header);
 }
 
 static int64_t relative_target(const struct log_read *read)
@@ -343,7 +365,7 @@ static bool take_bounds(struct log_read *read, struct index_bounds bounds)
     /* If the next entry's batch should have been the one, the scan begins before it and so checks its order. */
     read->_scan_pos =
         read->_stage == STAGE_BEGIN ? bounds.below.pos : segment_bounds_floor(bounds, relative_target(read));
-    if (read->_stage == STAGE_END && (read->_scan_pos < read->pos || read->ends_with_empty))
+    if (read->_stage == STAGE_END && (read->_scan_pos < read->pos || read_looks_for_empty(read)))
         read->_scan_pos = read->pos;
     return false;
 }

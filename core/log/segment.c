@@ -78,6 +78,15 @@ static bool segment_hides_timestamp(const struct segment *segment, const struct 
     return header->record_count == 0 || header->max_timestamp < segment->max_timestamp - TOLERATED_MS;
 }
 
+static void segment_note_nonempty(struct segment *segment, const struct batch_header *header, int64_t pos)
+{
+    if (pos != segment->nonempty_end_pos) /* after a start or a truncation */
+        segment->nonempty_pos = pos;
+    segment->nonempty_end_pos = pos + (int64_t)header->size;
+    if (header->record_count == 0)
+        segment->nonempty_pos = segment->nonempty_end_pos;
+}
+
 bool segment_note(struct mem *mem, struct segment *segment, const struct batch_header *header, int64_t base_offset,
                   int64_t pos, int32_t interval_bytes)
 {
@@ -97,6 +106,7 @@ bool segment_note(struct mem *mem, struct segment *segment, const struct batch_h
         segment->max_timestamp_offset = last_offset;
         segment->index_dirty = true;
     }
+    segment_note_nonempty(segment, header, pos);
     segment->end_offset = last_offset + 1;
     /* A scan begins at the last entry it trusts: that one is there already. */
     bool has_entry = segment->index_count > 0 && segment->index[segment->index_count - 1].pos >= (uint64_t)pos;

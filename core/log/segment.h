@@ -73,6 +73,7 @@ struct segment {
     int64_t allocation_retry_pos; /* the size at which a failed allocation is tried again */
     struct preallocation *preallocation; /* the job that is allocating blocks; NULL: none */
     int64_t evicted_pos;          /* what lies below was evicted from the page cache */
+    int64_t nonempty_pos, nonempty_end_pos; /* every batch between them is known to have records */
     int64_t unindexed_bytes;
     int64_t hidden_timestamp;  /* max_timestamp when a much older batch last got an offset entry; 0: never */
     int64_t flushed_timestamp; /* .timeindex is durable up to it */

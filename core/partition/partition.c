@@ -356,14 +356,13 @@ bool partition_read(struct partition *partition, struct partition_read *read)
     if (is_remote && partition_read_remote(partition, read, below))
         return true;
     int64_t offset = partition->_repair == NULL ? read->fetch_offset : repair_read_offset(partition, read);
-    bool may_be_compacted = log_may_be_compacted(partition->log, offset) || offset < partition->_cleaner.offset;
     read->_log_read = (struct log_read){.done = read_done,
                                         .offset = is_remote ? local_start : offset,
                                         .below = below,
                                         .max_bytes = read->max_bytes,
                                         .accepts_buffered = read->accepts_buffered,
                                         .skips_empty = read->replica_id < 0 && partition->_repair == NULL,
-                                        .ends_with_empty = read->is_old_consumer && may_be_compacted};
+                                        .ends_with_empty = read->is_old_consumer};
     if (UNLIKELY(read->verifies))
         read->_log_read.verification = partition_verification(partition);
     else if (read->replica_id >= 0)

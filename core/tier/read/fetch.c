@@ -39,6 +39,7 @@ struct remote_fetch {
     struct partition_read *read;
     struct remote_stream *stream; /* NULL: this is not known to continue a read */
     int64_t offset, below;
+    int64_t readable_end_offset; /* including the local log */
     size_t window_bytes, range_bytes;
 };
 
@@ -179,22 +180,33 @@ static void remote_fetch_read_ahead(const struct remote_fetch *fetch)
 
 /* ---- the read ---------------------------------------------------------------------------------------------------- */
 
+/* Whether the read begins after an empty batch that ends there. The rules are those of a local read. */
+static bool remote_fetch_skips_empty(const struct remote_fetch *fetch, int64_t end_offset)
+{
+    return fetch->read->replica_id < 0 && (end_offset < fetch->readable_end_offset || fetch->read->is_old_consumer);
+}
+
 /* Whole batches from the one that ends at or above the offset: as many as max_bytes allows, and at least one. */
 static struct slice remote_fetch_select_batches(const struct remote_fetch *fetch, const struct remote_item *item,
                                                 int64_t below, int64_t *next_offset)
 {
     size_t start = item->range.hint_offset <= fetch->offset ? item->range.hint_pos : 0, end = start;
     struct batch_header header;
+    bool follows_empty = false;
     while (end < item->bytes.length) {
         enum err err = batch_read_stored(item->bytes.data + end, item->bytes.length - end, &header);
         ASSERT(err == ERR_OK); /* remote_scan_batches has read the same bytes */
         if (header.base_offset >= below || (end > start && end - start + header.size > (size_t)fetch->read->max_bytes))
             break;
-        if (end == start)
+        bool is_first = end == start, is_empty = header.magic == BATCH_MAGIC && header.record_count == 0;
+        if (!is_first && is_empty && follows_empty && fetch->read->is_old_consumer)
+            break;
+        follows_empty = is_empty;
+        if (is_first)
             fetch->read->first_batch_bytes = header.size;
         end += header.size;
         *next_offset = batch_last_offset(&header) + 1;
-        if (*next_offset <= fetch->offset)
+        if (*next_offset <= fetch->offset || (is_first && is_empty && remote_fetch_skips_empty(fetch, *next_offset)))
             start = end;
     }
     return slice_of(item->bytes.data + start, end - start);
@@ -227,7 +239,7 @@ static enum err remote_fetch_serve(struct remote_fetch *fetch, struct remote_ite
     return ERR_OK;
 }
 
-/* Serves the read from the segment that holds fetch->offset, or moves that offset past the segment. */
+/* Serves the read from the segment that holds fetch->offset, or moves that offset past what has no records. */
 static enum err remote_fetch_from_segment(struct remote_fetch *fetch)
 {
     struct catalog_span span;
@@ -244,7 +256,7 @@ static enum err remote_fetch_from_segment(struct remote_fetch *fetch)
     struct slice batches = item == NULL ? SLICE_NULL : remote_fetch_select_batches(fetch, item, below, &next_offset);
     if (batches.length > 0)
         return remote_fetch_serve(fetch, item, batches, next_offset);
-    fetch->offset = below;
+    fetch->offset = next_offset > fetch->offset ? MIN(next_offset, below) : below;
     return ERR_OK;
 }
 
@@ -270,7 +282,8 @@ bool remote_fetch_read(struct partition_remote_reader *base, struct partition *p
                                  .partition = partition,
                                  .read = read,
                                  .offset = read->fetch_offset,
-                                 .below = below < local_start ? below : local_start};
+                                 .below = below < local_start ? below : local_start,
+                                 .readable_end_offset = below};
     enum err err = ERR_OK;
     if (read->replica_id >= 0 && remote_fetch_follower_can_restart(partition)) {
         read->error = KAFKA_ERROR_OFFSET_MOVED_TO_TIERED_STORAGE;

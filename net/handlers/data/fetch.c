@@ -15,6 +15,13 @@ enum { VERSION_OF_KAFKA_GO = 10 }; /* its Reader panics at two batches in a row 
 /* ---- what is asked for
  * ------------------------------------------------------------------------------------------------------ */
 
+/* Java clients of that version use sessions. They need an empty batch at the end of a log to reach that end. */
+bool fetch_is_of_old_consumer(const struct fetch *fetch)
+{
+    return fetch->replica_id < 0 && fetch->request->header.version == VERSION_OF_KAFKA_GO &&
+           fetch->message.session_epoch == FETCH_SESSION_EPOCH_FINAL;
+}
+
 static void set_read(struct fetch *fetch, struct fetch_part *part)
 {
     struct partition_read *read = &part->read;
@@ -29,7 +36,7 @@ static void set_read(struct fetch *fetch, struct fetch_part *part)
     read->replica_id = fetch->replica_id;
     read->accepts_buffered = true;
     read->may_follow = fetch->request->header.version >= VERSION_OF_FOLLOWERS;
-    read->is_old_consumer = read->replica_id < 0 && fetch->request->header.version <= VERSION_OF_KAFKA_GO;
+    read->is_old_consumer = fetch_is_of_old_consumer(fetch);
     if (read->replica_id >= 0) {
         read->replica_epoch = fetch->message.replica_state.replica_epoch;
         read->replica_start_offset = part->position.log_start_offset;

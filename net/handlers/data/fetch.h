@@ -98,6 +98,7 @@ struct fetch {
 /* False: no memory. The parts may lie elsewhere afterwards. */
 bool fetch_add_part(struct fetch *fetch, struct fetch_session_partition *cached) MUST_CHECK;
 void fetch_schedule_session_expiry(struct shard *shard);
+bool fetch_is_of_old_consumer(const struct fetch *fetch);
 void fetch_give_up(struct fetch *fetch); /* for lack of memory; the connection is closed */
 
 /* fetch_rounds.c */

@@ -227,6 +227,7 @@ void fetch_read_triggered(struct watch_wait *wait, struct watch *base, struct io
                                 /* Only the first read of a follower's fetch confirms a leadership check. */
                                 .read = {.accepts_buffered = true, ._was_noted = true}};
     read_set_position(&part->read, &watch->position);
+    part->read.is_old_consumer = fetch_is_of_old_consumer(fetch);
     if (fetch_read_part(part))
         watch_wait_return(wait);
 }

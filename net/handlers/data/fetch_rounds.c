@@ -111,6 +111,17 @@ static void fetch_divide_bytes(struct fetch *fetch)
     }
 }
 
+/* KafkaJS and rskafka do not move past an empty batch at the end of a log, and would fetch it in a busy loop. Other
+ * clients of their versions need that batch, so it is returned, but it does not end the wait. */
+static bool fetch_part_has_progress(const struct fetch_part *part)
+{
+    enum { VERSION_OF_KAFKAJS = 11 };
+    const struct fetch *fetch = part->fetch;
+    return LIKELY(part->read.length != BATCH_HEADER_BYTES) || fetch->replica_id >= 0 ||
+           fetch->request->header.version > VERSION_OF_KAFKAJS ||
+           fetch->message.session_epoch != FETCH_SESSION_EPOCH_FINAL;
+}
+
 static bool fetch_part_is_urgent(const struct fetch_part *part)
 {
     const struct partition_read *read = &part->read;
@@ -119,7 +130,7 @@ static bool fetch_part_is_urgent(const struct fetch_part *part)
     if (part->preferred >= 0 || read->is_called)
         return true;
     /* As in Kafka, these ignore min_bytes. A read ends with its segment, so waiting would not add to it. */
-    return part->take > 0 && (read->file == IO_NONE || read->is_in_older_segment);
+    return part->take > 0 && (read->file == IO_NONE || read->is_in_older_segment) && fetch_part_has_progress(part);
 }
 
 /* Records that do not fit into the response count too, as in Kafka. */
@@ -127,7 +138,7 @@ static int64_t fetch_missing_bytes(const struct fetch *fetch)
 {
     int64_t missing_bytes = fetch->message.min_bytes;
     for (int32_t i = 0; i < fetch->count && missing_bytes > 0; i++)
-        if (fetch->parts[i].read.ref != NULL)
+        if (fetch->parts[i].read.ref != NULL && fetch_part_has_progress(&fetch->parts[i]))
             missing_bytes -= (int64_t)fetch->parts[i].read.length;
     return missing_bytes;
 }

@@ -238,6 +238,8 @@ static struct partition_read expect_read(struct partition_read read, int64_t fir
         run_until_done();
     assert_int_equal(read.error, KAFKA_ERROR_NONE);
     assert_int_equal(read.length, length);
+    if (length == 0)
+        return read;
     assert_int_equal(fs_read(io_fs(io), read.file, bytes, sizeof bytes, read.pos, &got), ERR_OK);
     assert_int_equal(get_i64(bytes), first_offset);
     partition_release_read(&read);
@@ -284,6 +286,25 @@ static void the_read_of_an_old_consumer_ends_with_the_first_empty_batch(void **s
     assert_false(expect_read(read, 4, 3 * BATCH_BYTES).is_in_older_segment);
     read.max_bytes = 100;
     expect_read(read, 4, 100);
+}
+
+static void an_old_consumer_is_spared_empty_batches_in_a_log_that_is_not_compacted(void **state)
+{
+    struct partition_read read = consumer_at(0);
+    read.is_old_consumer = true;
+    topic.config.cleanup_policy = CONFIG_CLEANUP_DELETE;
+    fill("reerrerrree");
+    led_by(1, EPOCH + 1, 1);
+    for (int round = 0; round < 2; round++) {
+        read.fetch_offset = 0;
+        expect_read(read, 0, BATCH_BYTES + EMPTY_BYTES);
+        read.fetch_offset = 4;
+        expect_read(read, 4, 3 * BATCH_BYTES + EMPTY_BYTES);
+        for (read.fetch_offset = 9; read.fetch_offset <= 10; read.fetch_offset++)
+            expect_read(read, -1, 0);
+        stop();
+        start(1);
+    }
 }
 
 static void a_segment_without_records_expires_by_its_headers_and_not_by_its_file(void **state)
@@ -388,6 +409,7 @@ int main(void)
         ON_NODE(a_consumer_does_not_begin_at_an_empty_batch_unless_that_is_the_last),
         ON_NODE(a_follower_gets_every_empty_batch),
         ON_NODE(the_read_of_an_old_consumer_ends_with_the_first_empty_batch),
+        ON_NODE(an_old_consumer_is_spared_empty_batches_in_a_log_that_is_not_compacted),
         ON_NODE(a_segment_without_records_expires_by_its_headers_and_not_by_its_file),
         ON_NODE(a_gap_below_the_cleaners_checkpoint_is_not_of_a_power_cut),
         ON_NODE(a_gap_after_a_segment_that_was_just_replaced_is_kept),
