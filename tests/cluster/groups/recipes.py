@@ -67,16 +67,19 @@ def kafka_streams_recipe(cluster: Cluster) -> list[str]:
     return follow(cluster, "Totals.java", "java", [*JAVA, "Totals.java"])
 
 
-@scenario(Tier.ALL, nodes="Rbc", needs=[Need.KAFKA, Need.NAMESPACES], start=False, seconds=1800, prepare=flink)
-def flink_recipe(cluster: Cluster) -> list[str]:
+def flink_command(cluster: Cluster, *options: str) -> list[str]:
     """The Python package has Flink's jars without its scripts, so this starts the class that sql-client.sh starts."""
     home, jars = flink()
     (cluster.folder / "config.yaml").write_text("parallelism.default: 1\n")
     classes = ":".join([f"{home}/lib/*", f"{home}/opt/*", *map(str, jars)])
     opens = [f"--add-opens=java.base/java.{name}=ALL-UNNAMED" for name in ("lang", "util", "nio", "net", "io")]
-    command = [*JAVA[:-2], "-Xmx1g", *opens, "-cp", classes, "org.apache.flink.table.client.SqlClient",
-               "-Dexecution.target=local", "-f", "totals.sql"]
-    return follow(cluster, "totals.sql", "sql", command, FLINK_CONF_DIR=str(cluster.folder))
+    return [*JAVA[:-2], "-Xmx1g", *opens, "-cp", classes, "org.apache.flink.table.client.SqlClient",
+            "-Dexecution.target=local", *options, "-f", "totals.sql"]
+
+
+@scenario(Tier.ALL, nodes="Rbc", needs=[Need.KAFKA, Need.NAMESPACES], start=False, seconds=1800, prepare=flink)
+def flink_recipe(cluster: Cluster) -> list[str]:
+    return follow(cluster, "totals.sql", "sql", flink_command(cluster), FLINK_CONF_DIR=str(cluster.folder))
 
 
 @scenario(Tier.ALL, nodes="Rbc", needs=[Need.KAFKA, Need.NAMESPACES], start=False, seconds=1800, prepare=spark)
