@@ -15,6 +15,8 @@
   numbered_topic  one partition of consecutive numbers
   groups          group members that are single requests
   consumers       real clients in one consumer group
+  offset_readers  nine client libraries that read from given offsets
+  covered_log     logs with empty batches, as a mirror writes them
   tiered          offsets, fetches and replicas of tiered topics
   bucket          `ringmain tier` and the objects that it checks and restores
   migration       switching a node between Apache Kafka and Ringmain

@@ -25,6 +25,7 @@ class Need(enum.Enum):
     JQ = "jq"
     GO = "go"
     NPM = "npm"
+    CARGO = "cargo"
     CHROMIUM = "chromium"
     PROMETHEUS = "prometheus"
     PROMTOOL = "promtool"
@@ -72,6 +73,8 @@ def is_met(need: Need) -> bool:
             return cpu_limits.are_available()
         case Need.PREVIOUS_RELEASE:
             return "RINGMAIN_PREVIOUS" in os.environ or succeeds("git", "cat-file", "-e", PREVIOUS_RELEASE + "^{commit}")
+        case Need.CARGO:
+            return succeeds("cargo", "--version")
         case Need.KCAT | Need.CURL | Need.JQ | Need.GO | Need.NPM | Need.NFTABLES | Need.CHROMIUM | Need.PROMETHEUS | Need.PROMTOOL:
             return shutil.which(need.value) is not None
 
