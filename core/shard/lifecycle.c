@@ -92,6 +92,7 @@ static enum err open_with_replay(struct shard_data *data, struct partition *part
         err = snapshot_load(partition, listing, all ? -1 : options->recovery_point, &options->replay_from);
     if (err == ERR_OK)
         err = log_open_listed(data->io, listing, options, &partition->log);
+    options->observer = NULL;
     if (err == ERR_OK && replay.err != ERR_OK) {
         log_close(partition->log);
         partition->log = NULL;
