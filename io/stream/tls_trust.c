@@ -319,6 +319,11 @@ void tls_take_error(char *text, size_t size)
 {
     const char *data = "";
     unsigned long first = ERR_peek_error_data(&data, NULL), last = ERR_peek_last_error();
+#ifdef SSL_R_RECORD_LAYER_FAILURE /* newer versions of OpenSSL add it after the cause */
+    for (unsigned long next; ERR_GET_LIB(first) != ERR_LIB_USER && (next = ERR_get_error()) != 0;)
+        if (ERR_GET_LIB(next) != ERR_LIB_SSL || ERR_GET_REASON(next) != SSL_R_RECORD_LAYER_FAILURE)
+            last = next;
+#endif
     const char *reason = ERR_reason_error_string(last);
     if (ERR_GET_LIB(first) == ERR_LIB_USER)
         tls_explain(text, size, "%s", data);
