@@ -264,6 +264,9 @@ bool sql_rewrite_propose(struct sql_query *query, struct sql_edits *edits)
     rewriter.has_text_operands = sql_has_text_operands(&rewriter);
     if (has_windows && query->field_count == 0)
         sql_add_window_fields(query);
+    /* Without a WITH, SQLite 3.46 runs several rows as a subquery, which drops the subtype of JSON. */
+    if (query->statement.target != NULL && sql_is(&rewriter, 0, "VALUES"))
+        sql_edit_add(&rewriter, 0, 1, "WITH \"no topic\" AS (SELECT 1) VALUES");
     for (int at = 0; at >= 0 && at < tokens->count;) {
         bool is_free = has_windows && !sql_is(&rewriter, at - 1, ". AS");
         if (sql_is(&rewriter, at, "ts ago") && sql_is(&rewriter, at + 1, "(") &&
