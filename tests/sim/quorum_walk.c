@@ -14,7 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { VOTERS = 3, CUTS_EACH = 4, CHANGES = 60, NAME_SIZE = 16, EPOCHS = 1000, STEP_MS = 2, PATIENCE_MS = 30000 };
+enum { VOTERS = 3, CUTS_EACH = 4, CHANGES = 60, NAME_SIZE = 20, EPOCHS = 1000, STEP_MS = 2, PATIENCE_MS = 30000 };
 enum { HANGS_AFTER_S = 120, CHANGES_MAX = 4 * CHANGES };
 
 struct voter {
