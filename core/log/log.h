@@ -243,7 +243,7 @@ struct log_read {
     int32_t max_bytes;
     bool accepts_buffered; /* the reader uses log_ref_buffered; otherwise the write buffer is written first */
     bool skips_empty;      /* it begins after batches without records, unless such a batch is the last before `below` */
-    bool ends_with_empty;  /* nothing follows a batch without records; that costs a scan of the headers */
+    bool ends_with_empty;  /* no empty batch is returned alone or after another; that can cost a scan of the headers */
     struct log_verification verification; /* a job reads the batches, and the range ends before a corrupt one */
     /* The answer: from the batch that holds `offset` to max_bytes, or that one batch when it is larger. */
     enum err err;
