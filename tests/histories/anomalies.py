@@ -143,7 +143,10 @@ def _late_ends(facts: Facts) -> Iterator[Anomaly]:
     """An EndTxn has ended a transaction that the client began after sending it, even if no record shows that."""
     traffic = facts.traffic
     for end in (each for each in traffic.requests if each.api == "EndTxn" and each.has_succeeded and not each.is_delivered):
-        added = [add.end for add in traffic.before(end, *ADDS) if add.has_succeeded and add.connection > end.connection and add.end <= end.sent]
+        adds = [add for add in traffic.before(end, *ADDS) if add.has_succeeded and add.end <= end.sent]
+        # The client sent it after the last response on its connection, which can be an old one if the coordinator has moved.
+        in_use = max((add.start for add in adds if add.connection == end.connection and add.is_delivered), default=0.0)
+        added = [add.end for add in adds if add.connection > end.connection and add.end >= in_use]
         others = (other for other in traffic.before(end, "EndTxn") if other.commits == end.commits)
         if added and facts.decisions_of(end) and not any(other.last_effect >= max(added) for other in others):
             yield Anomaly("late EndTxn applied", str(end.fields()), end.session, request=end)

@@ -78,6 +78,10 @@ def records() -> Cases:
 
 def transactions() -> Cases:
     yield "a late EndTxn reaches a coordinator that has moved", late_end("Rbc", has_moved=True), KNOWN
+    returned = Example("kafkajs").begin(node=2, connection=9).end("abort").begin(connection=0).produce(1, 0, 0)
+    returned.request("EndTxn", connection=0, start=11.5, commits=True, is_delivered=False).call("commit", outcome="error").log(1)
+    returned.add("decisions", decisions=[(PRODUCER, 0, True, 4, 11.5, False)])
+    yield "a transaction begins and ends on an older connection than the one before it", returned, ""
     yield "a late EndTxn reaches Apache Kafka", late_end("Abc", has_moved=False), KNOWN
     yield "the coordinator has moved during the earlier transaction", late_end("Rbc", has_moved=True, decided=6), "torn transaction"
     yield "a late commit cannot lose a record", late_end("Rbc", has_moved=True, commits=True), f"{KNOWN}, torn transaction"
