@@ -115,7 +115,7 @@ def requests_that_arrive_after_a_failover_are_refused(source: Cluster) -> list[s
         if api == "Produce":
             write(source, api, label="late")
         else:
-            must(source, *reset, "2")
+            must(source, *reset, "10")
         wait_until(lambda: gate.held, f"the process sends {api}")  # noqa: B023
         mirror.failover(api)
         gate.open()
