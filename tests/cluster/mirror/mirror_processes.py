@@ -28,6 +28,7 @@ def kill_under_load(source: Cluster, count: int) -> list[str]:
     """Every other kill comes while the process starts."""
     create(source, "orders", partitions=4)
     mirror, load = Mirror(source, second_cluster(source)), TransactionalLoad(source, "orders")
+    wait_until(lambda: "aborted" in must(source, "consume", "orders", "--exit"), "the source has aborted records")
     for number in range(count):
         process = mirror.start()
         if number % 2:
@@ -37,7 +38,6 @@ def kill_under_load(source: Cluster, count: int) -> list[str]:
     load.stop()
     mirror.start()
     require_verified(mirror, "orders")
-    require("aborted" in must(source, "consume", "orders", "--exit"), "the source has aborted records")
     return []
 
 
