@@ -12,7 +12,7 @@ from tests.cluster.mirror.fixtures import (
     require_verified, start_mirror, wait_for_offsets, wait_for_processes, wait_for_progress, wait_for_refresh, write,
 )
 from tests.cluster.mirror.mock_source import start_behind_proxy
-from tests.harness.checks import difference, must, require, require_equal, wait_until
+from tests.harness.checks import difference, must, require_equal, wait_until
 from tests.harness.load import Load, check
 from tests.harness.mirror import THREE_NODES, Mirror, second_cluster
 from tests.harness.monitoring import commit_offset
