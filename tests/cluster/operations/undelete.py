@@ -15,7 +15,9 @@ SETTINGS = {"ringmain.topic.undelete.ms": "3600000", "ringmain.recovery.wait.ms"
 
 
 def delete(cluster: Cluster, *running: Node) -> None:
+    """A broker renames the directories before its handlers see the deletion."""
     must(cluster, "topic", "delete", "orders")
+    require(wait_for(lambda: bool(cluster.query("topic", "list", "--deleted")), PATIENCE), "the topic is listed as deleted")
     require(wait_for(lambda: all(any(n.data.glob("orders-0.*-delete")) for n in running), PATIENCE), "the directories are renamed")
 
 
