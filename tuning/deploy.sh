@@ -56,7 +56,7 @@ install_node() {
         [[ $("$program" cluster --help) == *ok-to-stop* ]] || cp "$(command -v ringmain)" "$program"
         ask_cluster "$program" "$address" ok-to-stop "$(node_id)"
     fi
-    apt-get -qq install -o Dpkg::Options::=--force-confold "$folder"/*.deb
+    apt-get -qq install --allow-downgrades -o Dpkg::Options::=--force-confold "$folder"/*.deb
     ringmain setup --node-file "$folder"/*.properties "$@"
     systemctl daemon-reload
     systemctl enable ringmain

@@ -23,10 +23,12 @@ def upgrade_waits_before_and_after_each_restart(checks: Results, binary: str, wo
     earlier, log = earlier_package(work), work / "log"
     with operated(binary, work, *HOSTS) as (servers, client), log.open("w") as output:
         start_earlier_cluster(servers, earlier, client)
+        before_upgrade = versions(servers)
         with checked_load(checks, client), rolling_restart(checks, servers):
             servers[2].run("systemctl stop ringmain")
             before = invocations(servers[:2])
-            command = [Path("tuning/deploy.sh"), *Path("build").glob("ringmain_*.deb"), *sorted(SECURITY.glob("node-*"))]
+            node_files = sorted(SECURITY.glob("node-*"))
+            command = [Path("tuning/deploy.sh"), *Path("build").glob("ringmain_*.deb"), *node_files]
             deploy = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, preexec_fn=end_with_parent)
             checks.check("no node stops while another is down", asks("ok-to-stop") and invocations(servers[:2]) == before, log.read_text())
             servers[2].run("systemctl start ringmain")
@@ -34,3 +36,6 @@ def upgrade_waits_before_and_after_each_restart(checks: Results, binary: str, wo
             ended = client.run("cluster", "wait", "--node", "3", "--max-wait", "0")
             checks.check("the last node is in sync by then", ended.returncode == 0, ended.stderr)
         checks.check("all nodes run the new release", versions(servers) == {run(binary, "version").stdout.strip()}, versions(servers))
+        back = subprocess.run([Path("tuning/deploy.sh"), earlier, node_files[2]], stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                              timeout=5 * WAIT_SECONDS, preexec_fn=end_with_parent)
+        checks.check("a node can go back", back.returncode == 0 and versions(servers[2:]) == before_upgrade, log.read_text())
