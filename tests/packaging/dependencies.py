@@ -22,3 +22,6 @@ def missing_libraries_are_named_without_apt(checks: Results, binary: str, work: 
     (work / "liburing.h").write_text("#error this hides the installed header\n")
     done = run(*command)
     checks.check("exactly what is missing is named", done.returncode == 1 and done.stderr.endswith(": make liburing (liburing.h)\n"), done.stderr)
+    (work / "cc").unlink()
+    done = run(*command)
+    checks.check("no library is named without a compiler", done.returncode == 1 and done.stderr.endswith(": cc make\n"), done.stderr)

@@ -5,7 +5,9 @@ set -eu
 if ! command -v apt-get >/dev/null || ! command -v dpkg-query >/dev/null; then
     cc=${CC:-cc}
     programs() { for p; do command -v "$p" >/dev/null || printf ' %s' "$p"; done; }
+    command -v "${cc%% *}" >/dev/null || echo "The libraries cannot be checked without a C compiler." >&2
     libraries() { # NAME:HEADER...
+        command -v "${cc%% *}" >/dev/null || return 0
         for p; do
             echo "#include <${p#*:}>" | $cc -E -DPCRE2_CODE_UNIT_WIDTH=8 - >/dev/null 2>&1 || printf ' %s (%s)' "${p%:*}" "${p#*:}"
         done
