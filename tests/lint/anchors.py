@@ -19,7 +19,7 @@ def anchors_of(page: Path) -> set[str]:
 
 def links() -> Iterator[tuple[Path, Path, str]]:
     """The file that has the link, its target and the anchor."""
-    for page in [Path("README.md"), Path("bench/README.md"), *Path("docs").rglob("*.md")]:
+    for page in [Path("README.md"), Path("bench/README.md"), Path("tests/README.md"), *Path("docs").rglob("*.md")]:
         for target, anchor in re.findall(r"\]\(([\w./-]*)#([^)]+)\)", page.read_text()):
             yield page, page.parent / target if target else page, anchor
     for file in (file for folder in PRODUCT for file in Path(folder).rglob("*") if file.is_file()):

@@ -4,7 +4,7 @@
 cd "$(dirname "$0")/../.." || exit
 status=0
 names=$(find .ci bench core docs io net replication tests tuning -type f ! -path '*/node_modules/*')
-pages=(README.md bench/README.md docs/*.md docs/decisions/*.md)
+pages=(README.md bench/README.md tests/README.md docs/*.md docs/decisions/*.md)
 for page in "${pages[@]}"; do
     while read -r link; do
         [ -e "$(dirname "$page")/${link%%#*}" ] || { echo "$page: a link to $link, which is not there"; status=1; }
