@@ -55,8 +55,9 @@ class Reader:
 
     def start(self) -> None:
         self.node.use_options("server.properties")
+        earlier = len(self.node.log())
         self.node.launch()
-        wait_until(lambda: 'msg="ready"' in self.node.log() or not self.node.is_running(), "the broker is ready")
+        wait_until(lambda: 'msg="ready"' in self.node.log()[earlier:] or not self.node.is_running(), "the broker is ready")
         require(self.node.is_running(), f"the broker starts: {self.node.log_tail()}")
 
     def admits(self, client: str) -> None:
@@ -103,7 +104,12 @@ def printed_plain_example_refuses_strangers(cluster: Cluster) -> list[str]:
 @scenario(Tier.CI, nodes="Rbc", needs=[Need.NAMESPACES], settings=SETTINGS | {"delegation.token.secret.key": "secret"}, start=False)
 def printed_scram_example_refuses_strangers(cluster: Cluster) -> list[str]:
     client = client_with(example("sasl", "properties", "sasl.mechanism=SCRAM"))
-    reader = Reader(cluster, example("sasl", "properties", "mechanisms=SCRAM"), client)
+    reader = Reader(cluster, example("sasl", "properties", "mechanisms=PLAIN"), client)
+    reader.node.settings["log.dirs"] = ""  # the default, which the earlier example has used
+    reader.start()
+    reader.node.stop()
+    reader.run(printed("docs/sasl.md", "`(rm .*?)`"))
+    (reader.folder / "server.properties").write_text(example("sasl", "properties", "mechanisms=SCRAM"))
     reader.start()
     reader.run(example("sasl", "sh", "user delete"))
     reader.refuses(client.replace("alice-secret", "guess"), REFUSED_LOGIN)
