@@ -258,6 +258,8 @@ enum err controller_heartbeat(struct controller *controller, struct sessions *se
     if (session == NULL)
         return ERR_NO_MEMORY;
     session_touch(sessions, session, now_ms);
+    if (broker->fenced && request->ringmain_memory_bytes == 0) /* Kafka's heartbeats are rapid only while it starts */
+        session->quick_count = 0;
     session->applied = request->current_metadata_offset;
     session->memory_bytes = request->ringmain_memory_bytes;
     enum broker_state next = next_state(sessions, session, image, broker, request);

@@ -234,6 +234,18 @@ static void who_is_heard_often_is_missed_early(void **state)
     assert_true(sessions_is_alive(&cluster->sessions, 2, cluster->now_ms + 8999));
 }
 
+static void kafka_keeps_its_session_after_the_rapid_heartbeats_of_its_start(void **state)
+{
+    struct cluster *cluster = *state;
+    for (int i = 0; i < 8; i++) {
+        cluster->now_ms += 10;
+        fence(cluster, 2);
+    }
+    unfence(cluster, 2);
+    assert_null(sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms + 2000));
+    assert_true(sessions_is_alive(&cluster->sessions, 2, cluster->now_ms + 8999));
+}
+
 /* It is heard of again so long after it was missed. Then it has to send that many heartbeats before its silence tells:
  * `growth` times as many each time. */
 static void miss_thrice(struct cluster *cluster, int64_t silent_ms, int growth)
@@ -713,6 +725,7 @@ int main(void)
         CLUSTER_TEST(a_broker_that_was_stopped_while_it_started_registers_again_at_once),
         CLUSTER_TEST(who_is_silent_is_fenced),
         CLUSTER_TEST(who_is_heard_often_is_missed_early),
+        CLUSTER_TEST(kafka_keeps_its_session_after_the_rapid_heartbeats_of_its_start),
         CLUSTER_TEST(who_was_missed_and_was_only_slow_is_doubted_later),
         CLUSTER_TEST(who_was_missed_and_had_hung_is_doubted_as_before),
         CLUSTER_TEST(a_controller_that_has_hung_fences_nobody_for_it),
