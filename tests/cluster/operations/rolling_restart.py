@@ -144,6 +144,20 @@ def a_controller_that_has_lost_its_vote_is_not_in_sync(cluster: Cluster) -> list
     return []
 
 
+@scenario(Tier.CI, nodes="Rc,Rc,Rc,Rb")
+def a_controller_that_has_just_stopped_is_not_counted(cluster: Cluster) -> list[str]:
+    """The active controller still reports a recent fetch of it."""
+    active = cluster.active_controller()
+    stopped, other = [node for node in cluster.nodes if node.is_controller and node is not active][:2]
+    for words in (("ok-to-stop", str(other.id)), ("wait",)):
+        must(cluster, "cluster", "wait", *PATIENCE)
+        stopped.kill()
+        done = cluster.run("cluster", *words, "--max-wait", "0")
+        require(done.returncode == 1, f"{words} fails: {done.stdout}")
+        stopped.start()
+    return []
+
+
 @scenario(Tier.ALL, nodes="Rbc,Abc,Rbc", start=False, settings={"min.insync.replicas": "2"})
 def a_rolling_restart_is_paced_beside_apache_kafka(cluster: Cluster) -> list[str]:
     ours = [node for node in cluster.nodes if node.plan.kind == "R"]

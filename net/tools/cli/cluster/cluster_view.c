@@ -295,8 +295,7 @@ int64_t cluster_member_silence_ms(const struct cluster_view *view, const cluster
 
 bool cluster_member_is_down(const struct cluster_view *view, const cluster_member *member)
 {
-    enum { DOWN_AFTER_MS = 1500 }; /* three missed fetches: the leader holds each for at most 500 ms */
-    return cluster_member_silence_ms(view, member) > DOWN_AFTER_MS;
+    return cluster_member_silence_ms(view, member) > CLUSTER_DOWN_AFTER_MS;
 }
 
 bool cluster_member_is_only_broker(const struct cluster_view *view, const cluster_member *member)

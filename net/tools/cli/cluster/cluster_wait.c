@@ -4,7 +4,8 @@
 #include "net/tools/cli/cluster/cluster_restart.h"
 #include "net/tools/cli/options/values.h"
 
-enum { WAIT_TEXT_BYTES = 16 << 10, WAIT_PAUSE_MS = 500, WAIT_CONFIRM_MS = 100, WAIT_PRINT_MS = 5000 };
+enum { WAIT_TEXT_BYTES = 16 << 10, WAIT_PAUSE_MS = 500, WAIT_PRINT_MS = 5000 };
+enum { WAIT_CONFIRM_MS = CLUSTER_DOWN_AFTER_MS + 100 };
 
 struct wait {
     struct cli *cli;
@@ -28,7 +29,8 @@ static bool wait_read(struct wait *wait)
     return ok;
 }
 
-/* A view takes several requests, between which a broker can fail and return. So a yes has to be repeated. */
+/* A voter that has just stopped still counts as up, and a broker can fail and return between the requests of a view.
+ * So a yes has to be repeated once such a voter would count as down. */
 static bool wait_read_twice(struct wait *wait)
 {
     if (!wait_read(wait))
