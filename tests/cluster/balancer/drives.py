@@ -29,11 +29,12 @@ def wait_until_even(cluster: Cluster, paths: list[Path]) -> None:
 
 @scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", start=False, settings=SETTINGS)
 def a_full_broker_gives_replicas_away_and_no_receiver_crosses_the_limit(cluster: Cluster) -> list[str]:
-    """Other files leave the receivers space for three replicas each, and later for none. A broker reports its free space to about 1 MiB."""
+    """Receivers are filled to 95 % of the limit. Other files leave them space for two and three replicas, and later for none.
+    A broker reports its free space to about 1 MiB."""
     with drives(cluster, [120], [60], [120]) as (full, small, large):
         cluster.start()
         fill_with_other_files(small, 0.67)
-        fill_with_other_files(large, 0.76)
+        fill_with_other_files(large, 0.72)
         fill(cluster, "orders", [1], 36, 3000)
         require(use_of(full) > 0.9, "the first drive is above the limit")
         must(cluster, "cluster", "balancer", "on")
