@@ -33,7 +33,8 @@ static bool topics_is_same_value(struct arena *arena, struct slice name, const c
 static struct plan_change topics_compare_settings(struct plan *plan, const struct inventory_topic *wanted,
                                                   const struct inventory_topic *found)
 {
-    struct plan_change change = {.name = wanted->name, .place = wanted->place, .topic = {wanted, found}};
+    struct plan_change change = {
+        .name = wanted->name, .place = wanted->place, .topic = {.wanted = wanted, .found = found}};
     char why[WHY_SIZE];
     for (int i = 0; i < wanted->setting_count; i++) {
         const struct inventory_setting *setting = &wanted->settings[i];
