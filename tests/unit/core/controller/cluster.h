@@ -17,6 +17,7 @@ struct cluster {
     struct config_settings settings;
     struct config_problems problems;
     int64_t now_ms;
+    int64_t memory_bytes; /* in every heartbeat; Apache Kafka sends none */
 };
 
 static inline struct uuid cluster_next_id(struct controller_ids *ids)
@@ -79,7 +80,8 @@ static inline struct broker_heartbeat_response cluster_heartbeat(struct cluster 
                                                .broker_epoch = image_broker_by_id(cluster->image, id)->epoch,
                                                .current_metadata_offset = cluster->image->offset,
                                                .want_fence = fence,
-                                               .want_shut_down = stop};
+                                               .want_shut_down = stop,
+                                               .ringmain_memory_bytes = cluster->memory_bytes};
     assert_int_equal(controller_heartbeat(&controller, &cluster->sessions, &request, cluster->now_ms, &response),
                      ERR_OK);
     cluster_commit(cluster, &controller.records);

@@ -234,14 +234,27 @@ static void who_is_heard_often_is_missed_early(void **state)
     assert_true(sessions_is_alive(&cluster->sessions, 2, cluster->now_ms + 8999));
 }
 
+static void start_with_rapid_heartbeats(struct cluster *cluster, int32_t id)
+{
+    for (int i = 0; i < 8; i++) {
+        cluster->now_ms += 10;
+        fence(cluster, id);
+    }
+    unfence(cluster, id);
+}
+
+static void ringmain_has_the_short_session_as_soon_as_it_is_unfenced(void **state)
+{
+    struct cluster *cluster = *state;
+    cluster->memory_bytes = 1 << 30;
+    start_with_rapid_heartbeats(cluster, 2);
+    assert_int_equal(sessions_next_deadline(&cluster->sessions, cluster->image), cluster->now_ms + 250);
+}
+
 static void kafka_keeps_its_session_after_the_rapid_heartbeats_of_its_start(void **state)
 {
     struct cluster *cluster = *state;
-    for (int i = 0; i < 8; i++) {
-        cluster->now_ms += 10;
-        fence(cluster, 2);
-    }
-    unfence(cluster, 2);
+    start_with_rapid_heartbeats(cluster, 2);
     assert_null(sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms + 2000));
     assert_true(sessions_is_alive(&cluster->sessions, 2, cluster->now_ms + 8999));
 }
@@ -725,6 +738,7 @@ int main(void)
         CLUSTER_TEST(a_broker_that_was_stopped_while_it_started_registers_again_at_once),
         CLUSTER_TEST(who_is_silent_is_fenced),
         CLUSTER_TEST(who_is_heard_often_is_missed_early),
+        CLUSTER_TEST(ringmain_has_the_short_session_as_soon_as_it_is_unfenced),
         CLUSTER_TEST(kafka_keeps_its_session_after_the_rapid_heartbeats_of_its_start),
         CLUSTER_TEST(who_was_missed_and_was_only_slow_is_doubted_later),
         CLUSTER_TEST(who_was_missed_and_had_hung_is_doubted_as_before),
