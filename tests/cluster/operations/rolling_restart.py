@@ -147,13 +147,16 @@ def a_controller_that_has_lost_its_vote_is_not_in_sync(cluster: Cluster) -> list
 @scenario(Tier.CI, nodes="Rc,Rc,Rc,Rb")
 def a_controller_that_has_just_stopped_is_not_counted(cluster: Cluster) -> list[str]:
     """The active controller still reports a recent fetch of it."""
-    active = cluster.active_controller()
-    stopped, other = [node for node in cluster.nodes if node.is_controller and node is not active][:2]
-    for words in (("ok-to-stop", str(other.id)), ("wait",)):
+    wait_until(lambda: cluster.run("cluster", "upgrade-voters").returncode == 0, "the quorum is dynamic")
+    reasons = {"ok-to-stop {other}": "lose its majority", "wait --max-wait 0": "Controller {stopped} does not fetch",
+               "remove-voter {other}": "no majority of the remaining voters"}
+    for command, reason in reasons.items():
         must(cluster, "cluster", "wait", *PATIENCE)
+        active = cluster.active_controller()
+        stopped, other = [node for node in cluster.nodes if node.is_controller and node is not active]
         stopped.kill()
-        done = cluster.run("cluster", *words, "--max-wait", "0")
-        require(done.returncode == 1, f"{words} fails: {done.stdout}")
+        done = cluster.run("cluster", *command.format(other=other.id).split())
+        require(done.returncode == 1 and reason.format(stopped=stopped.id) in done.stderr, f"{command} is refused: {done}")
         stopped.start()
     return []
 

@@ -139,6 +139,9 @@ const struct describe_quorum_response_partition_data *cluster_quorum(const struc
 /* Milliseconds since the member's last fetch, by the leader's clock; INT64_MAX if this leader has seen none. */
 int64_t cluster_member_silence_ms(const struct cluster_view *view, const cluster_member *member);
 enum { CLUSTER_DOWN_AFTER_MS = 1500 }; /* three missed fetches: the leader holds each for at most 500 ms */
+/* A voter that has just stopped still counts as up, but not in a view that is read this much later, even if the leader
+ * was still holding its last fetch. */
+enum { CLUSTER_CONFIRM_MS = CLUSTER_DOWN_AFTER_MS + 500 + 100 };
 bool cluster_member_is_down(const struct cluster_view *view, const cluster_member *member);
 /* It fetches the metadata log like a controller, but has no listener on which it could be asked for a vote. */
 bool cluster_member_is_only_broker(const struct cluster_view *view, const cluster_member *member);

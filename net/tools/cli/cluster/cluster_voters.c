@@ -253,16 +253,21 @@ static void voters_warn_of_auto_join(const struct cluster_view *view, int32_t id
             id);
 }
 
-static int voters_remove(const struct cluster_view *view, int32_t id)
+/* Reads the quorum into `view`. */
+static bool voters_require_removable(struct cluster_view *view, struct cli *cli, int32_t id)
 {
-    const member *leader = find_leader_of_dynamic(view);
-    if (leader == NULL)
-        return CLI_FAILED;
+    if (!cluster_view_read_quorum(view, cli) || !cluster_require_quorum(view) || find_leader_of_dynamic(view) == NULL)
+        return false;
     const member *voter = find_voter(view, id);
     if (voter == NULL)
-        return cli_exit_with(CLI_FAILED, "Node %d is not a voter.", id);
-    if (2 * voters_count_up_without(view, voter) <= view->voters.count - 1)
-        return cli_exit_with(CLI_FAILED, "Node %d cannot be removed: no majority of the remaining voters is up.", id);
+        return cli_error("Node %d is not a voter.", id);
+    return 2 * voters_count_up_without(view, voter) > view->voters.count - 1 ||
+           cli_error("Node %d cannot be removed: no majority of the remaining voters is up.", id);
+}
+
+static int voters_remove(const struct cluster_view *view, int32_t id)
+{
+    const member *voter = find_voter(view, id);
     const struct remove_raft_voter_request request = {
         .cluster_id = view->id, .voter_id = id, .voter_directory_id = voter->replica_directory_id};
     struct remove_raft_voter_response response;
@@ -296,8 +301,12 @@ int cluster_add_voter(struct cli *cli, const struct cluster_options *options)
 int cluster_remove_voter(struct cli *cli, const struct cluster_options *options)
 {
     struct cluster_view view;
-    return cluster_view_read_quorum(&view, cli) && cluster_require_quorum(&view) ? voters_remove(&view, options->node)
-                                                                                 : CLI_FAILED;
+    if (!voters_require_removable(&view, cli, options->node))
+        return CLI_FAILED;
+    client_pause(&cli->client, CLUSTER_CONFIRM_MS);
+    if (cli->client.interrupts > 0 || !voters_require_removable(&view, cli, options->node))
+        return CLI_FAILED;
+    return voters_remove(&view, options->node);
 }
 
 int cluster_unregister_controller(struct cli *cli, const struct cluster_options *options)

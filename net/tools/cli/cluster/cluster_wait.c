@@ -5,7 +5,6 @@
 #include "net/tools/cli/options/values.h"
 
 enum { WAIT_TEXT_BYTES = 16 << 10, WAIT_PAUSE_MS = 500, WAIT_PRINT_MS = 5000 };
-enum { WAIT_CONFIRM_MS = CLUSTER_DOWN_AFTER_MS + 100 };
 
 struct wait {
     struct cli *cli;
@@ -35,7 +34,7 @@ static bool wait_read_twice(struct wait *wait)
 {
     if (!wait_read(wait))
         return false;
-    client_pause(&wait->cli->client, WAIT_CONFIRM_MS);
+    client_pause(&wait->cli->client, CLUSTER_CONFIRM_MS);
     return wait_read(wait);
 }
 
