@@ -80,7 +80,7 @@ GOALS = {
     "java-slow-1-cpu": (">=", 1), "java-slow-16-cpu": (">=", 1), "java-large-1-cpu": (">=", 1), "java-paced-1-p50": ("<=", 1),
     "java-idle-1-new": ("<=", 1), "java-idle-1-used": ("<=", 1),
 }
-# Measured multiples of Kafka's work per CPU-second, by shards. They set the goals. Those that docs/performance.md lacks are from runs of 3 s.
+# The best published multiples of Kafka's work per CPU-second, by shards. They set the goals. Some are from runs of only 3 s.
 PUBLISHED = {
     "kafka-plain": {1: 4.1, 16: 2.5}, "kafka-small": {1: 4.0, 16: 1.9}, "kafka-lz4": {1: 4.0, 16: 2.0}, "kafka-zstd": {1: 5.6, 16: 3.9},
     "kafka-tls": {1: 2.4, 16: 1.7}, "kafka-keyed": {1: 2.6, 16: 1.6}, "kafka-backlog": {1: 3.1, 16: 2.1},
