@@ -68,7 +68,10 @@ def leader_without_followers_resigns(stage: Stage) -> None:
     led_by(stage, leader, follower)
     before, began = epoch(leader), time.monotonic()
     stage.control.before["Fetch"] = gate = Gate()
-    within(until(lambda: stage.control.seen("EndQuorumEpoch", since=began))[0].asked - began, 2, 3.3)
+    resigned = until(lambda: stage.control.seen("EndQuorumEpoch", since=began))[0].asked
+    # A fetch that is already parked counts until its response.
+    last_contact = max(e.answered for e in stage.control.seen("Fetch") if e.receiver == leader.id and e.answered < resigned)
+    within(resigned - last_contact, 2, 3.3)
     gate.open()
     votes = until(lambda: [e for e in stage.control.seen("Vote", leader.id, began) if not e.request["PreVote"]])
     same(votes[0].request["ReplicaEpoch"], before + 2)
