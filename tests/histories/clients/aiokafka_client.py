@@ -61,6 +61,14 @@ class Session:
         )
         await self.client.start()
 
+    async def refresh_single_broker(self) -> None:
+        """aiokafka never bootstraps again. If it was told of only one broker, it would depend on that one for five minutes."""
+        while True:
+            await asyncio.sleep(0.2)
+            client = getattr(self.client, "client" if isinstance(self.client, AIOKafkaProducer) else "_client", None)
+            if client is not None and len(client.cluster.brokers()) == 1:
+                client.force_metadata_update()
+
     async def execute(self, words: list[str]) -> str:
         match words:
             case ["producer", name, acks]:
@@ -93,12 +101,14 @@ class Session:
 
 async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
     session = Session(writer)
+    refresher = asyncio.create_task(session.refresh_single_broker())
     with contextlib.suppress(OSError):
         async for line in reader:
             try:
                 session.reply("ok " + await session.execute(line.decode().split()))
             except Exception as error:
                 session.reply(session.outcome(error))
+    refresher.cancel()
     writer.close()
     if session.client is not None:
         await session.client.stop()
