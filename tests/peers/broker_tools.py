@@ -19,6 +19,7 @@ COMMANDS = [
     f"{CONFIGS} --alter --topic made --add-config min.insync.replicas=3",
     f"{CONFIGS} --alter --broker 2 --add-config message.max.bytes=2000000",
     f"{CONFIGS} --describe --broker 2",
+    f"{CONFIGS} --alter --broker 2 --delete-config message.max.bytes",  # Only broker 2 would show it as a topic's setting.
     f"{CONFIGS} --describe --topic made",
     f"{REASSIGN} --execute --reassignment-json-file PLAN --throttle 1000000",
     f"{CONFIGS} --describe --topic t",
