@@ -9,10 +9,13 @@
 #include "net/handlers/authorize.h"
 #include "net/broker/shard.h"
 
+#include <stdlib.h>
+
 enum { VERSION_LISTENERS = 6 /* has a code for a leader without the client's listener */, VERSION_IDS = 12 };
 
 typedef struct metadata_response_metadata_response_topic topic_answer;
 typedef struct metadata_response_metadata_response_partition partition_answer;
+typedef struct metadata_request_metadata_request_topic requested_topic;
 
 static bool fill_partitions(struct request *request, const struct image_topic *topic, topic_answer *answer)
 {
@@ -180,6 +183,16 @@ static bool fill_brokers(struct request *request, struct metadata_response *resp
     return true;
 }
 
+/* Any broker forwards requests to the controller, but a client finds only the listed ones. This one may be fenced. */
+static int32_t metadata_controller_id(const struct request *request, const struct metadata_response *response)
+{
+    int32_t own_id = request->shard->broker->node_id;
+    for (int32_t i = 0; i < response->brokers.count; i++)
+        if (response->brokers.items[i].node_id == own_id)
+            return own_id;
+    return response->brokers.count > 0 ? response->brokers.items[0].node_id : -1;
+}
+
 /* KIP-430: since version 8; those of the cluster went to DescribeCluster after version 10. */
 static void fill_operations(const struct request *request, const struct metadata_request *asked,
                             struct metadata_response *response)
@@ -203,13 +216,13 @@ static void answer(struct request *request, const struct metadata_request *asked
     struct metadata_response response;
     WIRE_DEFAULTS(metadata_response_schema, &response);
     response.cluster_id = slice_from_string(request->shard->broker->cluster_id);
-    response.controller_id = request->shard->broker->node_id;
     bool ok = (all ? fill_all(request, &response) : fill_named(request, asked, made, &response)) &&
               fill_brokers(request, &response);
     if (!ok) {
         request_close(request);
         return;
     }
+    response.controller_id = metadata_controller_id(request, &response);
     fill_operations(request, asked, &response);
     request_answer(request, &response);
 }
@@ -268,6 +281,46 @@ static bool is_sensible(const struct metadata_request *asked)
     return true;
 }
 
+static int metadata_compare_topics(const requested_topic *one, const requested_topic *other)
+{
+    int order = memcmp(&one->topic_id, &other->topic_id, sizeof one->topic_id);
+    return order != 0 || !uuid_is_zero(one->topic_id) ? order : slice_compare(one->name, other->name);
+}
+
+struct metadata_place {
+    const requested_topic *topic;
+    int32_t index;
+};
+
+static int metadata_compare_places(const void *one, const void *other)
+{
+    const struct metadata_place *first = one, *second = other;
+    int order = metadata_compare_topics(first->topic, second->topic);
+    return order != 0 ? order : first->index - second->index;
+}
+
+/* Kafka returns a topic once, however often the request names it. False: no memory. */
+static bool metadata_remove_repetitions(struct arena *arena, struct metadata_request *asked)
+{
+    int32_t count = asked->topics.count;
+    if (count < 2)
+        return true;
+    struct metadata_place *places = ARENA_ARRAY(arena, struct metadata_place, (size_t)count);
+    bool *is_repeated = ARENA_ARRAY(arena, bool, (size_t)count);
+    if (places == NULL || is_repeated == NULL)
+        return false;
+    for (int32_t i = 0; i < count; i++)
+        places[i] = (struct metadata_place){&asked->topics.items[i], i};
+    qsort(places, (size_t)count, sizeof *places, metadata_compare_places);
+    for (int32_t i = 0; i < count; i++)
+        is_repeated[places[i].index] = i > 0 && metadata_compare_topics(places[i - 1].topic, places[i].topic) == 0;
+    asked->topics.count = 0;
+    for (int32_t i = 0; i < count; i++)
+        if (!is_repeated[i])
+            asked->topics.items[asked->topics.count++] = asked->topics.items[i];
+    return true;
+}
+
 struct waiting {
     struct auto_create create;
     struct request *request;
@@ -298,6 +351,10 @@ void handle_metadata(struct request *request)
     if (!is_sensible(asked)) {
         request_refuse(request, KAFKA_ERROR_INVALID_REQUEST,
                        "a topic has neither a name nor an id; closing the connection");
+        return;
+    }
+    if (!metadata_remove_repetitions(&request->arena, asked)) {
+        request_close(request);
         return;
     }
     bool all = asked->topics.count < 0 || (request->header.version == 0 && asked->topics.count == 0);

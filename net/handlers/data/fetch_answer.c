@@ -77,7 +77,7 @@ static bool fill_part(struct fetch *fetch, struct fetch_part *part, partition_an
         .current_leader = {.leader_id = -1, .leader_epoch = -1},
         .snapshot_id = {.end_offset = -1, .epoch = -1},
         .ringmain_lacks_nothing = part->take > 0 && read->lacks_nothing,
-        .preferred_read_replica = part->preferred,
+        .preferred_read_replica = read->error == KAFKA_ERROR_NONE ? part->preferred : -1,
         .records.data = SLICE_LITERAL("")};
     if (read->error == KAFKA_ERROR_KAFKA_STORAGE_ERROR && fetch->request->header.version < VERSION_STORAGE_ERROR)
         out->error_code = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;

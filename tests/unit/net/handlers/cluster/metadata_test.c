@@ -90,11 +90,27 @@ static void a_topic_that_cannot_be_made_stays_unknown(void **state)
     close_room();
 }
 
+static void a_topic_that_is_named_twice_is_returned_once(void **state)
+{
+    const struct slice a = SLICE_LITERAL("a"), b = SLICE_LITERAL("b"), names[] = {b, b, a, b, a};
+    struct metadata_response response;
+    open_room("auto.create.topics.enable=true");
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(client_metadata(&client, names, COUNT_OF(names), true, &response, &arena), ERR_OK);
+        assert_int_equal(response.topics.count, 2);
+        assert_true(slice_equal(response.topics.items[0].name, b) && slice_equal(response.topics.items[1].name, a));
+    }
+    check(&response, 0, KAFKA_ERROR_NONE, 3);
+    check(&response, 1, KAFKA_ERROR_NONE, 3);
+    close_room();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_topic_is_unknown_to_the_request_that_makes_it_and_is_there_for_the_next),
         cmocka_unit_test(a_topic_that_cannot_be_made_stays_unknown),
+        cmocka_unit_test(a_topic_that_is_named_twice_is_returned_once),
         cmocka_unit_test(no_topic_is_made_where_that_is_switched_off),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -132,6 +132,27 @@ static void a_leader_without_the_clients_listener_is_none(void **state)
     assert_int_equal(partition->offline_replicas.items[0], SERVES);
 }
 
+static int32_t controller_after_fencing(int32_t id)
+{
+    const struct image *image = metadata_latest(broker_control(handler.host.broker)->control->metadata);
+    struct metadata_response response;
+    struct meta_record record;
+    meta_record_init(&record, META_FENCE_BROKER);
+    record.fence_broker.id = id;
+    record.fence_broker.epoch = image_broker_by_id(image, id)->epoch;
+    handler_commit(&record);
+    handler_ask(API_METADATA, &(struct metadata_request){0}, &response);
+    return response.controller_id;
+}
+
+static void the_controller_is_one_of_the_listed_brokers(void **state)
+{
+    change_partition(-1);
+    assert_int_equal(controller_after_fencing(LOST), 1);
+    assert_int_equal(controller_after_fencing(1), SERVES);
+    assert_int_equal(controller_after_fencing(SERVES), -1);
+}
+
 /* ---- version 0 --------------------------------------------------------------------------------------------------- */
 
 static struct peer old;
@@ -194,6 +215,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(replicas_that_are_away_are_named, open_all, close_all),
         cmocka_unit_test_setup_teardown(without_a_leader_those_that_serve_are_not_away, open_all, close_all),
         cmocka_unit_test_setup_teardown(a_leader_without_the_clients_listener_is_none, open_all, close_all),
+        cmocka_unit_test_setup_teardown(the_controller_is_one_of_the_listed_brokers, open_all, close_all),
         cmocka_unit_test_setup_teardown(the_oldest_clients_hear_only_of_replicas_that_serve, open_all, close_all),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
