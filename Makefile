@@ -173,9 +173,9 @@ $(BUILD)/tests/unit/%_test: $(BUILD)/tests/unit/%_test.o $(BUILD)/tests/support/
 	@echo "  LD   $@"
 	$(Q)$(CC) $(LDFLAGS) $(WITH_SHARED) -o $@ $^ $(SHARED) -lcmocka $(LIBS)
 
-# A broker in which one changed source replaces its object in the library (tests/histories/controls.py).
-$(BUILD)/controls/%: $(BUILD)/controls/%.c
-	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) $(LDFLAGS) -o $@ $< $(BUILD)/net/main.o $(BUILD)/libringmain.a $(LIBS)
+# A broker in which changed sources replace their objects in the library (tests/histories/controls.py).
+$(BUILD)/controls/%/ringmain:
+	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -w $(LDFLAGS) -o $@ $(@D)/*.c $(BUILD)/net/main.o $(BUILD)/libringmain.a $(LIBS)
 
 # With SAN=fuzzer. jansson is the oracle of fuzz_json.
 $(FUZZERS): %: %.o $(BUILD)/tests/sim/host.o | $(SHARED)

@@ -115,6 +115,7 @@ def every_run(build: str) -> Iterator[Case]:
 
     part = Part("histories", Tier.CI)
     yield part.suite("checker of histories", 100, "python3 tests/histories/check_test.py")
+    yield part.suite("rules for responses", 300, f"python3 tests/histories/situations.py {binary}")
     yield part.suite("histories", 1200, f"python3 tests/histories/run.py {binary} --seconds 180")
 
     part = Part("harness", Tier.CI)
@@ -153,6 +154,7 @@ def in_rotation(build: str) -> Iterator[Case]:
     part = Part("controls", Tier.ALL)
     for control in ("acks-1", "reused-sequence", "late-end"):
         yield part.suite(f"histories, control {control}", 2400, f"python3 tests/histories/run.py {binary} --control {control}")
+    yield part.suite("rules for responses on Apache Kafka", 600, f"python3 tests/histories/situations.py {binary} --oracle")
 
 
 def on_request(build: str) -> Iterator[Case]:
@@ -168,6 +170,9 @@ def on_request(build: str) -> Iterator[Case]:
         ("aged", "aged log directories", 3600, f"python3 tests/limits/aged.py {binary}"),
         ("more_balancer", "the balancer over two virtual days", 1800, f"{build}/tests/sim/sim --scenario all --hours 48"),
         ("more_histories", "histories, control stale-verification", 2400, f"{histories} --control stale-verification"),
+        *(("more_histories", f"histories, control {control}", 2400, f"{histories} --control {control}")
+          for control in ("shared-id", "loading-coordinator", "no-fencing", "forgotten-offset", "open-read")),
+        ("more_histories", "controls of the rules for responses", 1200, f"python3 tests/histories/situations.py {binary} --controls"),
         ("more_histories", "an hour of histories", 5400, f"{histories} --seconds 3600"),
         ("more_histories", "histories with an Apache Kafka node", 1800, f"{histories} --nodes Abc,Rbc,Rbc --seconds 300"),
         ("fuzz", "fuzz", 3600, "tests/fuzz/run.sh ${FUZZ_SECONDS:-60}"),

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from tests.histories import responses
+from tests.histories import responses, successes
 from tests.histories.facts import Facts, Stored, session_of
 from tests.histories.history import COPIERS, COPIES, PLAIN, Event
 from tests.histories.traffic import ADDS, SEQUENCE_ERRORS, Request
@@ -15,12 +15,12 @@ ATOMICITY = ("torn transaction", "aborted transaction visible", "committed trans
 PROMISES = {
     "1, nothing acknowledged is lost or changed": (
         *("lost record", "moved record", "foreign record", "wrong read", "skipped record", "false end"),
-        *("lost offset", "wrong offset", "lost topic", "diverged replicas"),
+        *("lost offset", "forgotten offset", "wrong offset", "lost topic", "diverged replicas"),
     ),
-    "2, records are stored once and in order": ("duplicate", "reordered record"),
-    "3, transactions are atomic": (*ATOMICITY, "late EndTxn applied"),
+    "2, records are stored once and in order": ("duplicate", "reordered record", "shared producer id"),
+    "3, transactions are atomic": (*ATOMICITY, "late EndTxn applied", "fenced producer committed", "open transaction read"),
     "4, everything serves again": ("no recovery", "process failed", "incomplete history"),
-    "5, clients live through the faults": ("correct batch refused", "wrong error", "client stopped", "client hung"),
+    "5, clients live through the faults": ("correct batch refused", "wrong error", "wrong fields", "client stopped", "client hung"),
 }
 
 
@@ -83,7 +83,7 @@ def _offsets(facts: Facts) -> Iterator[Anomaly]:
     for place, commit in enumerate(facts.commits):
         places[commit].append(place)
     reached: dict[tuple[str, str], int] = defaultdict(int)  # by session and partition
-    for session, position in facts.acknowledged_commits:
+    for session, position, _ in facts.acknowledged_commits:
         key = (session, position.rpartition(",")[0])
         if later := [place for place in places[facts.groups[session], position] if place >= reached[key]]:
             reached[key] = later[0]
@@ -157,6 +157,20 @@ def _responses(facts: Facts) -> Iterator[Anomaly]:
         for error in responses.wrong_errors(facts.traffic, request):
             kind = "correct batch refused" if error in SEQUENCE_ERRORS else "wrong error"
             yield Anomaly(kind, f"{error} for {request.fields()}", request.session, request=request)
+    for event in facts.events["response"]:
+        yield Anomaly("wrong fields", f"node {event['node']} broke {event['rule']} at {event['time']}: {event['text']}", event=event)
+
+
+def _successes(facts: Facts) -> Iterator[Anomaly]:
+    for kind, rule in (
+        ("shared producer id", successes.shared_producer_ids),
+        ("fenced producer committed", successes.fenced_commits),
+        ("open transaction read", successes.early_reads),
+        ("forgotten offset", successes.forgotten_offsets),
+        ("wrong offset", successes.uncommitted_offsets),
+    ):
+        for request, reason in rule(facts):
+            yield Anomaly(kind, f"{reason}: {request.fields()}", request.session, request=request)
 
 
 def _ends(facts: Facts) -> Iterator[Anomaly]:
@@ -187,5 +201,5 @@ def find(facts: Facts) -> Iterator[Anomaly]:
     if not facts.events["topics"]:
         yield Anomaly("incomplete history", "the final state of the cluster is missing, so promises 1 to 3 were not checked")
         return
-    for rule in (_records, _order, _reads, _offsets, _transactions, _late_ends, _copies, _cluster):
+    for rule in (_records, _order, _reads, _offsets, _transactions, _late_ends, _copies, _successes, _cluster):
         yield from rule(facts)

@@ -24,9 +24,12 @@ def _summarize(facts: Facts) -> None:
         ("transactions", (transaction.outcome for transaction in facts.transactions.values())),
         ("writes without a response", (each.api for each in facts.traffic.requests if each.api in WRITES and not each.is_delivered)),
         ("error codes", (error for each in facts.traffic.requests for error in each.errors)),
+        ("transactions of replaced producers", (event["session"].partition(".")[0] for event in facts.events["replaced"])),
         ("replaced clients", (event["session"].partition(".")[0] for event in facts.events["stopped"])),
     ):
         print(f"{title}: {', '.join(f'{count} {word}' for word, count in Counter(words).most_common()) or 'none'}")
+    for event in facts.events["rules"]:
+        print(f"rules for responses: {', '.join(f'{count} {rule}' for rule, count in event['applied'].items())}")
 
 
 def report(path: Path) -> set[str]:

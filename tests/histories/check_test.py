@@ -8,11 +8,12 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests.harness.results import Results
-from tests.histories import anomalies, known, known_test, responses_test
-from tests.histories.controls import CONTROLS
+from tests.histories import anomalies, fields_test, known, known_test, responses_test, successes_test
+from tests.histories.controls import CONTROLS, RULE_CHANGES
 from tests.histories.example import KNOWN, Cases, Example
 from tests.histories.facts import Facts
 from tests.histories.history import COPIERS, COPIES
+from tests.histories.situations import documented_rules
 
 
 def records() -> Cases:
@@ -72,7 +73,7 @@ def liveness() -> Cases:
 def main() -> int:
     results = Results("history checker")
     verdicts, causes = {"", KNOWN}, {""}
-    for cases in (records, offsets_and_metadata, transactions, liveness, *responses_test.CASES, *known_test.CASES):
+    for cases in (records, offsets_and_metadata, transactions, liveness, *responses_test.CASES, *successes_test.CASES, *known_test.CASES):
         for name, example, expected in cases():
             results.check(name, example.verdict() == expected, f"gives {example.verdict()!r}, not {expected!r}")
             verdicts.update(expected.split(", "))
@@ -81,7 +82,12 @@ def main() -> int:
     kinds = {kind for kinds in anomalies.PROMISES.values() for kind in kinds}
     results.check("every kind of anomaly has a test and a promise", verdicts - {"", KNOWN} == kinds, verdicts ^ kinds)
     results.check("every known cause has a test", causes >= set(known.RULES), set(known.RULES) - causes)
-    results.check("the controls find their guards", all(control.removed.without_it() for control in CONTROLS.values() if control.removed))
+    changes = (*RULE_CHANGES.values(), *(control.change for control in CONTROLS.values() if control.change))
+    outdated = [(change.file, change.old) for change in changes if not change.is_applicable()]
+    results.check("the controls find their expressions in the source", not outdated, outdated)
+    results.check("every rule for responses has a control", list(RULE_CHANGES) == documented_rules())
+    for name, broken, expected in fields_test.cases():
+        results.check(name, broken == expected, f"breaks {broken!r}, not {expected!r}")
     return results.finish()
 
 

@@ -12,7 +12,7 @@ from tests.histories.history import CLOCK_SECONDS, Event
 from tests.histories.traffic import Request, Traffic
 
 Partition = tuple[str, int]
-RARE_EVENTS = ("run", "stopped", "fault", "created", "ends", "recovery", "exit", "offsets", "replicas", "topics")
+RARE_EVENTS = ("run", "stopped", "replaced", "fault", "created", "ends", "response", "rules", "recovery", "exit", "offsets", "replicas", "topics")
 
 
 class Sent(NamedTuple):
@@ -71,7 +71,8 @@ class Facts:
         self.working_since: dict[str, float] = {}  # by session; when it began its last successful commit, or else its first call
         self.groups: dict[str, str] = {}  # by session
         self.reads: dict[tuple[str, Partition], dict[tuple[int, str], list[str]]] = defaultdict(dict)  # by group; who read a record
-        self.acknowledged_commits: list[tuple[str, str]] = []  # session and position
+        self.acknowledged_commits: list[tuple[str, str, float]] = []  # session, position and time
+        self.attempted_commits: set[tuple[str, str]] = set()  # group and position, outside transactions
         self.commits: list[tuple[str, str]] = []  # group and position, as stored
         self.decisions: dict[tuple[int, int], list[Decision]] = defaultdict(list)  # by producer id and epoch
         self.traffic = Traffic()
@@ -128,8 +129,10 @@ class Facts:
                 self.transactions[key].offsets = [(words[0], position) for position in words[1:]]
             case "commit":
                 self.transactions[key].outcome = (event["text"] or "committed") if is_ok else "unknown"
-            case "commit-offsets" if is_ok and event["text"] != "unconfirmed":
-                self.acknowledged_commits += [(session, position) for position in words]
+            case "commit-offsets":
+                self.attempted_commits.update((self.groups[session], position) for position in words)
+                if is_ok and event["text"] != "unconfirmed":
+                    self.acknowledged_commits += [(session, position, event["time"]) for position in words]
             case "poll" if is_ok:
                 for topic, partition, offset, value in (record.split(",", 3) for record in event["text"].split()):
                     self.reads[self.groups[session], (topic, int(partition))].setdefault((int(offset), sys.intern(value)), []).append(session)

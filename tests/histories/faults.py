@@ -14,13 +14,13 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 
 from tests.harness.network import NOBODY, ip
 from tests.harness.nodes import Cluster, Node
-from tests.histories.history import PARTITIONS, TOPICS, History, now
+from tests.histories.history import OFFSETS_TOPIC, PARTITIONS, TOPICS, TRANSACTIONS_TOPIC, History, now
 from tests.histories.messages import call
 from tests.histories.sessions import Program
 
 Steps = Iterator[float]
 Fault = Callable[[list[Node]], Steps]  # It gets all nodes in random order, and most faults affect the first.
-ALL_TOPICS = (*TOPICS, "__consumer_offsets", "__transaction_state")
+ALL_TOPICS = (*TOPICS, OFFSETS_TOPIC, TRANSACTIONS_TOPIC)
 STOP_SECONDS = 15
 AFFECTED_NODES = {"kill_all": None, "kill_in_turn": None, "cut_link": 2, "elect_often": 0, "kill_client": 0, "pause_client": 0}  # None is all.
 
@@ -194,15 +194,18 @@ class Administrator(threading.Thread):
         super().__init__(daemon=True)
         self.brokers, self.history = cluster.brokers, history
         self.is_active = False
+        self.moves_coordinators = True
 
     def _elect(self) -> None:
         """Reorders the replicas of a topic and elects the preferred ones, so that former leaders return without a restart."""
-        node, topic = random.choice(self.brokers), random.choices(ALL_TOPICS, weights=(3, 6, 1, 1, 1))[0]
+        weights = (3, 6, 1, self.moves_coordinators, self.moves_coordinators)
+        node, topic, start = random.choice(self.brokers), random.choices(ALL_TOPICS, weights)[0], now()
         ids = [broker.id for broker in self.brokers]
         partitions = [{"PartitionIndex": index, "Replicas": random.sample(ids, 3)} for index in range(PARTITIONS)]
         call(node, "AlterPartitionReassignments", 0, {"TimeoutMs": 2000, "Topics": [{"Name": topic, "Partitions": partitions}]}, 2)
-        call(node, "ElectLeaders", 2, {"TimeoutMs": 2000, "TopicPartitions": [{"Topic": topic, "Partitions": range(PARTITIONS)}]}, 2)
-        self.history.add("fault", name="elect", targets=[topic], start=now())
+        with contextlib.suppress(TimeoutError):  # The election may still take place.
+            call(node, "ElectLeaders", 2, {"TimeoutMs": 2000, "TopicPartitions": [{"Topic": topic, "Partitions": range(PARTITIONS)}]}, 2)
+        self.history.add("fault", name="elect", targets=[topic], start=start)
 
     def create_topic(self) -> bool:
         topic = {"Name": f"created-{time.time_ns()}", "NumPartitions": 1, "ReplicationFactor": 2}

@@ -4,10 +4,13 @@
   call       session, unit, command, words, start, outcome, text   a command of sessions.py has ended
   record     value, topic, partition, start, outcome, text         a record was acknowledged with the offset in `text`, or not
   stopped    session, unit, errors                                 a producer or consumer cannot go on, and is replaced
+  replaced   session                                               a producer has a successor, and tries another transaction
   fault      name, targets, start                                  a fault has ended; the targets are its nodes or its topic
   request    the fields of traffic.Request                         the proxy has seen a request and its response, or the end of its connection
   created    topic                                                 the creation of a topic was acknowledged
   ends       acknowledged, ends                                    the end of a record with acks=1, and the ends that were reported next
+  response   rule, node, text                                      a response has broken a rule of docs/responses.md
+  rules      applied                                               how often each of those rules has applied in the whole run
   recovery   start, missing                                        what did not work again after a round of faults
   exit       process, text                                         a node or client ended by itself, or a sanitizer reported an error
 
@@ -36,6 +39,7 @@ from typing import Any
 Event = dict[str, Any]
 PLAIN, TRANSACTED, COPIES = TOPICS = ("plain", "transacted", "copies")
 COPIERS = "copiers"  # the group that copies PLAIN to COPIES
+OFFSETS_TOPIC, TRANSACTIONS_TOPIC = "__consumer_offsets", "__transaction_state"
 PARTITIONS = 3
 # The client programs have the same time-outs.
 REQUEST_SECONDS, TRANSACTION_SECONDS = 4, 20

@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 import dataclasses
-import re
 from collections.abc import Iterator
 
-from tests.harness.nodes import TOP
 from tests.harness.wire import Fields
+from tests.histories import fields
 from tests.histories.history import PLAIN, TOPICS
-from tests.histories.messages import CONTROL, TRANSACTIONAL, batches, decode, fetched_batches
+from tests.histories.messages import CONTROL, ERROR_NAMES, TRANSACTIONAL, batches, decode, fetched_batches
 from tests.histories.traffic import WRITES, Request
 
-ERROR_NAMES = {int(code): name for code, name in re.findall(r"E\((-?\d+), (\w+),", (TOP / "core/wire/error.h").read_text())}
+DECODED_REQUESTS = frozenset((*WRITES, *fields.APIS, "OffsetFetch"))
 
 
 def _errors(message: Fields) -> Iterator[str]:
@@ -24,11 +23,20 @@ def _errors(message: Fields) -> Iterator[str]:
                 yield from _errors(element)
 
 
-def read_request(request: Request, frame: bytes) -> list[Request]:
+def decode_request(request: Request, frame: bytes) -> Fields:
+    """Empty if no rule needs it."""
+    return decode(request.api, "Request", request.version, frame) if request.api in DECODED_REQUESTS else {}
+
+
+def decode_response(request: Request, frame: bytes) -> Fields:
+    # The response to an unsupported version of ApiVersions has version 0.
+    return decode(request.api, "Response", 0 if request.api == "ApiVersions" and frame[4:6] != b"\0\0" else request.version, frame)
+
+
+def read_request(request: Request, body: Fields) -> list[Request]:
     """Returns the request itself, or one for each batch."""
     if request.api not in WRITES:
         return [request]
-    body = decode(request.api, "Request", request.version, frame)
     body = {name.removeprefix("V3AndBelow"): value for name, value in body.items()}
     request.producer, request.epoch = body.get("ProducerId", -1), body.get("ProducerEpoch", -1)
     request.is_transactional, request.commits = bool(body["TransactionalId"]), body.get("Committed", False)
@@ -58,11 +66,23 @@ def _read_fetch(request: Request, body: Fields) -> None:
     request.values, request.aborted = committed, aborted
 
 
-def read_response(parts: list[Request], frame: bytes) -> None:
+def _read_offsets(request: Request, query: Fields, body: Fields, topic_names: dict[bytes, str]) -> None:
+    def name(topic: Fields) -> str:
+        return topic.get("Name") or topic_names[topic["TopicId"]]
+
+    (requested,), (group,) = query.get("Groups", [query]), body.get("Groups", [body])  # A session has one group.
+    request.accepts_unstable = not query.get("RequireStable")
+    if requested["Topics"] is not None:
+        request.requested = [f"{name(topic)},{index}" for topic in requested["Topics"] for index in topic["PartitionIndexes"]]
+    found = ((topic, entry) for topic in group["Topics"] for entry in topic["Partitions"] if entry["CommittedOffset"] != -1)
+    request.values = [f"{name(topic)},{entry['PartitionIndex']},{entry['CommittedOffset']}" for topic, entry in found]
+
+
+def read_response(parts: list[Request], query: Fields, body: Fields, topic_names: dict[bytes, str]) -> None:
+    """`query` is the body of the request. `topic_names` collects the topic ids that any client has been told."""
     request = parts[0]
-    # The response to an unsupported version of ApiVersions has version 0.
-    body = decode(request.api, "Response", 0 if request.api == "ApiVersions" and frame[4:6] != b"\0\0" else request.version, frame)
     if request.api == "Metadata":  # Other topics may be just being created.
+        topic_names.update((topic["TopicId"], topic["Name"]) for topic in body["Topics"] if "TopicId" in topic and not topic["ErrorCode"])
         body["Topics"] = [topic for topic in body["Topics"] if topic["Name"] in TOPICS or not topic["Name"]]
         request.referred = sorted({partition["LeaderId"] for topic in body["Topics"] for partition in topic["Partitions"]})
     request.errors = sorted(set(_errors(body)))
@@ -72,6 +92,8 @@ def read_response(parts: list[Request], frame: bytes) -> None:
             batch.errors, batch.offset = list(_errors(result)), result["BaseOffset"]
     elif request.api == "Fetch":
         _read_fetch(request, body)
+    elif request.api == "OffsetFetch" and not request.errors:
+        _read_offsets(request, query, body, topic_names)
     elif request.api == "FindCoordinator":
         request.referred = [coordinator["NodeId"] for coordinator in body.get("Coordinators", [body])]
     elif "ProducerEpoch" in body and not request.errors:

@@ -12,7 +12,7 @@ from tests.harness.nodes import START_SECONDS
 from tests.histories import responses
 from tests.histories.anomalies import ATOMICITY, Anomaly
 from tests.histories.facts import Facts, Stored, Transaction, session_of
-from tests.histories.history import OFFSETS_HUNG_SECONDS, REQUEST_SECONDS, Event
+from tests.histories.history import OFFSETS_HUNG_SECONDS, OFFSETS_TOPIC, REQUEST_SECONDS, TRANSACTIONS_TOPIC, Event
 from tests.histories.traffic import ADDS, SEQUENCE_ERRORS, WRITES, Request
 
 NEAR_SECONDS = 30
@@ -102,6 +102,25 @@ def _delivers_aborted(facts: Facts, anomaly: Anomaly) -> bool:
         return False
     fetches = [each for each in facts.traffic.by_session[anomaly.session] if each.api == "Fetch"]
     return any(value in fetch.aborted for fetch in fetches) and not any(value in fetch.values for fetch in fetches)
+
+
+# ---- successful responses ------------------------------------------------------------------------------------------------
+
+
+def _apache_reads_in_steps(facts: Facts, anomaly: Anomaly) -> bool:
+    return anomaly.kind == "wrong fields" and anomaly.event["rule"] in ("fetch-offsets", "fetch-below-end") and facts.is_apache(anomaly.event["node"])
+
+
+def _asked_former_coordinator(facts: Facts, anomaly: Anomaly) -> bool:
+    """Another node has stored an offset of the group since this one last did. With require_stable, Ringmain confirms its leadership."""
+    fetch = anomaly.request
+    if anomaly.kind != "forgotten offset" or fetch is None or not (fetch.accepts_unstable or facts.is_apache(fetch.node)):
+        return False
+    members = (session for session, group in facts.groups.items() if group == facts.groups[fetch.session])
+    requests = (each for session in members for each in facts.traffic.by_session[session])
+    commits = [each for each in requests if each.api.endswith("OffsetCommit") and each.has_succeeded and each.end <= fetch.sent]
+    led = max((each.sent for each in commits if each.node == fetch.node), default=0)
+    return any(each.node != fetch.node and each.end >= led for each in commits)
 
 
 # ---- transactions --------------------------------------------------------------------------------------------------------
@@ -219,13 +238,26 @@ def _was_disturbed(facts: Facts, session: str, time: float) -> bool:
     return has_trouble or any(_affects_nodes(fault) or fault["name"] == "pause_client" for fault in faults)
 
 
+def _coordinator_topics(api: str) -> tuple[str, ...]:
+    if api in ("FindCoordinator", "TxnOffsetCommit"):
+        return OFFSETS_TOPIC, TRANSACTIONS_TOPIC
+    return (TRANSACTIONS_TOPIC if api in WRITES else OFFSETS_TOPIC,)
+
+
+def _explain_failures(faults: list[Event], requests: list[Request]) -> bool:
+    """An unavailable coordinator needs an election in its own topic, or a fault of a node, since each may be its replica or controller."""
+    elected = {topic for fault in faults if fault["name"] == "elect" for topic in fault["targets"]}
+    apis = {each.api for each in requests if responses.NO_COORDINATOR.intersection(each.errors)}
+    return any(map(_affects_nodes, faults)) or (bool(faults) and all(elected.intersection(_coordinator_topics(api)) for api in apis))
+
+
 def _gives_up(facts: Facts, anomaly: Anomaly) -> bool:
     if anomaly.kind != "client stopped":
         return False
     time, settle = anomaly.event["time"], START_SECONDS if facts.has_apache_nodes() else SETTLE_SECONDS
     requests = facts.traffic.between(anomaly.session, time - NEAR_SECONDS, time)
     is_starting = any(time <= recovery["time"] for recovery in facts.events["recovery"][:1])  # The coordinators are unavailable then.
-    has_fault = is_starting or bool(facts.faults_between(time - settle, time))
+    has_fault = is_starting or _explain_failures(facts.faults_between(time - settle, time), requests)
     if anomaly.session.startswith(REFERENCE_CLIENTS) and not _was_disturbed(facts, anomaly.session, time):
         return False
     return not _has_wrong_error(facts, requests) and (has_fault or (bool(requests) and _was_served(facts, requests)))
@@ -274,6 +306,8 @@ RULES: dict[str, Callable[[Facts, Anomaly], bool]] = {
     "a late EndTxn ended the next transaction at a coordinator that could not recognize it": _late_end,
     "a write of an aborted transaction joined the next one": _late_write,
     "Apache Kafka remembers only one batch after a restart": _apache_forgets_batches,
+    "Apache Kafka reads the offsets and the records of a Fetch at different times": _apache_reads_in_steps,
+    "a coordinator that may have been replaced returned an offset from its memory": _asked_former_coordinator,
     "the client gave up, and every error code was correct": _gives_up,
     "librdkafka did not send the offsets that it had added to its transaction": _withholds_offsets,
     "the client waited, although the brokers served all its requests": _waits_for_nothing,

@@ -130,6 +130,13 @@ def stopped_clients() -> Cases:
     yield "a client reaches no broker without a fault", Example().stop("timeout"), "client stopped"
     late = Example().fault().request("EndTxn", "NOT_COORDINATOR", start=100).stop("timeout", time=101)
     yield "a coordinator is unavailable long after a fault", late, "client stopped"
+    for api, name, target, verdict in (
+        ("OffsetCommit", "elect", "plain", "client stopped"), ("OffsetCommit", "elect", "__transaction_state", "client stopped"),
+        ("OffsetCommit", "elect", "__consumer_offsets", KNOWN), ("OffsetCommit", "kill_client", "", "client stopped"),
+        ("EndTxn", "elect", "__consumer_offsets", "client stopped"), ("EndTxn", "elect", "__transaction_state", KNOWN), ("EndTxn", "pause", 2, KNOWN),
+    ):
+        loading = Example().fault(name=name, targets=[target]).request(api, "COORDINATOR_LOAD_IN_PROGRESS").stop("timeout")
+        yield f"the coordinator of {api} loads after the fault {name} {target}", loading, verdict
     hidden = Example().fault().request("Fetch", "UNKNOWN_SERVER_ERROR").stop("timeout")
     yield "the client's text hides a wrong code", hidden, f"client stopped, {WRONG}"
     for library, verdict in (("sarama", KNOWN), ("java", "process failed")):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import io
+import re
 import socket
 import struct
 from collections.abc import Iterator
@@ -11,12 +12,13 @@ from typing import NamedTuple
 
 from tests.harness import wire
 from tests.harness.frames import crc32c, receive, send
-from tests.harness.nodes import Node
+from tests.harness.nodes import TOP, Node
 from tests.harness.wire import Fields
 
 BATCH_HEADER = struct.Struct(">qiixIhi8xqqhii")
 CRC_START = 21
 TRANSACTIONAL, CONTROL = 16, 32
+ERROR_NAMES = {int(code): name for code, name in re.findall(r"E\((-?\d+), (\w+),", (TOP / "core/wire/error.h").read_text())}
 
 
 @functools.cache

@@ -1,5 +1,5 @@
 """The proxy between the clients and the brokers. It loses and delays requests and responses, keeps their order on a connection, and
-writes each request with its response to the history.
+writes each request with its response to the history. It checks the fields of each response with the rules of fields.py.
 
 A delayed request still reaches the broker after the client has closed the connection, as it can with TCP. Two faults aim at the older
 transaction protocol: an EndTxn is held back until the middle of the next transaction, and a batch loses its response at every retry."""
@@ -19,8 +19,9 @@ from typing import NamedTuple
 
 from tests.harness import wire
 from tests.harness.nodes import Node
+from tests.histories.checked import ResponseChecker, RuleCounts
 from tests.histories.history import REQUEST_SECONDS, TRANSACTION_SECONDS, History, now
-from tests.histories.inspection import read_request, read_response
+from tests.histories.inspection import decode_request, decode_response, read_request, read_response
 from tests.histories.traffic import WRITES, Request
 
 BROKER_PORT = 9094  # of the listener that advertises the proxy
@@ -56,7 +57,8 @@ class Connection:
     def __init__(self, proxy: Proxy, node: int, client: asyncio.StreamWriter, broker: asyncio.StreamWriter) -> None:
         self.proxy, self.node, self.client, self.broker = proxy, node, client, broker
         self.number = next(proxy.numbers)
-        self.pending: deque[tuple[bytes, list[Request]]] = deque()  # with their correlation ids
+        self.pending: deque[tuple[bytes, list[Request], wire.Fields]] = deque()  # with their correlation ids and bodies
+        self.checker = ResponseChecker(node, proxy.counts)
         self.received: asyncio.Queue[tuple[bytes, float] | None] = asyncio.Queue()
 
     async def _survives(self, request: Request) -> bool:
@@ -84,8 +86,9 @@ class Connection:
         while not self.client.is_closing() and (frame := await read_frame(client)):
             key, version, correlation, length = struct.unpack_from(">hh4sh", frame)
             request = Request(frame[10 : 10 + length].decode(), self.node, self.number, wire.apis()[key], version, now())
-            parts = read_request(request, frame)
-            self.pending.append((correlation, parts))
+            query = decode_request(request, frame)
+            parts = read_request(request, query)
+            self.pending.append((correlation, parts, query))
             if request.api == "EndTxn" and random.random() < self.proxy.chances.late_end:
                 await self._hold_until_next_transaction(request)
             elif not await self._survives(request):
@@ -105,8 +108,10 @@ class Connection:
             frame, time = received
             if not self.pending or self.pending[0][0] != frame[:4]:
                 raise RuntimeError(f"node {self.node} has sent a response twice or out of order")
-            parts = self.pending[0][1]
-            read_response(parts, frame)
+            _, parts, query = self.pending[0]
+            body = decode_response(parts[0], frame)
+            self.checker.check(parts[0].api, parts[0].version, query, body)
+            read_response(parts, query, body, self.proxy.topic_names)
             for part in parts:
                 part.end, part.has_response = time, True
                 self.proxy.acknowledged[part.session] += part.api == "Produce" and part.has_succeeded
@@ -118,17 +123,18 @@ class Connection:
             write_frame(self.client, frame)
 
     def awaits_write(self) -> bool:
-        return any(parts[0].sent and parts[0].api in WRITES for _, parts in self.pending)
+        return any(parts[0].sent and parts[0].api in WRITES for _, parts, _ in self.pending)
 
     def finish(self, has_broker_closed: bool) -> None:
-        for part in (part for _, parts in self.pending for part in parts):
+        for part in (part for _, parts, _ in self.pending for part in parts):
             part.end, part.is_cut_off = part.end or now(), has_broker_closed
             self.proxy.history.add("request", **part.fields())
 
 
 class Proxy:
-    def __init__(self, brokers: list[Node], history: History) -> None:
-        self.history = history
+    def __init__(self, brokers: list[Node], history: History, counts: RuleCounts) -> None:
+        self.history, self.counts = history, counts
+        self.topic_names: dict[bytes, str] = {}  # by id
         self.chances = NO_FAULTS
         self.numbers = itertools.count(1)  # of connections
         self.acknowledged: Counter[str] = Counter()  # batches, by session

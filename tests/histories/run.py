@@ -18,6 +18,7 @@ from tests.harness.nodes import Cluster, Plan, wait_for
 from tests.harness.requirements import Need, missing
 from tests.harness.results import Results
 from tests.histories import check, final_state
+from tests.histories.checked import RuleCounts
 from tests.histories.controls import ATTEMPTS, CONTROLS, Control
 from tests.histories.ends import EndReader
 from tests.histories.faults import Faults
@@ -25,10 +26,10 @@ from tests.histories.history import PARTITIONS, TOPICS, History, now
 from tests.histories.messages import call
 from tests.histories.proxy import BROKER_PORT, DRAIN_SECONDS, NO_FAULTS, Proxy
 from tests.histories.sessions import Program, install
+from tests.histories.tails import TailReader
 from tests.histories.workers import workers_of
 
 ROUND_SECONDS = 60
-RECOVERY_SECONDS = 300
 SETTINGS = {
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,PROXIED:PLAINTEXT",
     "min.insync.replicas": "2",
@@ -75,19 +76,21 @@ def unreplicated(cluster: Cluster) -> list[str]:
 class Run:
     def __init__(self, cluster: Cluster, history: History, commands: dict[str, list[str]], seed: int, control: Control) -> None:
         self.cluster, self.history, self.control = cluster, history, control
-        self.proxy = Proxy(cluster.brokers, history)
+        self.counts = RuleCounts(lambda rule, node, text: history.add("response", rule=rule, node=node, text=text))
+        self.proxy = Proxy(cluster.brokers, history, self.counts)
         start_cluster(cluster, self.proxy)
         bootstrap = ",".join(self.proxy.addresses.values())
-        self.programs = [Program(library, command, bootstrap, cluster.folder) for library, command in commands.items()]
+        self.programs = [Program(library, commands[library], bootstrap, cluster.folder) for library in control.libraries or commands]
         self.workers = [worker for program in self.programs for worker in workers_of(program, history, control.acks)]
         self.faults = Faults(cluster, self.programs, history, seed, control.faults)
         self.administrator = self.faults.administrator
-        self.end_reader = EndReader(cluster, history)
-        for thread in (*self.workers, self.administrator, self.end_reader):
+        self.administrator.moves_coordinators = control.moves_coordinators
+        self.readers: list[EndReader | TailReader] = [EndReader(cluster, history, self.counts), TailReader(cluster, self.counts)]
+        for thread in (*self.workers, self.administrator, *self.readers):
             thread.start()
 
     def _wait_for_none(self, lacking: Callable[[], list[str]]) -> list[str]:
-        deadline = now() + RECOVERY_SECONDS
+        deadline = now() + self.control.recovery_seconds
         while (found := lacking()) and now() < deadline:
             time.sleep(0.5)
             self.faults.supervise()
@@ -139,9 +142,10 @@ class Run:
             has_recovered = self._recover()
 
     def finish(self) -> None:
-        if not self.end_reader.is_alive() or self.end_reader.count == 0:
-            self.history.add("exit", process="the reader of ends", text="it has raised an exception, or never got a response")
-        self.end_reader.is_stopping = True
+        for reader in self.readers:
+            if not reader.is_alive() or reader.count == 0:
+                self.history.add("exit", process=reader.name, text="it has raised an exception, or never got a response")
+            reader.is_stopping = True
         for worker in self.workers:
             if not worker.is_alive():
                 self.history.add("exit", process=worker.name, text="the worker's thread has raised an exception")
@@ -153,6 +157,7 @@ class Run:
             worker.join()
         if not wait_for(self.proxy.is_idle, 2 * DRAIN_SECONDS):
             self.history.add("exit", process="proxy", text="its connections have not ended, so the history lacks their requests")
+        self.history.add("rules", applied=self.counts.applied())
         start = now()
         try:
             final_state.record(self.cluster, self.history, {worker.group for worker in self.workers if worker.group})
@@ -205,7 +210,7 @@ def main() -> int:
         return results.finish()
     commands = install()
     if control := CONTROLS.get(arguments.control):
-        binary, is_found = control.build(arguments.binary), False
+        binary, is_found = control.build(arguments.binary, arguments.control), False
         for _ in range(ATTEMPTS):
             if is_found := not run_once(arguments, binary, commands, control).isdisjoint(control.anomalies):
                 break

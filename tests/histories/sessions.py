@@ -90,6 +90,7 @@ class Session:
         self.unit = 0
         self.errors: list[str] = []  # since the last unit that succeeded
         self.has_failed = False  # in this unit
+        self.is_replaced = False  # It is then expected to stop.
         self._socket = socket.create_connection(("127.0.0.1", program.port), 1)
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._input = b""
@@ -149,7 +150,7 @@ class Session:
         """The result, or None after an error."""
         start = now()
         outcome, text = self._attempt(command, words, start)
-        while outcome == "retry" and command not in ("send", "poll", "commit-offsets"):
+        while outcome == "retry" and not self.is_replaced and command not in ("send", "poll", "commit-offsets"):
             time.sleep(0.1)
             outcome, text = self._attempt(command, words, start)
         self._note(outcome, text)
@@ -179,7 +180,8 @@ class Session:
             self._receive(start)
 
     def stop(self) -> None:
-        self.history.add("stopped", session=self.name, unit=self.unit, errors=self.errors)
+        if not self.is_replaced:
+            self.history.add("stopped", session=self.name, unit=self.unit, errors=self.errors)
         raise Ended("unknown")
 
     def close(self, outcome: str) -> None:

@@ -43,8 +43,10 @@ class Request:
     partitions: Sequence[int] = ()  # of a batch or of AddPartitionsToTxn; a session writes to one topic
     sequence: int = -1
     offset: int = -1  # that the broker gave the batch
-    values: Sequence[str] = ()  # the records of a batch, the offsets of TxnOffsetCommit, or the committed records of fetched transactions
+    values: Sequence[str] = ()  # the records of a batch, the offsets of TxnOffsetCommit or OffsetFetch, or the fetched records of commits
     aborted: Sequence[str] = ()  # the fetched records that the response marks as aborted
+    requested: Sequence[str] | None = None  # the "TOPIC,PARTITION" of OffsetFetch, or None for all
+    accepts_unstable: bool = False  # OffsetFetch without require_stable
     commits: bool = False  # EndTxn
     granted: Sequence[int] = ()  # the producer id and epoch in the response
     referred: Sequence[int] = ()  # the leaders or the coordinator that the response names
@@ -52,7 +54,7 @@ class Request:
     def fields(self) -> Event:
         """Those without their default."""
         pairs = ((field, getattr(self, field.name)) for field in dataclasses.fields(self))
-        return {field.name: value for field, value in pairs if value not in (field.default, [])}
+        return {field.name: value for field, value in pairs if (() if value == [] else value) != field.default}
 
     @property
     def has_succeeded(self) -> bool:
@@ -137,6 +139,7 @@ class Traffic:
         return self.is_stored(earlier) and all(attempt.precedes(batch) for attempt in (earlier, *attempts))
 
     def rivals(self, batch: Request) -> list[Request]:
-        """The batches with other records under one of its sequence numbers, which the broker may have stored first."""
-        overlapping = (other for other in self.batches_before(batch) if other.sequence < batch.next_sequence and batch.sequence < other.next_sequence)
+        """The same client's batches with other records under one of its sequence numbers, which the broker may have stored first."""
+        own = (other for other in self.batches_before(batch) if other.session == batch.session)
+        overlapping = (other for other in own if other.sequence < batch.next_sequence and batch.sequence < other.next_sequence)
         return [other for other in overlapping if (other.sequence, other.values) != (batch.sequence, batch.values) and not batch.precedes(other)]

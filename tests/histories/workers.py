@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import math
 import random
 import threading
@@ -12,6 +13,7 @@ from tests.histories.sessions import Ended, Program, Session
 
 # These have the group protocol of KIP-848, and commit offsets in a transaction as members of a generation (KIP-447).
 COMPLETE_LIBRARIES = ("java", "librdkafka", "franz-go")
+ZOMBIE_LIBRARIES = ("java", "librdkafka")  # one with KIP-890, and one without
 
 
 class Worker(threading.Thread):
@@ -24,6 +26,7 @@ class Worker(threading.Thread):
         self.calm_since = math.inf  # the end of the faults
         self.succeeded_at = 0.0  # the start of the last unit that did all its work
         self.is_stopping = False
+        self._numbers = itertools.count()  # of its sessions
 
     def open(self, session: Session) -> None:
         raise NotImplementedError
@@ -34,6 +37,9 @@ class Worker(threading.Thread):
 
     def _is_overdue(self, start: float, seconds: float) -> bool:
         return now() > max(start, self.calm_since) + seconds
+
+    def _new_session(self) -> Session:
+        return Session(f"{self.name}.{next(self._numbers)}", self.program, self.history, self._is_overdue)
 
     def _use(self, session: Session) -> None:
         self.open(session)
@@ -50,11 +56,11 @@ class Worker(threading.Thread):
             time.sleep(random.uniform(0, 1.2))
 
     def run(self) -> None:
-        number = unit = 0
+        unit = 0
         while not self.is_stopping:
             time.sleep(1)
             try:
-                session = Session(f"{self.name}.{number}", self.program, self.history, self._is_overdue)
+                session = self._new_session()
             except OSError:  # The program is starting.
                 continue
             session.unit, outcome = unit, "unknown"
@@ -63,7 +69,7 @@ class Worker(threading.Thread):
             except Ended as end:
                 outcome = str(end)
             session.close(outcome)
-            number, unit = number + 1, session.unit
+            unit = session.unit
 
 
 def send_burst(session: Session, topic: str) -> bool:
@@ -148,6 +154,46 @@ class Transactor(Worker):
         return end_transaction(session, self.group, offsets) and is_everywhere
 
 
+class Zombie(Worker):
+    """After a few commits it starts a second producer with the same transactional id, and then tries a transaction with the old one."""
+
+    role = "zombie"
+
+    def open(self, session: Session) -> None:
+        self._commits_left = random.randint(1, 8)
+        session.require("transactor", session.name, self.name)
+
+    def _start_successor(self) -> None:
+        try:
+            successor, outcome = self._new_session(), "unknown"
+        except OSError as error:  # The program was killed.
+            raise Ended("unknown") from error
+        try:
+            successor.require("transactor", successor.name, self.name)
+        except Ended as end:
+            outcome = str(end)
+            raise
+        finally:
+            successor.close(outcome)
+
+    def work(self, session: Session) -> bool:
+        if self._commits_left == 0:
+            self._start_successor()
+            session.is_replaced = True
+            self.history.add("replaced", session=session.name)
+        session.require("begin")
+        session.send(TRANSACTED, [(random.randrange(PARTITIONS), "")])
+        if session.is_replaced:
+            session.call("commit")
+            raise Ended("unknown")
+        session.flush()
+        has_committed = not session.has_failed and session.call("commit") is not None
+        if not has_committed:
+            session.require("abort")
+        self._commits_left -= has_committed
+        return has_committed
+
+
 class Copier(Worker):
     """Consumes, transforms and produces exactly once. Each output record names the range of offsets that it stands for."""
 
@@ -183,4 +229,6 @@ class Consumer(Worker):
 
 def workers_of(program: Program, history: History, acks: str) -> list[Worker]:
     workers = [Producer(program, history, acks), Transactor(program, history), Consumer(program, history)]
+    if program.library in ZOMBIE_LIBRARIES:
+        workers.append(Zombie(program, history))
     return [*workers, Copier(program, history)] if program.library in COMPLETE_LIBRARIES else workers
