@@ -57,5 +57,5 @@ enum err controller_register_broker(struct controller *controller, const struct 
     broker->log_dirs.items =
         arena_copy(arena, registration->log_dirs, (size_t)registration->log_dir_count * sizeof(struct uuid));
     broker->log_dirs.count = registration->log_dir_count;
-    return broker->log_dirs.items == NULL ? ERR_NO_MEMORY : settle_leaders(controller, registration->places);
+    return broker->log_dirs.items == NULL ? ERR_NO_MEMORY : settle_leaders(controller, registration);
 }

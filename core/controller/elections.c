@@ -19,7 +19,7 @@ static bool elect_accept_loss(struct partition_change *change, struct controller
     if (broker == NULL || broker->fenced || broker->in_controlled_shutdown ||
         controller_has_directory_of(broker, partition))
         return false;
-    /* This node's own offline directories are known here, and without a controller listener it reports nothing. */
+    /* This node's own offline directories are known here. */
     if (broker->id == controller->image->node_id && broker->log_dir_count < controller->image->config->log_dir_count)
         return false;
     change->alive = broker->id;
@@ -189,14 +189,19 @@ struct uuid controller_directory_of(const struct image_partition *partition, int
 }
 
 static enum err settle_leader(struct controller *controller, const struct image_topic *topic, int32_t index,
-                              struct controller_places *places)
+                              const struct controller_registration *registration)
 {
+    struct controller_places *places = registration->places;
     const struct image_partition *partition = &topic->partitions[index];
     int32_t node_id = controller->image->node_id;
     bool is_here = ids_contain(partition->replicas, partition->replica_count, node_id);
     bool is_lost = is_here && places != NULL && places->is_lost(places, topic, index);
     bool may_gain = is_here && partition->leader < 0 && !is_lost && may_lead(partition, node_id);
-    if (!may_gain && !(is_lost && partition->leader == node_id))
+    /* A failed directory can return without this log. */
+    bool seems_online = partition->leader == node_id ||
+                        (partition->leader < 0 && uuids_contain(registration->log_dirs, registration->log_dir_count,
+                                                                controller_directory_of(partition, node_id)));
+    if (!may_gain && !(is_lost && seems_online))
         return ERR_OK;
     struct meta_record *record = meta_records_add(&controller->records, controller->arena, META_PARTITION_CHANGE);
     if (record == NULL)
@@ -221,12 +226,12 @@ static enum err settle_leader(struct controller *controller, const struct image_
     return ERR_OK;
 }
 
-enum err settle_leaders(struct controller *controller, struct controller_places *places)
+enum err settle_leaders(struct controller *controller, const struct controller_registration *registration)
 {
     const struct image *image = controller->image;
     enum err err = ERR_OK;
     for (int32_t i = 0; i < image->topic_count; i++)
         for (int32_t index = 0; index < image->topics[i]->partition_count && err == ERR_OK; index++)
-            err = settle_leader(controller, image->topics[i], index, places);
+            err = settle_leader(controller, image->topics[i], index, registration);
     return err;
 }

@@ -3,6 +3,7 @@
 #define RINGMAIN_CORE_CONTROLLER_INTERNAL_H
 
 #include "core/controller/controller.h"
+#include "core/controller/directories.h"
 
 /* A Kafka code with its message; message NULL: none. */
 struct verdict {
@@ -59,7 +60,7 @@ enum err settle_least_in_sync(struct controller *controller) MUST_CHECK;
 /* Records that give this node each partition that has no leader and that it may lead: Kafka's controlled stop of the
  * last replica leaves such partitions, and so does a directory taken over from it. Those whose directory is lost have
  * no leader until it is back. */
-enum err settle_leaders(struct controller *controller, struct controller_places *places) MUST_CHECK;
+enum err settle_leaders(struct controller *controller, const struct controller_registration *registration) MUST_CHECK;
 
 /* broker_moves.c: records for the partitions, and about the broker. */
 enum err controller_fence(struct controller *controller, const struct image_broker *broker) MUST_CHECK;
@@ -72,8 +73,6 @@ enum err controller_replace_incarnation(struct controller *controller, const str
                                         const struct broker_registration_request *request) MUST_CHECK;
 /* It is unregistered: out of the in-sync sets, and no longer eligible where it was. */
 enum err controller_dismiss(struct controller *controller, const struct image_broker *broker) MUST_CHECK;
-enum err controller_lose_directories(struct controller *controller, const struct image_broker *broker,
-                                     const struct uuid *lost, int32_t count) MUST_CHECK;
 
 bool controller_has_elr(const struct image *image);
 

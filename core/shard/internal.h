@@ -122,6 +122,7 @@ static inline bool checkpoint_is_written(const struct shard_data *data, int dir)
 }
 
 extern const struct partition_listener shard_partition_listener; /* listener.c */
+void shard_report_offline_leaders(struct shard_data *data);      /* of a single node, which sends no heartbeats */
 
 /* dirty_limit.c */
 void dirty_limit_open(struct shard_data *data);

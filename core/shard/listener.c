@@ -74,3 +74,13 @@ const struct partition_listener shard_partition_listener = {
     .isr_change_due = listener_isr_change_due,
     .is_broker_isolated = listener_is_broker_isolated,
 };
+
+void shard_report_offline_leaders(struct shard_data *data)
+{
+    if (data->stop != NULL || data->image == NULL || data->image->broker_count > 1 || data->events == NULL ||
+        data->events->moved == NULL)
+        return;
+    LIST_EACH_ENTRY (struct partition, partition, &data->in_order, _shard.link)
+        if (partition->state == PARTITION_OFFLINE && partition->leads)
+            data->events->moved(data->events, partition);
+}

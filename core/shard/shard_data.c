@@ -616,6 +616,7 @@ static void tick_fire(struct io_timer *timer)
         deleted_logs_abort_transactions(partition);
     }
     log_probes_tick(data, io_now_ns(data->io) / (INTERVAL_MS * NS_PER_MS));
+    shard_report_offline_leaders(data);
     probe_suspect_dirs(data);
     producer_budget_enforce(&data->context);
     moves_tick(data, now_ms);

@@ -47,8 +47,12 @@ static bool is_lost(struct controller_places *places, const struct image_topic *
     struct slice name = slice_of(topic->name, topic->name_length);
     bool is_here =
         log_dirs_has(dirs, name, partition, topic->id) || log_dirs_is_blank(dirs, name, partition, topic->id);
-    bool lost =
-        log_dirs_is_lost(dirs, name, partition, topic->id) || (topic->partitions[partition].leader < 0 && !is_here);
+    /* A drive that failed while the log was being created is back. */
+    struct uuid assigned = controller_directory_of(&topic->partitions[partition], boot->config->node);
+    bool is_unfinished =
+        !uuid_is_zero(assigned) && log_dirs_has_id(dirs, assigned) && topic->partitions[partition].isr_count == 0;
+    bool lost = log_dirs_is_lost(dirs, name, partition, topic->id) ||
+                (topic->partitions[partition].leader < 0 && !is_here && !is_unfinished);
     boot->lost_count += lost;
     return lost;
 }

@@ -1,6 +1,7 @@
 #include "replication/cluster/replica_dirs.h"
 
 #include "core/controller/controller.h"
+#include "core/controller/directories.h"
 #include "core/dirs/log_dirs.h"
 #include "core/partition/context.h"
 #include "core/partition/repair.h"
@@ -9,7 +10,7 @@
 #include "io/base/duration.h"
 #include "replication/cluster/lifecycle.h"
 
-enum { REPLICAS_MAX = 2250 /* Kafka's, of one request */, REPLICA_ARENA_BYTES = 16 << 20, REPLICA_RETRY_MS = 1000 };
+enum { REPLICAS_MAX = 2250 /* Kafka's, of one request */, REPLICA_ARENA_BYTES = 64 << 20, REPLICA_RETRY_MS = 1000 };
 
 struct replica_place {
     struct uuid topic_id;
@@ -24,6 +25,7 @@ struct replica_list {
     struct replica_place *items; /* REPLICAS_MAX of them; NULL: nothing */
     int32_t count;
     bool lacks_memory;
+    bool is_single_node;
 };
 
 static void replica_dirs_listed(struct io_scatter *scatter);
@@ -77,6 +79,31 @@ static int replica_dirs_to_report(const struct cluster_node *node, const struct 
     return replica_dirs_is_elsewhere(node, known, partition->_dir) || (has_failed && is_in_sync) ? partition->_dir : -1;
 }
 
+/* Like replica_dirs_to_report, for a single node. It reports only what takes the leader from an offline replica. */
+static int replica_dirs_to_report_alone(const struct cluster_node *node, const struct image_partition *known,
+                                        const struct partition *partition)
+{
+    const struct log_dirs *dirs = node->dirs;
+    struct uuid recorded = controller_directory_of(known, node->id);
+    int lost = log_dirs_count(dirs), online_count = 0;
+    if (known->leader != node->id || partition->_dir < 0)
+        return -1;
+    bool is_affected = false; /* the record can be out of date, from a time with a controller listener */
+    for (int i = 0; i < log_dirs_count(dirs); i++) {
+        bool is_recorded = !uuid_is_zero(recorded) && uuid_equal(recorded, log_dirs_id(dirs, i));
+        online_count += !log_dirs_is_offline(dirs, i);
+        is_affected |= log_dirs_is_offline(dirs, i) && (i == partition->_dir || is_recorded);
+    }
+    if (is_affected && online_count > 0) /* the metadata cannot record the failure of the last directory */
+        return replica_dirs_is_elsewhere(node, known, partition->_dir) ? partition->_dir : -1;
+    if (partition->state != PARTITION_OFFLINE || (online_count > 0 && !replica_dirs_is_lost(node, known, partition)))
+        return -1;
+    /* No start creates the log of a lost replica, so its creation must be durable. */
+    bool exists = log_dirs_has(dirs, slice_from_string(partition->topic), partition->index, partition->topic_id) ||
+                  (partition->log != NULL && log_durable_offset(partition->log) > 0);
+    return exists ? lost : -1;
+}
+
 static void replica_list_build(struct io_call *call)
 {
     struct replica_list *list = CONTAINER_OF(call, struct replica_list, call);
@@ -86,7 +113,9 @@ static void replica_list_build(struct io_call *call)
     LIST_EACH_ENTRY (const struct partition, partition, shard_data_partitions(data), _shard.link) {
         const struct image_topic *topic = image_topic_by_id(image, partition->topic_id);
         const struct image_partition *known = topic == NULL ? NULL : image_partition_at(topic, partition->index);
-        int dir = known == NULL ? -1 : replica_dirs_to_report(node, image, known, partition);
+        int dir = known == NULL          ? -1
+                  : list->is_single_node ? replica_dirs_to_report_alone(node, known, partition)
+                                         : replica_dirs_to_report(node, image, known, partition);
         if (dir < 0 || list->count == REPLICAS_MAX)
             continue;
         if (list->items == NULL)
@@ -141,10 +170,28 @@ void replica_dirs_stop(struct replica_dirs *dirs)
     io_timer_stop(dirs->channel->node->io, &dirs->_retry);
 }
 
+static uint64_t replica_dirs_offline(const struct log_dirs *dirs)
+{
+    uint64_t offline = 0;
+    for (int i = 0; i < log_dirs_count(dirs); i++)
+        offline |= log_dirs_is_offline(dirs, i) ? log_dirs_bit(i) : 0;
+    return offline;
+}
+
+static bool replica_dirs_has_lost_metadata(const struct log_dirs *dirs)
+{
+    for (int i = 0; i < log_dirs_count(dirs); i++)
+        if (log_dirs_is_offline(dirs, i) && uuid_equal(log_dirs_id(dirs, i), log_dirs_metadata_id(dirs)))
+            return true;
+    return false;
+}
+
 void replica_dirs_check(struct replica_dirs *dirs)
 {
     const struct cluster_node *node = dirs->channel->node;
-    if (dirs->lifecycle->state != LIFECYCLE_SERVING || !dirs->lifecycle->_has_others ||
+    bool is_single_node = !dirs->lifecycle->_has_others;
+    if (dirs->lifecycle->state != LIFECYCLE_SERVING ||
+        (is_single_node && (dirs->channel->is_stopping || replica_dirs_has_lost_metadata(node->dirs))) ||
         !image_supports(metadata_current(node->metadata), METADATA_VERSION_DIRECTORIES))
         return;
     dirs->_is_wanted = dirs->_lists != NULL;
@@ -156,7 +203,8 @@ void replica_dirs_check(struct replica_dirs *dirs)
         return;
     }
     for (int i = 0; i < node->shard_count; i++)
-        dirs->_lists[i].dirs = dirs;
+        dirs->_lists[i] = (struct replica_list){.dirs = dirs, .is_single_node = is_single_node};
+    dirs->_failed_dirs = is_single_node ? replica_dirs_offline(node->dirs) : 0;
     arena_init(&dirs->_arena, io_mem(node->io), REPLICA_ARENA_BYTES);
     replica_dirs_call_all(dirs, replica_list_build, replica_dirs_listed);
 }
@@ -242,11 +290,47 @@ static int32_t replica_dirs_build_request(struct replica_dirs *dirs)
     return count;
 }
 
+static void replica_dirs_record_failure_done(struct metadata_change *change)
+{
+    struct replica_dirs *dirs = CONTAINER_OF(change, struct replica_dirs, _change);
+    if (change->err != ERR_OK)
+        replica_dirs_retry_later(dirs);
+    replica_dirs_end(dirs);
+}
+
+/* Does for a single node what a heartbeat does in a cluster. The replicas must be assigned first, because from now on
+ * only they tell a start that the node had this directory. True: replica_dirs_record_failure_done follows. */
+static bool replica_dirs_record_failure(struct replica_dirs *dirs)
+{
+    const struct cluster_node *node = dirs->channel->node;
+    struct controller controller = {.image = metadata_latest(node->metadata), .arena = &dirs->_arena};
+    const struct image_broker *broker = image_broker_by_id(controller.image, node->id);
+    struct uuid failed[LOG_DIRS_MAX];
+    int32_t count = 0;
+    for (int i = 0; i < log_dirs_count(node->dirs); i++)
+        if ((dirs->_failed_dirs & log_dirs_bit(i)) != 0)
+            failed[count++] = log_dirs_id(node->dirs, i);
+    if (count == 0 || broker == NULL || dirs->channel->is_stopping)
+        return false;
+    enum err err = controller_lose_directories(&controller, broker, failed, count);
+    if (err == ERR_OK && controller.records.count == 0)
+        return false;
+    dirs->_change = (struct metadata_change){.done = replica_dirs_record_failure_done,
+                                             .records = controller.records.items,
+                                             .count = controller.records.count};
+    if (err == ERR_OK && metadata_is_active(node->metadata) && !metadata_is_in_transaction(node->metadata) &&
+        metadata_change(node->metadata, &dirs->_change) == ERR_OK)
+        return true;
+    replica_dirs_retry_later(dirs);
+    return false;
+}
+
 static void replica_dirs_freed(struct io_scatter *scatter)
 {
     struct replica_dirs *dirs = CONTAINER_OF(scatter, struct replica_dirs, _scatter);
     if (dirs->_request.directories.count == 0) {
-        replica_dirs_end(dirs);
+        if (!replica_dirs_record_failure(dirs))
+            replica_dirs_end(dirs);
         return;
     }
     dirs->_call = (struct channel_call){.done = replica_dirs_responded,
@@ -264,8 +348,10 @@ static void replica_dirs_listed(struct io_scatter *scatter)
     bool lacks_memory = dirs->_arena.failed;
     for (int i = 0; i < dirs->channel->node->shard_count; i++)
         lacks_memory |= dirs->_lists[i].lacks_memory;
-    if (lacks_memory)
+    if (lacks_memory) {
+        dirs->_failed_dirs = 0;
         replica_dirs_retry_later(dirs);
+    }
     replica_dirs_call_all(dirs, replica_list_free, replica_dirs_freed);
 }
 

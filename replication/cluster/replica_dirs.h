@@ -4,6 +4,9 @@
  *   an image is applied, or a replica has moved to another directory
  *      -> each data shard lists the replicas whose directory differs from the image's -> one request -> the next image
  *
+ * A single node without a controller listener sends no heartbeats. It reports only its offline replicas, and then
+ * records their failed directory itself.
+ *
  * Core: control shard; the lists are built on the data shards, in their memory. Errors: after a refusal, and
  * without memory, the check is repeated a second later. Rules: Kafka's AssignmentsManager.
  */
@@ -25,6 +28,8 @@ struct replica_dirs {
     struct arena _arena;
     struct assign_replicas_to_dirs_request _request;
     struct channel_call _call;
+    uint64_t _failed_dirs; /* of a single node, when the check began */
+    struct metadata_change _change;
     struct io_timer _retry;
     bool _is_wanted; /* another image was applied during the check */
 };

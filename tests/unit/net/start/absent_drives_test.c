@@ -171,8 +171,10 @@ static int16_t elect(void)
     struct elect_leaders_response response;
     handler_ask(API_ELECT_LEADERS, &request, &response);
     wait_seconds(2);
-    assert_int_equal(response.replica_election_results.items[0].partition_result.count, 1);
-    return response.replica_election_results.items[0].partition_result.items[0].error_code;
+    const struct elect_leaders_response_replica_election_result *result = response.replica_election_results.items;
+    result += !slice_equal_string(result->topic, "orders");
+    assert_int_equal(result->partition_result.count, 1);
+    return result->partition_result.items[0].error_code;
 }
 
 /* A controller on another node does not know that the directory is still in log.dirs. */
@@ -230,6 +232,100 @@ static void a_start_warns_once_when_it_creates_an_only_replica(void **state)
     close_node();
 }
 
+static int32_t leader_of(const char *name)
+{
+    struct metadata_request_metadata_request_topic topic = {.name = slice_from_string(name)};
+    struct metadata_request request = {.topics = {&topic, 1}};
+    struct metadata_response response;
+    handler_ask(API_METADATA, &request, &response);
+    const struct metadata_response_metadata_response_partition *partition = response.topics.items[0].partitions.items;
+    assert_int_equal(partition->offline_replicas.count, partition->leader_id < 0);
+    return partition->leader_id;
+}
+
+static void fail_drive(const char *directory)
+{
+    log_dirs_fail(handler.host.broker->dirs, directory[1] - 'a');
+    wait_seconds(10);
+}
+
+static void assert_orders_are_served(void)
+{
+    assert_int_equal(leader_of("orders"), 1);
+    assert_int_equal(handler_fetch(&orders, 0, 0, 0)->high_watermark, RECORDS);
+    produce();
+}
+
+static void a_partition_on_a_failed_drive_has_no_leader_until_a_start_with_that_drive(void **state)
+{
+    for (int round = 0; round < 4; round++) {
+        open_node(round % 2 == 1);
+        struct topic events = handler_topic("events", 1, NULL);
+        produce();
+        fail_drive(own);
+        assert_int_equal(leader_of("orders"), -1);
+        assert_int_equal(elect(), KAFKA_ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE);
+        assert_int_equal(handler_produce(&events, 0, handler_text("value"), -1)->error_code, KAFKA_ERROR_NONE);
+        if (round < 2)
+            assert_false(sim_broker_try_stop(&handler.host)); /* it reports the failed directory */
+        crash();
+        start();
+        assert_orders_are_served();
+        close_node();
+    }
+}
+
+static void a_failed_drive_that_is_not_mounted_is_not_taken_for_a_new_one(void **state)
+{
+    char why[WHY_SIZE];
+    open_node(false);
+    produce();
+    fail_drive(own);
+    crash();
+    assert_int_equal(fs_rename(disk(), own, "/away"), ERR_OK);
+    assert_int_not_equal(sim_broker_try_boot(&handler.host, why), ERR_OK);
+    crash();
+    configure(join("log.dirs=/away,", other));
+    start();
+    assert_orders_are_served();
+    close_node();
+}
+
+static void a_single_node_leads_nothing_after_its_last_drive_has_failed(void **state)
+{
+    open_node(false);
+    produce();
+    fail_drive(other);
+    assert_int_equal(leader_of("orders"), 1);
+    fail_drive(own);
+    assert_int_equal(leader_of("orders"), -1);
+    crash();
+    start();
+    assert_orders_are_served();
+    close_node();
+}
+
+static void a_log_that_a_failed_drive_lacks_is_created_only_if_it_had_no_records(void **state)
+{
+    for (int has_records = 0; has_records < 2; has_records++) {
+        open_node(false);
+        if (has_records) {
+            produce();
+            sim_broker_stop(&handler.host);
+            start();
+        }
+        fail_drive(own);
+        crash();
+        assert_int_equal(fs_rename(disk(), join(own, "/orders-0"), "/away"), ERR_OK);
+        for (int starts = 0; starts < 3; starts++) {
+            start();
+            assert_int_equal(leader_of("orders"), has_records ? -1 : 1);
+            sim_broker_stop(&handler.host);
+        }
+        close_node();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -238,6 +334,10 @@ int main(void)
         cmocka_unit_test(a_new_partition_does_not_take_a_surviving_drive_offline),
         cmocka_unit_test(an_unclean_election_does_not_replace_a_log_in_an_offline_directory),
         cmocka_unit_test(a_start_warns_once_when_it_creates_an_only_replica),
+        cmocka_unit_test(a_partition_on_a_failed_drive_has_no_leader_until_a_start_with_that_drive),
+        cmocka_unit_test(a_failed_drive_that_is_not_mounted_is_not_taken_for_a_new_one),
+        cmocka_unit_test(a_single_node_leads_nothing_after_its_last_drive_has_failed),
+        cmocka_unit_test(a_log_that_a_failed_drive_lacks_is_created_only_if_it_had_no_records),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

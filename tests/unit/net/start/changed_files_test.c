@@ -515,7 +515,7 @@ static void a_replica_whose_active_segment_is_deleted_acknowledges_nothing_more(
     fs = sim_disk_fs(sim_node_disk(handler.host.node));
     assert_int_equal(fs_unlink(fs, SEGMENT(0) ".log"), ERR_OK);
     client_pause(&handler.client, 11000);
-    assert_int_equal(produce(), KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    assert_int_equal(produce(), KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
     assert_int_equal(handler_produce(&other, 0, handler_text("value"), -1)->error_code, KAFKA_ERROR_NONE);
     health_read(broker_control(handler.host.broker)->control, &health);
     assert_int_equal(health.problem_count, 1);
@@ -532,7 +532,7 @@ static void a_replica_whose_active_segment_is_replaced_acknowledges_nothing_more
     assert_int_equal(produce(), KAFKA_ERROR_NONE);
     write_text(SEGMENT(0) ".log", "");
     client_pause(&handler.client, 11000);
-    assert_int_equal(produce(), KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    assert_int_equal(produce(), KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
     client_close(&handler.client);
     assert_false(sim_broker_try_stop(&handler.host));
     start();
