@@ -310,6 +310,15 @@ static enum err recover_cut_aborted(struct log *log, struct fs *fs, const struct
     return err == ERR_CORRUPT ? log_cut_aborted(log, fs, segment, options->replay_from) : err;
 }
 
+/* Whether a bit may have flipped in the base offset of the last batch. In a compacted log a gap before it is normal.
+ * But a log is fsynced up to the end of a batch, so the flip shows if only this batch can have ended there. */
+static bool recover_suspects_last_batch(const struct log *log, const struct log_scan *scan)
+{
+    int64_t excess = scan->end_offset - scan->known_end;
+    bool is_one_bit_off = scan->known_end > scan->gap_offset && excess > 0 && (excess & (excess - 1)) == 0;
+    return scan->ends_after_gap && (is_one_bit_off || !log_may_be_compacted(log, scan->gap_offset));
+}
+
 /* Reads a segment as far as it must be; the last one always from its last known place, to find where it ends. */
 static enum err recover_segment(struct log *log, struct fs *fs, const struct log_options *options,
                                 struct segment *segment, bool last, bool *cut)
@@ -348,8 +357,7 @@ static enum err recover_segment(struct log *log, struct fs *fs, const struct log
     if (!options->clean)
         give_back_blocks(fs, segment);
     /* No later batch shows whether a bit of its base offset has flipped, but another replica does. */
-    bool is_suspect = last && !options->clean && options->has_replicas && scan.ends_after_gap &&
-                      !log_may_be_compacted(log, scan.gap_offset);
+    bool is_suspect = last && !options->clean && options->has_replicas && recover_suspects_last_batch(log, &scan);
     err = is_suspect ? log_mark_damaged(log, fs, scan.gap_offset) : ERR_OK;
     return err == ERR_OK ? recover_end(log, fs, segment, &scan, cut) : err;
 }

@@ -420,6 +420,46 @@ static void a_copy_of_a_growing_log_opens_with_all_that_was_durable_when_it_bega
     run("rm -r '%s'%s", original, "");
 }
 
+/* Gives the last batch of a compacted replica another base offset, and opens it as after a crash. */
+static int64_t repair_offset_with(int64_t base_offset, int64_t recovery_point)
+{
+    char path[400];
+    uint8_t bytes[8];
+    struct stat found;
+    struct log *log;
+    int64_t base = segment_of[BATCHES - 1];
+    run("cp -r '%s' '%s'", original, directory);
+    snprintf(path, sizeof(path), "%s/%020lld.log", directory, (long long)base);
+    assert_int_equal(stat(path, &found), 0);
+    FILE *file = fopen(path, "r+");
+    assert_non_null(file);
+    put_u64(bytes, (uint64_t)base_offset);
+    assert_int_equal(fseek(file, -found.st_size / (BATCHES - base), SEEK_END), 0);
+    assert_int_equal(fwrite(bytes, sizeof bytes, 1, file), 1);
+    assert_int_equal(fclose(file), 0);
+    config.cleanup_policy = CONFIG_CLEANUP_COMPACT;
+    struct log_options options = {
+        .directory = directory, .config = &config, .recovery_point = recovery_point, .has_replicas = true};
+    assert_int_equal(log_open(io, io_fs(io), &options, &log), ERR_OK);
+    int64_t offset = log_repair_offset(log);
+    close_log(log);
+    run("rm -r '%s'%s", directory, "");
+    return offset;
+}
+
+static void a_compacted_replica_tells_a_flipped_last_offset_from_a_gap(void **state)
+{
+    enum { LAST = BATCHES - 1 };
+    make_log();
+    for (int bit = 0; bit < 30; bit++) {
+        int64_t raised = LAST | 1 << bit;
+        assert_int_equal(repair_offset_with(raised, BATCHES), raised == LAST ? -1 : LAST);
+        assert_int_equal(repair_offset_with(raised, raised + 1), -1); /* it was fsynced at that offset */
+        assert_int_equal(repair_offset_with(raised, LAST), -1);       /* it was fetched after the checkpoint */
+    }
+    run("rm -r '%s'%s", original, "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -433,6 +473,7 @@ int main(void)
         ON_DISK(a_log_whose_first_segment_is_gone_says_where_it_began),
         ON_DISK(a_copy_of_a_growing_log_opens_with_all_that_was_durable_when_it_began),
         ON_DISK(whatever_happens_to_one_file_the_others_are_served),
+        ON_DISK(a_compacted_replica_tells_a_flipped_last_offset_from_a_gap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
