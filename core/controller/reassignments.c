@@ -115,7 +115,7 @@ static struct verdict reassignment_check_partial_copies(struct controller *contr
             !ids_contain(requested->replicas.items, requested->replicas.count, id))
             return refuse(controller->arena, KAFKA_ERROR_INVALID_REPLICA_ASSIGNMENT,
                           "Partition %s:%d is offline, and the partial copy on broker %d would become its leader. "
-                          "Start its other replicas or cancel the reassignment first.",
+                          "Bring another replica online or cancel the reassignment first.",
                           topic->name, requested->partition_index, id);
     }
     return GOOD;

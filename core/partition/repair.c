@@ -131,7 +131,7 @@ static void repair_lead(struct partition *partition, int64_t now_ns)
         return;
     repair->warned_epoch = partition->leader_epoch;
     DIAG(partition_io(partition), DIAG_WARN,
-         "reads of missing records fail until a replica that has them is in sync; start the other replicas' brokers, "
+         "reads of missing records fail until a replica that has them is in sync; if its broker is down, start it, "
          "or accept the loss with unclean.leader.election.enable",
          "topic=%s partition=%d offset=%lld", partition->topic, partition->index, (long long)range.offset);
 }

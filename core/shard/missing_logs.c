@@ -77,12 +77,13 @@ void missing_logs_report(const struct partition *partition)
     const struct partition_context *context = partition->_context;
     if (partition->_shard.is_missing && partition->replica_count > 1 && log_dirs_are_complete(context->dirs))
         DIAG(context->io, DIAG_WARN,
-             "a replica is offline because its directory is missing; it is fetched again once another replica leads. "
-             "If none can, see docs/operating.md",
+             "a replica is offline because its directory is missing, as on a new disk; it is fetched again once "
+             "another replica leads. If none can, `ringmain cluster describe` shows how to go on",
              "topic=%s partition=%d", partition->topic, partition->index);
     else
         DIAG(context->io, DIAG_ERROR,
-             "a replica is offline because its directory is missing; put it or its log directory back and restart the "
-             "broker. If it is lost, see docs/operating.md",
+             "a replica is offline because its directory is missing; if it still exists, put it or its log directory "
+             "back and restart the broker. If it was lost with its disk, `ringmain cluster describe` shows how to go "
+             "on (docs/operating.md)",
              "topic=%s partition=%d", partition->topic, partition->index);
 }

@@ -93,6 +93,37 @@ static void recovery_log_summary(const struct recovery_log *log)
              (int)counts[RECOVERY_COMPLETE], (int)after_wait, (int)counts[RECOVERY_UNCLEAN]);
 }
 
+/* The warning for an offline partition. Of several causes it names the one whose remedy loses nothing. */
+static const struct diag_site *recovery_advice(const struct recovery_partition *partition, const struct image *image)
+{
+    enum { DOWN, SILENT, LOST, UNDECIDED };
+    static const struct diag_site sites[] = {
+        [DOWN] = {"a partition is offline and waits for replicas that may have acknowledged records; start those of "
+                  "their brokers that are down, or accept the loss with `ringmain cluster elect --unclean`",
+                  DIAG_WARN},
+        [SILENT] =
+            {"a partition is offline because a running broker has not reported its log; check that the "
+             "controller reaches its inter-broker listener, or risk a loss with `ringmain cluster elect --unclean`",
+             DIAG_WARN},
+        [LOST] = {"a partition is offline because running brokers have lost its replicas or their disks; unless those "
+                  "can be brought back, accept the loss with `ringmain cluster elect --unclean`",
+                  DIAG_WARN},
+        [UNDECIDED] = {"a partition is offline because none of its logs is known to have all acknowledged records; "
+                       "elect the most complete one with `ringmain cluster elect --unclean`",
+                       DIAG_WARN},
+    };
+    int cause = UNDECIDED;
+    for (int32_t i = 0; i < partition->replica_count; i++) {
+        const struct recovery_replica *replica = &partition->replicas[i];
+        const struct image_broker *broker = image_broker_by_id(image, replica->broker_id);
+        if (broker == NULL || broker->fenced || broker->in_controlled_shutdown)
+            cause = DOWN;
+        else if (!replica->has_reported)
+            cause = MIN(cause, replica->broker_epoch >= 0 && !replica->has_responded ? SILENT : LOST);
+    }
+    return &sites[cause];
+}
+
 static void recovery_log_waiting(struct leader_recovery *recovery, const struct image *image, int64_t now_ms)
 {
     int32_t count = 0;
@@ -102,11 +133,9 @@ static void recovery_log_waiting(struct leader_recovery *recovery, const struct 
         char logs[RECOVERY_TEXT_SIZE], missing[RECOVERY_TEXT_SIZE];
         if (now_ms - partition->offline_ms < RECOVERY_FIRST_WARNING_MS || count++ >= RECOVERY_LINES_MAX)
             continue;
-        DIAG(recovery->_node->io, DIAG_WARN,
-             "a partition is offline and waits for replicas that may have acknowledged records; start their brokers "
-             "or bring back their log directories, or accept the loss with `ringmain cluster elect --unclean`",
-             "topic=%s partition=%d waiting_for=%s logs=%s", image_topic_by_id(image, partition->topic_id)->name,
-             (int)partition->index, recovery_format(partition, false, missing), recovery_format(partition, true, logs));
+        diag_say(recovery->_node->io, recovery_advice(partition, image), "topic=%s partition=%d waiting_for=%s logs=%s",
+                 image_topic_by_id(image, partition->topic_id)->name, (int)partition->index,
+                 recovery_format(partition, false, missing), recovery_format(partition, true, logs));
     }
     if (count > RECOVERY_LINES_MAX)
         DIAG(recovery->_node->io, DIAG_WARN, "more partitions are offline; `ringmain cluster describe` lists them",

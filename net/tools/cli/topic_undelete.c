@@ -144,7 +144,7 @@ static const struct survey_topic *undelete_choose(const struct survey *survey, c
                   count, name);
     else if (chosen->lacking_count > 0)
         cli_error("Cannot undelete %s: for %d of its %d partitions, no running broker that was in sync has the files.\n"
-                  "Start the brokers that are down. Their logs say if they have removed the files for lack of space.",
+                  "If a broker is down, start it. A broker's log says if it has removed the files for lack of space.",
                   name, chosen->lacking_count, chosen->about.partition_count);
     else
         return chosen;

@@ -301,3 +301,26 @@ def advice_ends_a_transaction_whose_log_was_lost(cluster: Cluster) -> list[str]:
     must(cluster, "produce", "orders", text="next\n")
     wait_until_healthy(cluster)
     return difference("the committed records", must(cluster, "consume", "orders", "--isolation", "committed", "--exit").split(), ["next"])
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def advice_for_replicas_that_were_lost_with_their_disks(cluster: Cluster) -> list[str]:
+    first, *others = cluster.nodes
+    start(cluster.nodes, "--cluster", cluster.hosts)
+    cluster.assign("orders", [1, 2, 3])
+    must(cluster, "produce", "orders", text="a\n")
+    first.stop()
+    cluster.wait_for_isr("orders", 2)
+    for node in others:
+        node.kill()
+    for node in others:
+        shutil.rmtree(node.data)
+    start(cluster.nodes, "--cluster", cluster.hosts)
+    wait_until(lambda: any("running brokers have lost its replicas" in node.log() for node in cluster.nodes), "the controller names the cause")
+    wait_until(lambda: "brokers 2, 3 were lost with a disk" in wait_for_problem(cluster, "offline_partitions"), "describe names the cause")
+    expect_logged(others, "as on a new disk")
+    message = wait_for_problem(cluster, "offline_partitions")
+    require("start" not in message.lower(), message)
+    follow(cluster, message, "cluster elect")
+    wait_until_healthy(cluster)
+    return difference("the records", records(cluster, "orders"), ["a"])

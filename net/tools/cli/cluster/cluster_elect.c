@@ -81,8 +81,9 @@ static const char *elect_failure_text(int16_t error)
     case KAFKA_ERROR_PREFERRED_LEADER_NOT_AVAILABLE:
         return "the preferred replica is down or not in sync";
     case KAFKA_ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE:
-        return "none of its replicas is online. Start their brokers. If a log directory is offline, repair it, replace "
-               "it or remove it from log.dirs (docs/operating.md)";
+        return "none of its replicas is online. `ringmain cluster describe` shows which brokers are down or lack their "
+               "logs. If a log directory is offline, repair it, replace it or remove it from log.dirs "
+               "(docs/operating.md)";
     default:
         return kafka_error_text(error);
     }

@@ -192,7 +192,8 @@ static bool cluster_request_partitions(struct cluster_view *view)
                                            .leader = from->leader_id,
                                            .is_leader_hidden = from->error_code == KAFKA_ERROR_LISTENER_NOT_FOUND,
                                            .replicas = {from->replica_nodes.items, from->replica_nodes.count},
-                                           .isr = {from->isr_nodes.items, from->isr_nodes.count}};
+                                           .isr = {from->isr_nodes.items, from->isr_nodes.count},
+                                           .offline = {from->offline_replicas.items, from->offline_replicas.count}};
         }
     ARRAY_SORT(view->partitions, view->partition_count, by_place);
     return true;

@@ -71,7 +71,7 @@ struct cluster_partition {
     struct slice topic;
     int32_t index, leader;
     bool is_leader_hidden; /* it has a leader, which lacks the listener that the command uses; `leader` is -1 */
-    struct cluster_ids replicas, isr;
+    struct cluster_ids replicas, isr, offline;
     int32_t min_isr;                     /* 0: unknown (cluster_min_isr.h) */
     struct cluster_ids adding, removing; /* empty: it is not moving */
     int64_t bytes;                       /* of its largest replica */
