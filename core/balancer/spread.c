@@ -204,7 +204,7 @@ const char *spread_obstacle_text(enum spread_obstacle obstacle)
 {
     static const char *const texts[SPREAD_OBSTACLE_COUNT] = {
         [SPREAD_NO_LEADER] =
-            "The partition has no leader to copy from. Bring back a broker that has one of its replicas.",
+            "The partition has no leader to copy from. `ringmain cluster describe` shows what it waits for.",
         [SPREAD_NO_BROKER] =
             "There are too few brokers: each of the others has a replica already, is down or "
             "cordoned, or is in the wrong rack. Add a broker, bring one back, or replace the failed drive.",
@@ -277,6 +277,9 @@ bool spread_even(struct spread *spread, struct arena *arena)
     struct spread_planner planner = {.spread = spread, .limits = spread_command_limits};
     if (!spread_open(&planner, arena))
         return false;
+    spread_repair_racks(&planner);
+    if (planner.step_count > 0)
+        spread_tally(&planner);
     spread_even_replicas(&planner);
     if (spread_has_traffic(&planner)) {
         spread_even_traffic(&planner);

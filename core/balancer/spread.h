@@ -156,7 +156,8 @@ bool spread_grow(struct spread *spread, struct arena *arena) MUST_CHECK;
 /* Removes replicas from partitions that have more than their `factor`: first those that are not in sync, then those on
  * unusable brokers, then those that share a rack, then those on the fullest brokers. The preferred leader goes last. */
 void spread_shrink(struct spread *spread);
-/* Evens out each topic, bytes and replica counts, then the preferred leaders and their traffic. */
+/* Spreads partitions over the racks. Then evens out each topic, bytes and replica counts, and last the preferred
+ * leaders and their traffic. */
 bool spread_even(struct spread *spread, struct arena *arena) MUST_CHECK;
 
 #endif

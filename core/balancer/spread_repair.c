@@ -42,6 +42,10 @@ struct spread_receiver spread_best_receiver(const struct spread_planner *planner
     for (int32_t i = 0; i < spread->broker_count; i++) {
         if (!spread->brokers[i].is_usable || spread_place_of(partition, i) >= 0)
             continue;
+        /* `cluster add` fills only one broker, and no command fills one with harmful settings unless it has to. */
+        if (planner->plan == NULL && reason == SPREAD_RACKS &&
+            (spread->brokers[i].only_gives || spread->brokers[i].is_avoided))
+            continue;
         int32_t mates = spread_rack_mates(spread, partition, place, i), dir;
         if (mates > most_mates)
             continue;

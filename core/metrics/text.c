@@ -228,6 +228,25 @@ static void own_directories(struct out *out, const struct metrics_view *view)
         }
 }
 
+static void own_racks(struct out *out, const struct metrics_view *view)
+{
+    static const char *const rows[][2] = {
+        {"ringmain_rack_loss_stopped_partitions", "Partitions that would refuse acks=all without this rack."},
+        {"ringmain_rack_loss_offline_partitions", "Partitions whose whole ISR is in this rack."},
+        {"ringmain_rack_loss_unknown_partitions", "Further partitions that may stop, as a broker has no rack."},
+        {"ringmain_rack_loss_quorum_survives", "1 if the quorum survives without this rack, 0 if not, -1 if unknown."},
+    };
+    for (size_t row = 0; row < COUNT_OF(rows); row++)
+        for (int32_t i = 0; i < view->rack_count; i++) {
+            const struct metrics_rack *of = &view->racks[i];
+            const int32_t numbers[] = {of->stopped_count, of->offline_count, of->unknown_count, of->quorum_survives};
+            family(out, name_of(rows[row][0]), "gauge", rows[row][1]);
+            say(out, "%s{rack=\"", rows[row][0]);
+            say_label(out, of->name);
+            say(out, "\"} %d\n", (int)numbers[row]);
+        }
+}
+
 /* ---- partitions -------------------------------------------------------------------------------------------------- */
 
 static uint64_t partition_value(const struct metrics_partition *partition, enum metric_partition which)
@@ -756,6 +775,7 @@ size_t metrics_text(struct metrics_view *view, char *text, size_t capacity)
     own_requests(&out, view);
     own_slow_requests(&out, view);
     own_directories(&out, view);
+    own_racks(&out, view);
     kafka_values(&out, view);
     kafka_requests(&out, view);
     kafka_stages(&out, view);

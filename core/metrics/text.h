@@ -59,6 +59,13 @@ struct metrics_directory {
     struct drive_figures drive;
 };
 
+/* What the loss of a rack would stop. */
+struct metrics_rack {
+    struct slice name;
+    int32_t stopped_count, offline_count, unknown_count;
+    int32_t quorum_survives; /* -1: not known */
+};
+
 /* Histograms of an earlier moment. */
 struct metrics_base {
     struct metrics_api *apis[METRICS_API_KEYS]; /* NULL: nothing had been recorded */
@@ -79,6 +86,8 @@ struct metrics_view {
     int32_t lag_count;
     const struct metrics_directory *directories;
     int directory_count;
+    const struct metrics_rack *racks;
+    int32_t rack_count;
     bool has_confluent_names;
     bool speaks_for_cluster; /* one node exports what kafka_exporter exports once per cluster */
     const char *version, *cluster_id;

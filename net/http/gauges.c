@@ -177,12 +177,11 @@ static void of_image(const struct image *image, uint64_t *values)
 
 static uint64_t gauges_offline_voters(const struct quorum *quorum, int64_t now_ms)
 {
-    enum { SILENT_MS = 10000 };
     struct quorum_replica replicas[RAFT_VOTERS_MAX];
     int count = quorum_role(quorum) == QUORUM_LEADER ? quorum_replicas(quorum, replicas, RAFT_VOTERS_MAX) : 0;
     uint64_t offline_count = 0;
     for (int i = 0; i < count; i++)
-        offline_count += replicas[i].is_voter && replicas[i].fetched_ms < now_ms - SILENT_MS;
+        offline_count += replicas[i].is_voter && gauges_is_silent(&replicas[i], now_ms);
     return offline_count;
 }
 
@@ -352,4 +351,10 @@ void gauges_of_node(struct control *control)
     gauges_of_coordinators(control, values);
     values[METRIC_BALANCER_ENABLED] = metadata_current(control->metadata)->config->ringmain_balancer_enable;
     gauges_of_balancer(&control->member.balancer, values);
+}
+
+bool gauges_is_silent(const struct quorum_replica *voter, int64_t now_ms)
+{
+    enum { SILENT_MS = 10000 };
+    return voter->fetched_ms < now_ms - SILENT_MS;
 }

@@ -132,12 +132,31 @@ export function overviewPage() {
   };
 }
 
+const QUORUM_BADGES = {survives: ["Survives", "good"], lost: ["Lost", "bad"], unknown: ["Unknown", "warn"]};
+
+function stoppedText(stopped, {unknown}) {
+  const text = format.count(stopped) + (unknown ? ` to ${format.count(stopped + unknown)}` : "");
+  return toned(text, stopped + unknown > 0 && "warn");
+}
+
+const rackTable = () => new Table({heading: "If a rack fails", note: "a stopped partition refuses acks=all", key: row => row.rack, columns: [
+  {title: "Rack", value: row => row.rack, kind: "name"},
+  numberColumn("Brokers", "brokers", format.count, "optional"),
+  {title: "Stopped partitions", value: row => row.stopped, show: stoppedText, kind: "number"},
+  numberColumn("Offline", "offline", format.count, "optional"),
+  numberColumn("By assignment", "by_assignment", format.count, "optional"),
+  {title: "Quorum", value: row => row.quorum, show: quorum => badge(...QUORUM_BADGES[quorum])},
+]});
+
 export function nodesPage() {
-  const nodes = nodeTable("Brokers and controllers"), directories = directoryTable();
+  const nodes = nodeTable("Brokers and controllers"), racks = rackTable(), directories = directoryTable();
+  racks.element.hidden = true;
   return {
-    element: h(".stack", h(".title", title("Nodes")), nodes.element, directories.element),
+    element: h(".stack", h(".title", title("Nodes")), nodes.element, racks.element, directories.element),
     update(snapshot) {
       nodes.setRows(snapshot.nodes);
+      racks.setRows(snapshot.cluster.racks ?? []);
+      racks.element.hidden = racks.rows.length === 0;
       if (snapshot.isComplete || snapshot.directories.length) directories.setRows(snapshot.directories);
     },
   };

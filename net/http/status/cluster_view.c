@@ -2,6 +2,7 @@
 
 #include "core/meta/acl_index.h"
 #include "core/meta/assignment.h"
+#include "net/http/status/racks.h"
 
 static void cluster_view_endpoints(const struct image_broker *node, struct json_writer *json)
 {
@@ -94,8 +95,10 @@ void cluster_view_write(struct control *control, const struct viewer *viewer, st
     json_put_text(json, "listener", image->config->listeners_parsed[viewer->session.listener].name);
     json_put_bool(json, "actions", image->config->ringmain_metrics_console_actions);
     cluster_view_brokers(image, json);
-    if (viewer_may_describe_cluster(control->shard, viewer))
+    if (viewer_may_describe_cluster(control->shard, viewer)) {
         cluster_view_quorum(metadata_quorum(control->metadata), image, json);
+        racks_write(control, json);
+    }
     json_put_open(json, "topics", '[');
     for (int32_t i = 0; i < image->topic_count; i++)
         if (viewer_may(control->shard, viewer, ACL_TOPIC, ACL_DESCRIBE, slice_from_string(image->topics[i]->name)))

@@ -78,6 +78,19 @@ static void add_directories(struct page *page)
              "average. |\n");
 }
 
+static void add_racks(struct page *page)
+{
+    page_add(
+        page,
+        "\n## Per rack\n\nEvery node exports these for [each rack](clusters.md#racks-and-sites), with the label "
+        "`rack`.\n\n| name | meaning |\n|---|---|\n"
+        "| `ringmain_rack_loss_stopped_partitions` | Partitions that would refuse acks=all without this rack. |\n"
+        "| `ringmain_rack_loss_offline_partitions` | Partitions whose whole ISR is in this rack. |\n"
+        "| `ringmain_rack_loss_unknown_partitions` | Further partitions that may stop, as a broker has no rack. |\n"
+        "| `ringmain_rack_loss_quorum_survives` | 1 if the quorum survives without this rack, 0 if not, -1 if unknown. "
+        "|\n");
+}
+
 static void add_aliases(struct page *page)
 {
     page_add(page,
@@ -129,6 +142,7 @@ size_t metrics_document(char *text, size_t capacity)
     page_add(&page, "\n## Per node\n\n");
     add_values(&page, METRIC_NODE);
     add_directories(&page);
+    add_racks(&page);
     page_add(&page, "\n## Per partition\n\nThese have the labels `topic` and `partition`; "
                     "`ringmain.metrics.partitions=false` turns them off.\n"
                     "`kafka_server_brokertopicmetrics_{bytesin,bytesout,messagesin,totalproducerequests,"

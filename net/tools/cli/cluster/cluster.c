@@ -15,7 +15,8 @@ struct cluster_subcommand {
 static const struct cluster_subcommand cluster_subcommands[] = {
     {"describe", "", "Show the brokers, the controller quorum and all problems.", .run = cluster_describe},
     {"wait", "", "Wait until all nodes are up, reachable and in sync.", .command = cluster_wait_command},
-    {"ok-to-stop", "NODE", "Check that the cluster works without this node.", .command = cluster_ok_to_stop_command},
+    {"ok-to-stop", "NODE", "Check that the cluster works without this node, or with --rack a rack.",
+     .command = cluster_ok_to_stop_command},
     {"add", "BROKER", "Uncordon a broker and reassign its share of the replicas to it.", .run = cluster_add,
      .argument_count = 1},
     {"drain", "BROKER", "Cordon a broker and reassign its replicas to the others.", .run = cluster_drain,

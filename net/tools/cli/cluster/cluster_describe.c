@@ -4,6 +4,7 @@
 #include "net/tools/cli/cluster/cluster_balancer.h"
 #include "net/tools/cli/cluster/cluster_health.h"
 #include "net/tools/cli/cluster/cluster_offline.h"
+#include "net/tools/cli/cluster/cluster_racks.h"
 #include "net/tools/cli/table.h"
 
 enum { SHOWN = 20 }; /* lines of each list */
@@ -58,7 +59,8 @@ static struct json *json_problems(const struct cluster_health *health)
     return list;
 }
 
-static void print_json(const struct cluster_view *view, const struct cluster_health *health)
+static void print_json(const struct cluster_view *view, const struct cluster_health *health,
+                       const struct rack_losses *racks)
 {
     struct json *brokers = cli_json_array();
     for (int32_t i = 0; i < view->broker_count; i++) {
@@ -73,12 +75,12 @@ static void print_json(const struct cluster_view *view, const struct cluster_hea
                                   {"reachable", json_new_bool(b->state == CLUSTER_UP && b->failure == NULL)},
                                   {"cordoned", json_new_bool(b->is_cordoned)}));
     }
-    cli_print_json(CLI_JSON_OBJECT({"cluster_id", cli_json_text(view->id)},
-                                   {"controller", cli_json_int(view->controller)}, {"brokers", brokers},
-                                   {"quorum", json_quorum(view)}, {"offline", json_partitions(view, is_offline)},
-                                   {"under_replicated", json_partitions(view, cluster_is_under_replicated)},
-                                   {"moving", json_partitions(view, cluster_is_reassigning)},
-                                   {"problems", json_problems(health)}, {"balancer", cluster_balancer_report(view)}));
+    cli_print_json(CLI_JSON_OBJECT(
+        {"cluster_id", cli_json_text(view->id)}, {"controller", cli_json_int(view->controller)}, {"brokers", brokers},
+        {"quorum", json_quorum(view)}, {"offline", json_partitions(view, is_offline)},
+        {"under_replicated", json_partitions(view, cluster_is_under_replicated)},
+        {"moving", json_partitions(view, cluster_is_reassigning)}, {"problems", json_problems(health)},
+        {"balancer", cluster_balancer_report(view)}, {"racks", cluster_racks_json(racks)}));
 }
 
 static void print_partitions(const struct cluster_view *view, const char *what,
@@ -152,12 +154,14 @@ int cluster_describe(struct cli *cli, const struct cluster_options *options)
 {
     struct cluster_view view;
     struct cluster_health health;
-    if (!cluster_view_read(&view, cli) || !cluster_health_check(&health, &view))
+    struct rack_losses racks;
+    if (!cluster_view_read(&view, cli) || !cluster_health_check(&health, &view) || !cluster_racks_assess(&view, &racks))
         return CLI_FAILED;
     if (cli->json) {
-        print_json(&view, &health);
+        print_json(&view, &health, &racks);
     } else {
         print_table(&view);
+        cluster_racks_print(&view, &racks);
         if (!cluster_balancer_print(&view, SHOWN))
             return CLI_FAILED;
         for (const struct cluster_problem *problem = health.first; problem != NULL; problem = problem->next)

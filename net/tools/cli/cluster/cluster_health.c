@@ -8,6 +8,7 @@
 #include "net/tools/cli/cluster/cluster_balancer.h"
 #include "net/tools/cli/cluster/cluster_min_isr.h"
 #include "net/tools/cli/cluster/cluster_offline.h"
+#include "net/tools/cli/cluster/cluster_racks.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
@@ -306,6 +307,34 @@ static void health_check_partitions(struct cluster_health *health)
     health_check_internal_topic(health, "__transaction_state", "transaction.state.log.replication.factor");
 }
 
+static bool health_takes_replicas(const struct cluster_broker *broker)
+{
+    return cluster_is_usable(broker) && !broker->is_avoided;
+}
+
+/* Only partitions that a rebalance would move count. */
+static bool health_check_racks(struct cluster_health *health)
+{
+    const struct cluster_view *view = health->view;
+    const struct cluster_partition *first = NULL;
+    struct rack_losses racks;
+    int32_t count = 0;
+    if (cluster_racks_find_unknown(view) != NULL)
+        return true;
+    if (!cluster_racks_list(view, health_takes_replicas, &racks))
+        return false;
+    for (const struct cluster_partition *at = view->partitions; at < view->partitions + view->partition_count; at++)
+        if (at->leader >= 0 && !cluster_is_reassigning(at) && !cluster_is_under_replicated(at) &&
+            !rack_losses_is_spread(&racks, at->replicas.items, at->replicas.count))
+            first = count++ == 0 ? at : first;
+    if (first != NULL)
+        health_add(health, HEALTH_WARNING, "racks_not_spread",
+                   "The replicas of %d partition%s, such as %.*s-%d, are not spread evenly over the racks. `ringmain "
+                   "cluster rebalance --execute` spreads them.",
+                   count, count == 1 ? "" : "s", SLICE_ARG(first->topic), first->index);
+    return true;
+}
+
 /* A late response is no error, because the broker may be waiting for the active controller. */
 static void health_check_balancer(struct cluster_health *health)
 {
@@ -348,7 +377,7 @@ bool cluster_health_check(struct cluster_health *health, const struct cluster_vi
     health_check_differences(health);
     health_check_min_isr(health);
     health_check_balancer(health);
-    return !health->_is_out_of_memory || cli_out_of_memory();
+    return health_check_racks(health) && (!health->_is_out_of_memory || cli_out_of_memory());
 }
 
 bool cluster_require_quorum(const struct cluster_view *view)

@@ -7,6 +7,7 @@
 #include "net/tools/cli/cluster/cluster_disks.h"
 #include "net/tools/cli/cluster/cluster_health.h"
 #include "net/tools/cli/cluster/cluster_hidden.h"
+#include "net/tools/cli/cluster/cluster_racks.h"
 #include "net/tools/cli/cluster/cluster_settings.h"
 #include "net/tools/cli/cluster/cluster_traffic.h"
 #include "net/tools/cli/cluster/cluster_voters.h"
@@ -48,7 +49,8 @@ static void plan_load_brokers(struct plan *plan)
             .rack = rack,
             .is_usable = broker == plan->target ? plan->goal == PLAN_ADD : cluster_is_usable(broker),
             .only_gives = plan->goal == PLAN_ADD && broker != plan->target,
-            .is_avoided = broker->is_avoided};
+            .is_avoided = broker->is_avoided,
+            .lacks_rack = broker->rack.length == 0};
     }
 }
 
@@ -366,6 +368,42 @@ static void plan_warn_of_racks(const struct plan *plan)
                   count, count == 1 ? "" : "s", SLICE_ARG(first->topic), first->index);
 }
 
+static bool plan_is_uncordoned(const struct cluster_broker *broker)
+{
+    return !broker->is_cordoned;
+}
+
+static bool plan_warn_of_unspread(const struct plan *plan)
+{
+    const struct cluster_view *view = &plan->view;
+    const struct cluster_partition *first = NULL;
+    struct rack_losses racks;
+    int32_t count = 0;
+    if (!cluster_racks_list(view, plan_is_uncordoned, &racks))
+        return false;
+    for (int32_t i = 0, next = 0; i < view->partition_count; i++) {
+        const struct cluster_partition *at = &view->partitions[i];
+        bool is_planned = next < plan->moves.count && plan->moves.items[next].partition == at;
+        struct cluster_ids ids = is_planned ? plan->moves.items[next++].wanted : at->replicas;
+        if ((is_planned || !cluster_is_reassigning(at)) && !rack_losses_is_spread(&racks, ids.items, ids.count))
+            first = count++ == 0 ? at : first;
+    }
+    if (first == NULL)
+        return true;
+    const struct cluster_broker *unknown = cluster_racks_find_unknown(view);
+    cli_error("Warning: after this plan, the replicas of %d partition%s, such as %.*s-%d, are not spread evenly over "
+              "the racks.",
+              count, count == 1 ? "" : "s", SLICE_ARG(first->topic), first->index);
+    if (unknown != NULL)
+        cli_error(
+            "No replica moves for racks while the rack of broker %d is unknown. Set its broker.rack, or drain it.",
+            unknown->id);
+    else
+        cli_error("`ringmain cluster rebalance --execute` spreads a partition if all its replicas are in sync, and a "
+                  "broker of the other rack is up, has space and has the cluster's settings.");
+    return true;
+}
+
 /* Fenced brokers count, because the controller places new partitions on them if it has to. */
 static void plan_warn_of_new_topics(const struct plan *plan)
 {
@@ -567,6 +605,8 @@ static int plan_run(struct cli *cli, enum plan_goal goal, const struct cluster_o
     else if (!options->omits_json)
         plan_print_json(&plan);
     plan_warn_of_throttle(&plan);
+    if ((goal == PLAN_ADD || goal == PLAN_REBALANCE) && !plan_warn_of_unspread(&plan))
+        return CLI_FAILED;
     if (goal == PLAN_DRAIN)
         plan_warn_of_racks(&plan);
     if (goal == PLAN_DRAIN && plan.stuck == 0 && plan.target->state != CLUSTER_GONE)

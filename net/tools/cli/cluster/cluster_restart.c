@@ -9,7 +9,8 @@
 #include "net/tools/cli/cluster/cluster_hidden.h"
 #include "net/tools/cli/cluster/cluster_min_isr.h"
 
-enum { RESTART_NOBODY = -1 };
+#include <ctype.h>
+
 enum { RESTART_STEP_MS = 5, RESTART_REPORT_MS = 20000, RESTART_CAUGHT_UP_MS = 1500 };
 
 struct restart_partitions {
@@ -79,17 +80,20 @@ static bool restart_begins_with(struct slice line, const char *prefix)
     return line.length >= strlen(prefix) && memcmp(line.data, prefix, strlen(prefix)) == 0;
 }
 
-/* Before a stop it matters only that the remaining brokers reach each other. `stopping` may be RESTART_NOBODY. */
-static bool restart_reason_counts(struct slice line, int32_t stopping)
+/* Before a stop it matters only that the remaining brokers reach each other. `stopping` may be empty. */
+static bool restart_reason_counts(struct slice line, struct cluster_ids stopping)
 {
-    char by_stopping[64];
-    snprintf(by_stopping, sizeof by_stopping, IN_SYNC_UNREACHABLE "broker %d ", stopping);
-    return stopping == RESTART_NOBODY ||
-           (restart_begins_with(line, IN_SYNC_UNREACHABLE) && !restart_begins_with(line, by_stopping));
+    for (int32_t i = 0; i < stopping.count; i++) {
+        char by_stopping[64];
+        snprintf(by_stopping, sizeof by_stopping, IN_SYNC_UNREACHABLE "broker %d ", stopping.items[i]);
+        if (restart_begins_with(line, by_stopping))
+            return false;
+    }
+    return stopping.count == 0 || restart_begins_with(line, IN_SYNC_UNREACHABLE);
 }
 
 static bool restart_require_report(const struct cluster_view *view, const struct cluster_broker *broker,
-                                   const struct client_probe *probe, int32_t stopping)
+                                   const struct client_probe *probe, struct cluster_ids stopping)
 {
     if (probe == NULL)
         return cli_out_of_memory();
@@ -115,7 +119,7 @@ static bool restart_require_report(const struct cluster_view *view, const struct
 }
 
 /* Of the brokers that serve, `only` or all others than `stopping`. */
-static bool restart_require_reports(const struct cluster_view *view, int32_t only, int32_t stopping)
+static bool restart_require_reports(const struct cluster_view *view, int32_t only, struct cluster_ids stopping)
 {
     struct cli *cli = view->cli;
     const struct describe_cluster_request request = cli_cluster_request(IN_SYNC_VIEW);
@@ -128,7 +132,8 @@ static bool restart_require_reports(const struct cluster_view *view, int32_t onl
     if (sent == NULL)
         return cli_out_of_memory();
     for (const struct cluster_broker *broker = view->brokers; broker < view->brokers + view->broker_count; broker++)
-        if (restart_is_serving(broker) && broker->id != stopping && (only == CLUSTER_ALL_NODES || broker->id == only)) {
+        if (restart_is_serving(broker) && !cluster_has(stopping, broker->id) &&
+            (only == CLUSTER_ALL_NODES || broker->id == only)) {
             sent[count].broker = broker;
             sent[count++].probe =
                 client_probes_start(&probes, broker->host, broker->port, API_DESCRIBE_CLUSTER, &request);
@@ -183,20 +188,39 @@ bool cluster_require_in_sync(const struct cluster_view *view, int32_t node)
         if (is_all ? !is_retired : broker->id == node)
             ok &= restart_require_broker(view, broker);
     }
-    return ok && restart_require_reports(view, node, RESTART_NOBODY);
+    return ok && restart_require_reports(view, node, (struct cluster_ids){0});
 }
 
 /* ---- may it be stopped? ------------------------------------------------------------------------------------------ */
 
-static bool restart_keeps_majority(const struct cluster_view *view, int32_t node, struct page *warnings)
+/* One node, or the nodes of a rack. */
+struct restart_stop {
+    struct cluster_ids nodes;
+    const char *kind, *name; /* "broker" and its id, or "rack" and its name */
+};
+
+static int32_t restart_count_stopping(const struct restart_stop *stop, struct cluster_ids ids)
 {
-    if (!cluster_has(view->voters, node))
-        return true;
-    int32_t remaining = 0;
-    for (int32_t i = 0; i < view->voters.count; i++)
-        remaining += view->voters.items[i] != node &&
-                     restart_is_caught_up(view, restart_find_member(view, view->voters.items[i]));
-    if (2 * remaining > view->voters.count)
+    int32_t count = 0;
+    for (int32_t i = 0; i < ids.count; i++)
+        count += cluster_has(stop->nodes, ids.items[i]);
+    return count;
+}
+
+static bool restart_keeps_majority(const struct cluster_view *view, const struct restart_stop *stop,
+                                   struct page *warnings)
+{
+    int32_t remaining = 0, node = -1;
+    for (int32_t i = 0; i < view->voters.count; i++) {
+        const cluster_member *member = restart_find_member(view, view->voters.items[i]);
+        if (member == NULL || cluster_member_is_down(view, member))
+            continue;
+        if (cluster_has(stop->nodes, member->replica_id))
+            node = member->replica_id;
+        else
+            remaining += restart_is_caught_up(view, member);
+    }
+    if (node < 0 || 2 * remaining > view->voters.count)
         return true;
     if (remaining < view->voters.count - 1)
         return cli_error("The controller quorum would lose its majority: only %d of its %d voters would be up and "
@@ -213,50 +237,99 @@ static bool restart_is_any(const struct cluster_partition *partition)
 }
 
 /* Where min.insync.replicas cannot be read, all replicas have to be in sync. */
-static bool restart_keeps_min_isr(const struct cluster_view *view, int32_t node, struct page *warnings)
+static bool restart_keeps_min_isr(const struct cluster_view *view, const struct restart_stop *stop,
+                                  struct page *warnings)
 {
     struct restart_partitions at_risk = {0}, offline = {0}, read_only = {0};
     cluster_read_min_isr(view, restart_is_any);
     for (const struct cluster_partition *at = view->partitions; at < view->partitions + view->partition_count; at++) {
-        int32_t remaining = at->isr.count - cluster_has(at->isr, node);
-        if (!cluster_has(at->replicas, node) || (at->min_isr > 0 && remaining >= at->min_isr))
+        int32_t remaining = at->isr.count - restart_count_stopping(stop, at->isr);
+        if (restart_count_stopping(stop, at->replicas) == 0 || (at->min_isr > 0 && remaining >= at->min_isr))
             continue;
-        if (cluster_is_under_replicated(at))
+        if (cluster_is_under_replicated(at) || at->isr.count - remaining > 1)
             restart_count(&at_risk, at);
         else if (remaining == 0)
             restart_count(&offline, at);
-        else if (remaining < at->min_isr && cluster_has(at->isr, node))
+        else if (remaining < at->min_isr && remaining < at->isr.count)
             restart_count(&read_only, at);
     }
     if (offline.count > 0)
-        page_add(warnings, "Broker %d has the only replica of " RESTART_PARTITIONS ", which will be offline.\n", node,
-                 RESTART_PARTITIONS_ARG(offline));
+        page_add(warnings, "%c%s %s has the only replica of " RESTART_PARTITIONS ", which will be offline.\n",
+                 toupper(stop->kind[0]), stop->kind + 1, stop->name, RESTART_PARTITIONS_ARG(offline));
     if (read_only.count > 0)
         page_add(warnings,
                  "Producers with acks=all will be refused by " RESTART_PARTITIONS
                  ", whose min.insync.replicas needs every replica.\n",
                  RESTART_PARTITIONS_ARG(read_only));
     return at_risk.count == 0 ||
-           cli_error("Without broker %d, too few replicas would be in sync for the min.insync.replicas "
+           cli_error("Without %s %s, too few replicas would be in sync for the min.insync.replicas "
                      "of " RESTART_PARTITIONS ".",
-                     node, RESTART_PARTITIONS_ARG(at_risk));
+                     stop->kind, stop->name, RESTART_PARTITIONS_ARG(at_risk));
+}
+
+static bool restart_may_stop(const struct cluster_view *view, const struct restart_stop *stop, struct page *warnings)
+{
+    const struct cluster_broker *end = view->brokers + view->broker_count;
+    bool ok = restart_keeps_majority(view, stop, warnings), stops_broker = false;
+    for (const struct cluster_broker *broker = view->brokers; broker < end; broker++)
+        stops_broker |= broker->state == CLUSTER_UP && cluster_has(stop->nodes, broker->id);
+    if (!ok || !stops_broker)
+        return ok;
+    for (const struct cluster_broker *broker = view->brokers; broker < end; broker++)
+        ok &= cluster_has(stop->nodes, broker->id) || restart_require_reachable(broker);
+    for (const struct cluster_broker *broker = view->brokers; ok && broker < end; broker++)
+        if (broker->state == CLUSTER_UP && cluster_has(stop->nodes, broker->id))
+            ok = cluster_hidden_require_none(view, broker);
+    return ok && restart_keeps_min_isr(view, stop, warnings) &&
+           restart_require_reports(view, CLUSTER_ALL_NODES, stop->nodes);
 }
 
 bool cluster_require_ok_to_stop(const struct cluster_view *view, int32_t node, struct page *warnings)
 {
+    char name[16];
     if (!cluster_require_quorum(view))
         return false;
-    const struct cluster_broker *own = cluster_find_broker(view, node);
-    const cluster_member *member = restart_find_member(view, node);
-    if (own == NULL && member == NULL)
+    if (cluster_find_broker(view, node) == NULL && restart_find_member(view, node) == NULL)
         return cli_error("There is no node %d.", node);
-    if (member != NULL && !cluster_member_is_down(view, member) && !restart_keeps_majority(view, node, warnings))
-        return false;
-    if (own == NULL || own->state != CLUSTER_UP)
-        return true;
-    bool ok = true;
+    snprintf(name, sizeof name, "%d", node);
+    return restart_may_stop(view, &(struct restart_stop){{&node, 1}, "broker", name}, warnings);
+}
+
+/* A node whose rack is unknown may be in the one that stops. */
+static bool restart_require_racks(const struct cluster_view *view, const struct cluster_ids *controllers)
+{
+    if (view->quorum_leader < 0)
+        return cli_error("The cluster does not report its voters, so it is unknown whether the quorum survives.");
     for (const struct cluster_broker *broker = view->brokers; broker < view->brokers + view->broker_count; broker++)
-        ok &= broker == own || restart_require_reachable(broker);
-    return ok && cluster_hidden_require_none(view, own) && restart_keeps_min_isr(view, node, warnings) &&
-           restart_require_reports(view, CLUSTER_ALL_NODES, node);
+        if (broker->state == CLUSTER_UP && broker->rack.length == 0)
+            return cli_error("Broker %d has no broker.rack, so it may be in this rack.", broker->id);
+    for (int32_t i = 0; controllers != NULL && i < controllers->count; i++)
+        if (!cluster_has(view->voters, controllers->items[i]))
+            return cli_error("Node %d of --controllers is not a voter.", controllers->items[i]);
+    for (int32_t i = 0; controllers == NULL && i < view->voters.count; i++) {
+        const struct cluster_broker *broker = cluster_find_broker(view, view->voters.items[i]);
+        if (broker == NULL || broker->rack.length == 0)
+            return cli_error("The rack of controller %d is unknown. Name the controllers of this rack with "
+                             "--controllers, or pass --controllers none.",
+                             view->voters.items[i]);
+    }
+    return true;
+}
+
+bool cluster_require_ok_to_stop_rack(const struct cluster_view *view, const char *rack,
+                                     const struct cluster_ids *controllers, struct page *warnings)
+{
+    int32_t count = 0, controller_count = controllers == NULL ? 0 : controllers->count;
+    int32_t *nodes = ARENA_ARRAY(&view->cli->arena, int32_t, (size_t)(view->broker_count + controller_count) + 1);
+    if (nodes == NULL)
+        return cli_out_of_memory();
+    for (const struct cluster_broker *broker = view->brokers; broker < view->brokers + view->broker_count; broker++)
+        if (broker->rack.length > 0 && slice_equal_string(broker->rack, rack))
+            nodes[count++] = broker->id;
+    if (count == 0)
+        return cli_error("No broker is in rack '%s'.", rack);
+    for (int32_t i = 0; i < controller_count; i++)
+        nodes[count++] = controllers->items[i];
+    return cluster_require_quorum(view) && restart_require_racks(view, controllers) &&
+           restart_may_stop(view, &(struct restart_stop){{nodes, count}, "rack", rack}, warnings);
 }

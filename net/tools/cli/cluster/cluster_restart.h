@@ -16,5 +16,9 @@ enum { CLUSTER_ALL_NODES = -1 };
 bool cluster_require_in_sync(const struct cluster_view *view, int32_t node);
 /* What cannot outlast the stop however long one waits is no reason. It is added to `warnings`, as lines. */
 bool cluster_require_ok_to_stop(const struct cluster_view *view, int32_t node, struct page *warnings);
+/* The same for the rack's brokers together with `controllers`, but two replicas or voters in the rack can be a reason.
+ * `controllers` may be NULL if all voters are brokers. */
+bool cluster_require_ok_to_stop_rack(const struct cluster_view *view, const char *rack,
+                                     const struct cluster_ids *controllers, struct page *warnings);
 
 #endif

@@ -1,4 +1,5 @@
 /* `ringmain cluster wait|ok-to-stop`: repeat a question of cluster_restart.h until the answer is yes. */
+#include "io/base/decimal.h"
 #include "io/base/duration.h"
 #include "net/tools/cli/cluster/cluster.h"
 #include "net/tools/cli/cluster/cluster_restart.h"
@@ -10,6 +11,8 @@ struct wait {
     struct cli *cli;
     bool (*check)(struct wait *wait, const struct cluster_view *view);
     int32_t node;
+    const char *rack;
+    const struct cluster_ids *controllers; /* of the rack; NULL: they were not named */
     int64_t broker_count, limit_ms;
     struct page reasons, warnings; /* of the last reading */
     char reasons_text[WAIT_TEXT_BYTES], warnings_text[WAIT_TEXT_BYTES], printed[WAIT_TEXT_BYTES];
@@ -147,25 +150,54 @@ static bool wait_check_ok_to_stop(struct wait *wait, const struct cluster_view *
     return cluster_require_ok_to_stop(view, wait->node, &wait->warnings);
 }
 
+static bool wait_check_rack(struct wait *wait, const struct cluster_view *view)
+{
+    return cluster_require_ok_to_stop_rack(view, wait->rack, wait->controllers, &wait->warnings);
+}
+
+static int wait_for_rack(struct cli *cli, const char *rack, const char *list, const char *limit)
+{
+    enum { CONTROLLERS_MAX = 64 };
+    int32_t ids[CONTROLLERS_MAX];
+    struct cluster_ids controllers = {ids, 0};
+    for (const char *at = list; at != NULL && strcmp(list, "none") != 0;) {
+        size_t length = strcspn(at, ",");
+        int64_t id = decimal_parse(slice_of(at, length), INT32_MAX);
+        if (id < 0 || controllers.count == CONTROLLERS_MAX)
+            return cli_exit_with(CLI_USAGE, "--controllers needs node ids such as 4,5, or none, not '%s'.", list);
+        ids[controllers.count++] = (int32_t)id;
+        at = at[length] == ',' ? at + length + 1 : NULL;
+    }
+    struct wait wait = {
+        .cli = cli, .check = wait_check_rack, .rack = rack, .controllers = list == NULL ? NULL : &controllers};
+    return wait_run(&wait, limit, "The rack may be stopped.", "The rack should not be stopped now.");
+}
+
 int cluster_ok_to_stop_command(int argc, char **argv)
 {
-    const char *limit = NULL;
+    const char *limit = NULL, *rack = NULL, *controllers = NULL;
     const struct cli_option options[] = {
+        {"--rack", "NAME", "Check all nodes of this rack together, instead of NODE.", .texts = &rack},
+        {"--controllers", "LIST", "The ids of the rack's voters that are not brokers, or none.", .texts = &controllers},
         {"--max-wait", "DURATION", "Ask again for this long until it may (default 0).", .texts = &limit}};
-    struct cli cli = {.usage = "ringmain cluster ok-to-stop NODE [OPTION]...\n\n"
+    struct cli cli = {.usage = "ringmain cluster ok-to-stop [NODE] [OPTION]...\n\n"
                                "Exit with 0 if the controller quorum keeps its majority without this node, and every\n"
                                "partition its min.insync.replicas. What has too few replicas for that even when\n"
                                "all are in sync gives only a warning. The command stops nothing.",
                       .examples = "  ringmain cluster ok-to-stop 2\n"
-                                  "  ringmain cluster ok-to-stop 2 --max-wait 10m\n",
+                                  "  ringmain cluster ok-to-stop 2 --max-wait 10m\n"
+                                  "  ringmain cluster ok-to-stop --rack zone-a\n",
                       CLI_OPTIONS(options)};
     struct wait wait = {.cli = &cli, .check = wait_check_ok_to_stop};
     int64_t node;
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if (cli.word_count != 2 || strcmp(cli.words[0], "ok-to-stop") != 0)
+    if (cli.word_count != (rack == NULL ? 2 : 1) || strcmp(cli.words[0], "ok-to-stop") != 0 ||
+        (rack == NULL && controllers != NULL))
         return cli_misused(&cli);
+    if (rack != NULL)
+        return wait_for_rack(&cli, rack, controllers, limit);
     if (!cli_number_in("ok-to-stop", cli.words[1], 0, INT32_MAX, &node))
         return CLI_USAGE;
     wait.node = (int32_t)node;

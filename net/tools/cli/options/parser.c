@@ -79,7 +79,7 @@ static bool parser_is_selector(const struct parser *parser, const char *name)
         return parser->use_count > 0; /* as in Kafka's console consumer */
     return !parser->cli->local &&
            parser_is_listed("--partition --broker --user --client-id --ip --pattern --id --start-offset "
-                            "--resource-pattern-type",
+                            "--resource-pattern-type --rack --controllers",
                             slice_from_string(name));
 }
 

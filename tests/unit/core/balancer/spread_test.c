@@ -352,6 +352,56 @@ static void a_drain_spreads_the_traffic_of_the_leaders_that_it_moves(void **stat
     assert_int_equal(p.places[2][0], 1);
 }
 
+/* Brokers 4 and 5 are empty, and in a third rack. */
+static void draw_new_rack(struct picture *p)
+{
+    draw(p, 4, 24, 3, 2);
+    p->spread.broker_count = 6;
+    for (int32_t i = 4; i < 6; i++)
+        p->brokers[i] = (struct spread_broker){.id = i + 1, .rack = 2, .is_usable = true};
+    remember(p);
+}
+
+static void assert_in_three_racks(const struct picture *p)
+{
+    for (int32_t i = 0; i < p->spread.partition_count; i++)
+        for (int32_t k = 0; k < 3; k++)
+            assert_int_not_equal(p->brokers[p->places[i][k]].rack, p->brokers[p->places[i][(k + 1) % 3]].rack);
+}
+
+static void a_rebalance_moves_one_replica_of_each_partition_to_a_new_rack(void **state)
+{
+    static struct picture p;
+    draw_new_rack(&p);
+    run(&p, spread_even);
+    assert_in_three_racks(&p);
+    assert_int_equal(moved(&p), 24);
+    for (int32_t i = 0; i < 6; i++)
+        assert_int_equal(p.brokers[i].replicas, 12);
+}
+
+static void only_the_added_broker_of_a_new_rack_takes_replicas(void **state)
+{
+    static struct picture p;
+    draw_new_rack(&p);
+    for (int32_t added = 4; added < 6; added++) {
+        for (int32_t i = 0; i < 6; i++)
+            p.brokers[i].only_gives = i != added;
+        run(&p, spread_even);
+        assert_in_three_racks(&p);
+        assert_int_equal(p.brokers[5].replicas, added == 4 ? 0 : 12);
+    }
+}
+
+static void a_new_rack_with_harmful_settings_takes_no_replicas(void **state)
+{
+    static struct picture p;
+    draw_new_rack(&p);
+    p.brokers[4].is_avoided = p.brokers[5].is_avoided = true;
+    run(&p, spread_even);
+    assert_int_equal(p.brokers[4].replicas + p.brokers[5].replicas, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -370,6 +420,9 @@ int main(void)
         cmocka_unit_test(a_drain_leaves_what_does_not_fit),
         cmocka_unit_test(busy_partitions_get_different_leaders),
         cmocka_unit_test(a_drain_spreads_the_traffic_of_the_leaders_that_it_moves),
+        cmocka_unit_test(a_rebalance_moves_one_replica_of_each_partition_to_a_new_rack),
+        cmocka_unit_test(only_the_added_broker_of_a_new_rack_takes_replicas),
+        cmocka_unit_test(a_new_rack_with_harmful_settings_takes_no_replicas),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
