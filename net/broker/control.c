@@ -131,6 +131,7 @@ static void publication_applied(struct shard_data_apply *apply)
     struct publication *publication = CONTAINER_OF(apply, struct publication, apply);
     struct shard *shard = publication->shard;
     shard->image = publication->image; /* only now: what handlers see is there */
+    recently_fenced_update(&shard->recently_fenced, shard->image, io_now_ns(shard->io));
     quotas_apply(shard);
     share_shard_apply(shard);
     conn_server_configure(&shard->server, shard->image->config);

@@ -20,6 +20,7 @@
 #include "replication/cluster/alter_partition.h"
 #include "net/broker/produce_convert.h"
 #include "net/broker/producer_ids.h"
+#include "net/broker/recently_fenced.h"
 #include "replication/cluster/replica_dirs.h"
 
 struct fetchers;
@@ -56,6 +57,7 @@ struct shard {
     struct convert_lane convert_lane;          /* data shards */
     struct verdict_cache *schema_verdicts;     /* data shards; made by the first produce to a validated topic */
     struct forwardable_ranges forwardable;     /* data shards */
+    struct recently_fenced recently_fenced;    /* data shards */
     struct replica_dirs_notice moved;          /* data shards */
     /* Data shards; [1]: on listeners of controllers. */
     struct api_versions_answer api_versions[2][API_VERSIONS_ANSWERS];

@@ -160,6 +160,20 @@ static bool fill_named(struct request *request, const struct metadata_request *a
     return true;
 }
 
+/* See recently_fenced.h. To the client, such a broker looks like one of Kafka's with a failed log directory. Newer
+ * versions stay exact, because tools and other brokers use them to learn who is alive. */
+static bool metadata_lists_recently_fenced(const struct request *request)
+{
+    enum { LAST_OF_AIOKAFKA = 5 };
+    const struct image *image = request->shard->image;
+    if (request->header.version == 0 || request->header.version > LAST_OF_AIOKAFKA)
+        return false;
+    int unfenced_count = 0;
+    for (int i = 0; i < image->broker_count; i++)
+        unfenced_count += !image->brokers[i].fenced;
+    return unfenced_count == 1;
+}
+
 static bool fill_brokers(struct request *request, struct metadata_response *response)
 {
     const struct image *image = request->shard->image;
@@ -168,10 +182,13 @@ static bool fill_brokers(struct request *request, struct metadata_response *resp
     if (response->brokers.items == NULL)
         return false;
     int shown = 0;
+    bool lists_fenced = metadata_lists_recently_fenced(request);
     for (int i = 0; i < image->broker_count; i++) {
         struct slice host;
         int32_t port;
-        if (image->brokers[i].fenced || !endpoint_of(request, &image->brokers[i], &host, &port))
+        bool is_recent = lists_fenced && recently_fenced_has(&request->shard->recently_fenced, image->brokers[i].id,
+                                                             io_now_ns(request->io));
+        if ((image->brokers[i].fenced && !is_recent) || !endpoint_of(request, &image->brokers[i], &host, &port))
             continue;
         response->brokers.items[shown++] =
             (struct metadata_response_metadata_response_broker){.node_id = image->brokers[i].id,

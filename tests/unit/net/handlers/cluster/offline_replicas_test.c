@@ -153,7 +153,7 @@ static void the_controller_is_one_of_the_listed_brokers(void **state)
     assert_int_equal(controller_after_fencing(SERVES), -1);
 }
 
-/* ---- version 0 --------------------------------------------------------------------------------------------------- */
+/* ---- old versions ------------------------------------------------------------------------------------------------ */
 
 static struct peer old;
 static bool is_done;
@@ -179,8 +179,7 @@ static void turn_until_done(void)
         sim_broker_turn(&handler.host);
 }
 
-/* Clients of before KIP-4 believe that every replica they hear of can be asked. */
-static void the_oldest_clients_hear_only_of_replicas_that_serve(void **state)
+static struct metadata_response metadata_in_version(int16_t version)
 {
     struct metadata_request_metadata_request_topic one = {.name = topic.name};
     struct metadata_request request = {.topics = {&one, 1}, .allow_auto_topic_creation = true};
@@ -194,19 +193,52 @@ static void the_oldest_clients_hear_only_of_replicas_that_serve(void **state)
     assert_true(io_address_parse("10.0.0.1", 9092, &old.address));
     assert_int_equal(peer_open(&old), ERR_OK);
     turn_until_done();
-    assert_int_equal(peer_send(&old, &call, API_METADATA, 0, &request), ERR_OK);
+    assert_int_equal(peer_send(&old, &call, API_METADATA, version, &request), ERR_OK);
     turn_until_done();
     assert_int_equal(call.err, ERR_OK);
     assert_int_equal(peer_decode(&call, &response), ERR_OK);
+    peer_close(&old);
+    turn_until_done();
+    peer_fini(&old);
+    return response;
+}
+
+/* Clients of before KIP-4 believe that every replica they hear of can be asked. */
+static void the_oldest_clients_hear_only_of_replicas_that_serve(void **state)
+{
+    struct metadata_response response = metadata_in_version(0);
     const struct metadata_response_metadata_response_partition *partition =
         &response.topics.items[0].partitions.items[0];
     assert_int_equal(partition->error_code, KAFKA_ERROR_REPLICA_NOT_AVAILABLE);
     assert_int_equal(partition->leader_id, 1);
     assert_int_equal(partition->replica_nodes.count, 3); /* a lost directory does not count here */
     assert_int_equal(partition->isr_nodes.count, 1);
-    peer_close(&old);
-    turn_until_done();
-    peer_fini(&old);
+}
+
+static void fence(int32_t id, bool has_shut_down)
+{
+    const struct image *image = metadata_latest(broker_control(handler.host.broker)->control->metadata);
+    struct meta_record record;
+    meta_record_init(&record, META_BROKER_REGISTRATION_CHANGE);
+    record.broker_change.broker_id = id;
+    record.broker_change.broker_epoch = image_broker_by_id(image, id)->epoch;
+    record.broker_change.fenced = 1;
+    record.broker_change.in_controlled_shutdown = has_shut_down ? 1 : 0;
+    handler_commit(&record);
+}
+
+static void aiokafka_is_not_left_with_one_broker_before_kafkas_session_would_end(void **state)
+{
+    fence(SERVES, false);
+    assert_int_equal(metadata_in_version(5).brokers.count, 2);
+    fence(LOST, true);
+    client_pause(&handler.client, 8000);
+    struct metadata_response response = metadata_in_version(5);
+    assert_int_equal(response.brokers.count, 2);
+    assert_int_equal(response.brokers.items[1].node_id, SERVES);
+    assert_int_equal(metadata_in_version(6).brokers.count, 1);
+    client_pause(&handler.client, 1000);
+    assert_int_equal(metadata_in_version(5).brokers.count, 1);
 }
 
 int main(void)
@@ -217,6 +249,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_leader_without_the_clients_listener_is_none, open_all, close_all),
         cmocka_unit_test_setup_teardown(the_controller_is_one_of_the_listed_brokers, open_all, close_all),
         cmocka_unit_test_setup_teardown(the_oldest_clients_hear_only_of_replicas_that_serve, open_all, close_all),
+        cmocka_unit_test_setup_teardown(aiokafka_is_not_left_with_one_broker_before_kafkas_session_would_end, open_all,
+                                        close_all),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
