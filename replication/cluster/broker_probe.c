@@ -133,6 +133,9 @@ static bool probe_failure_counts(const struct probe *probe, enum err why)
     int64_t now_ms = probe_now_ms(probe);
     if (now_ms < probe->suspicion.counts_from_ms)
         return false;
+    const struct sessions *sessions = &probe->all->_active->_sessions;
+    if (sessions->quick_timeout_ms >= sessions->timeout_ms) /* early fencing is off for a process that may be running */
+        return why == ERR_REFUSED;
     if (why == ERR_UNREACHABLE || (probe->is_ringmain && (why == ERR_CLOSED || why == ERR_RESET)))
         return now_ms - probe->suspicion.begun_ms >= probe_timeout_ms(probe);
     return why == ERR_REFUSED || why == ERR_TIMEOUT;

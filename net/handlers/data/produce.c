@@ -488,7 +488,9 @@ static void produce_part_done(struct produce_part *part)
 static void produce_slice_wait(struct produce_slice *slice, const struct shard *shard)
 {
     enum { LOOKS_IN_A_SESSION = 6 };
-    int64_t look_ms = shard->image->config->ringmain_session_timeout_ms / LOOKS_IN_A_SESSION;
+    const struct broker_config *config = shard->image->config;
+    bool fences_early = config->ringmain_session_timeout_ms < config->broker_session_timeout_ms;
+    int64_t look_ms = config->ringmain_session_timeout_ms / (fences_early ? LOOKS_IN_A_SESSION : 2);
     int64_t look_ns = io_now_ns(shard->io) + look_ms * 1000000;
     (void)!io_timer_start(shard->io, &slice->timer, MIN(look_ns, slice->until_ns));
 }
