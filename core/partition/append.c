@@ -12,6 +12,7 @@
 #include "core/partition/partition.h"
 
 #include "core/log/follower/log_follow.h"
+#include "core/partition/leader/held_acks.h"
 #include "core/partition/leader/lead.h"
 #include "core/partition/leader/mirror_append.h"
 #include "core/partition/leader/stalled_disk.h"
@@ -153,6 +154,7 @@ void partition_complete_appends(struct partition *partition)
 void partition_resign(struct partition *partition)
 {
     answer_all(&partition->_waiting.appends, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    held_acks_fail(partition, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
     partition_fail_deletions(partition, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
     partition_fail_leadership_checks(partition, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
 }
@@ -210,6 +212,7 @@ void partition_offline(struct partition *partition)
     }
     partition_flush_forget(partition);
     answer_all(&partition->_waiting.appends, error);
+    held_acks_fail(partition, error);
     partition_fail_deletions(partition, error);
     partition_fail_leadership_checks(partition, error);
     partition_moved(partition);
@@ -358,6 +361,8 @@ static void acknowledge(struct partition *partition, struct partition_append *ap
             partition_flush(partition);
         return;
     }
+    if (append->acks == 1 && partition->replicas != NULL && held_acks_hold(partition, append))
+        return;
     if (partition->replica_count <= 1 && append->last_offset >= partition_reported_end(partition)) {
         partition->_uncommitted.acknowledged_offset = append->last_offset + 1;
         wait_queue_touch(&partition->waits);

@@ -58,6 +58,7 @@ struct partition *partition_new(struct partition_context *context, struct slice 
     list_init(&partition->_waiting.appends);
     list_init(&partition->_waiting.deletions);
     list_init(&partition->_waiting.leadership_checks);
+    list_init(&partition->_waiting.held_acks);
     list_init(&partition->_flush.link);
     list_init(&partition->_shard.holes_link);
     list_init(&partition->_shard.link);
@@ -72,6 +73,7 @@ void partition_free(struct partition *partition)
     list_remove(&partition->_shard.link);
     list_remove(&partition->_appends.link);
     list_remove(&partition->_appends.write_link);
+    io_timer_stop(partition_io(partition), &partition->_waiting.held_acks_timer);
     partition_flush_forget(partition);
     partition_forget_role(partition);
     repair_free(partition);

@@ -56,6 +56,8 @@ struct partition_listener {
     void (*isr_change_due)(struct partition *partition);
     /* Has the cluster fenced this broker, as far as the broker can know? */
     bool (*is_broker_isolated)(const struct partition *partition);
+    /* May it have been fenced, although Kafka's session would not have expired yet? */
+    bool (*may_be_fenced_early)(const struct partition *partition);
 };
 
 struct partition_context {

@@ -29,6 +29,8 @@ struct partition_waiting {         /* requests that wait for the followers or th
     struct list appends;           /* acks=all, by ascending offset */
     struct list deletions;         /* delete_records.c */
     struct list leadership_checks; /* leadership_check.c */
+    struct list held_acks;         /* held_acks.c: acks=1, oldest first */
+    struct io_timer held_acks_timer;
 };
 
 struct partition_uncommitted { /* high_watermark.c: the records above the high watermark */

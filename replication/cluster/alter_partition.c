@@ -2,6 +2,7 @@
 
 #include "core/controller/resignation.h"
 #include "core/metrics/metrics.h"
+#include "core/partition/leader/held_acks.h"
 #include "core/partition/leader/lead.h"
 #include "core/shard/shard_data.h"
 #include "core/wire/error.h"
@@ -56,7 +57,7 @@ bool alter_partition_resign(struct alter_partition_manager *manager, struct part
 {
     if (manager->is_stopping || partition->replicas->is_changing)
         return false;
-    partition->replicas->is_changing = true;
+    partition->replicas->is_changing = partition->replicas->is_resigning = true;
     struct isr_change *change = isr_enqueue(manager, partition);
     if (change != NULL)
         change->resigns = true;
@@ -128,7 +129,7 @@ static bool isr_add_partition(struct alter_partition_manager *manager, struct is
     return true;
 }
 
-/* False: nothing is pending, or there is no memory now. */
+/* False: nothing is ready to be sent, or there is no memory now. */
 static bool isr_build_request(struct alter_partition_manager *manager)
 {
     ASSERT(!manager->is_in_flight); /* the control shard reads the request while it is */
@@ -145,8 +146,11 @@ static bool isr_build_request(struct alter_partition_manager *manager)
     manager->request.broker_id = manager->options.node_id;
     manager->request.broker_epoch = *manager->options.broker_epoch;
     LIST_EACH_ENTRY (struct isr_change, change, &manager->wanted, link) {
-        if (isr_partition_of(manager, change) == NULL)
+        const struct partition *partition = isr_partition_of(manager, change);
+        if (partition == NULL)
             isr_dequeue(manager, change);
+        else if (change->resigns && held_acks_delay_handover(partition))
+            continue;
         else if (!isr_add_partition(manager, change, &manager->request.topics.items[manager->request.topics.count++]))
             return false;
     }

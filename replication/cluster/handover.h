@@ -2,6 +2,7 @@
  *
  *   poll: the directory is below its reserve, or stalled (core/partition/leader/stalled_disk.h)
  *      -> for each partition in it that has min.insync.replicas other replicas in sync: alter_partition_resign
+ *      -> the followers fetch what acks=1 has acknowledged (core/partition/leader/held_acks.h)
  *      -> the controller removes this broker from the ISR and elects one of them -> partition_step_down
  *
  * The replica rejoins the ISR as any follower does, and the preferred leader election returns the leadership.

@@ -48,6 +48,13 @@ bool liveness_may_be_replaced(const struct liveness *liveness, int64_t now_ns)
     return until_ns != 0 && (now_ns > until_ns || now_ns < atomic_load(&liveness->_current_from_ns));
 }
 
+bool liveness_may_be_fenced_early(const struct liveness *liveness, const struct broker_config *config, int64_t now_ns)
+{
+    return liveness_may_be_replaced(liveness, now_ns) &&
+           config->ringmain_session_timeout_ms < config->broker_session_timeout_ms &&
+           now_ns - atomic_load(&liveness->_current_until_ns) < config->broker_session_timeout_ms * NS_PER_MS;
+}
+
 /* A response from the controller in this process counts only while the other voters fetch from it. */
 void liveness_note_heartbeat(struct liveness *liveness)
 {

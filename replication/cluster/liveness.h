@@ -6,7 +6,7 @@
  *
  * It also knows when the heartbeats had a gap in which this broker may have been fenced, as after a pause.
  *
- * Core: control shard, except for liveness_is_isolated and liveness_may_be_replaced. Memory: that of broker_sender.h.
+ * Core: control shard, unless a function says otherwise. Memory: that of broker_sender.h.
  * Errors: a broker that cannot be reached does not list this one.
  */
 #ifndef RINGMAIN_REPLICATION_CLUSTER_LIVENESS_H
@@ -41,6 +41,8 @@ void liveness_note_fence(struct liveness *liveness, bool is_fenced); /* by that 
 bool liveness_is_isolated(const struct liveness *liveness);
 /* On any shard: heartbeats are overdue, or were so recently that the image may not show the new leaders yet. */
 bool liveness_may_be_replaced(const struct liveness *liveness, int64_t now_ns);
+/* On any shard: the same, unless early fencing is off, or the gap has outlasted broker.session.timeout.ms. */
+bool liveness_may_be_fenced_early(const struct liveness *liveness, const struct broker_config *config, int64_t now_ns);
 void liveness_stop(struct liveness *liveness);
 bool liveness_is_idle(const struct liveness *liveness);
 void liveness_fini(struct liveness *liveness);

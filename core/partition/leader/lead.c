@@ -5,6 +5,7 @@
 #include "core/meta/assignment.h"
 #include "core/partition/follower/follow.h"
 #include "core/partition/internal.h"
+#include "core/partition/leader/held_acks.h"
 #include "core/partition/leader/isr_log.h"
 #include "core/partition/leader/mirror_lag.h"
 #include "core/partition/leader/stalled_followers.h"
@@ -62,6 +63,7 @@ static void lead_update_eligibility(const struct partition *partition)
 static void lead_complete_waiting(struct partition *partition)
 {
     partition_complete_appends(partition);
+    held_acks_release(partition);
     partition_complete_deletions(partition);
     partition_complete_leadership_checks(partition);
 }

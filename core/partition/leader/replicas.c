@@ -36,7 +36,8 @@ void replicas_lead(struct replicas *replicas, int32_t own_id, const int32_t *ids
     replicas->epoch_start = epoch_start;
     replicas->high_watermark = high_watermark;
     replicas->timed_out_check = 0;
-    replicas->is_changing = false;
+    replicas->acknowledged_end = -1;
+    replicas->is_changing = replicas->is_resigning = false;
     replicas->stall.target = (struct replica_target){0};
     for (int32_t i = 0; i < count; i++) {
         struct replica *replica = &replicas->items[i];
@@ -257,7 +258,7 @@ int32_t replicas_proposed_isr(const struct replicas *replicas, const struct repl
 
 void replicas_drop_change(struct replicas *replicas)
 {
-    replicas->is_changing = false;
+    replicas->is_changing = replicas->is_resigning = false;
     for (int32_t i = 0; i < replicas->count; i++) {
         struct replica *replica = &replicas->items[i];
         replica->joins = replica->leaves = false;

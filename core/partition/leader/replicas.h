@@ -64,6 +64,9 @@ struct replicas {
     int64_t last_check;      /* the number of the last leadership check */
     int64_t timed_out_check; /* one that timed out (isolated_leader.c); 0: none in this leader epoch */
     bool is_changing;        /* a change of the ISR is pending */
+    bool is_resigning;       /* that change is a hand-over */
+    /* After the last record that acks=1 has acknowledged in this leader epoch; -1: none. */
+    int64_t acknowledged_end;
     struct {
         struct replica_target target;
         int32_t checks;              /* in a row, at which min.insync.replicas replicas had reached the target */

@@ -478,6 +478,59 @@ static void a_leader_that_hears_nobody_sends_producers_away(void **state)
     assert_int_equal(again.append.error, KAFKA_ERROR_NONE);
 }
 
+static bool is_in_a_gap(struct shard_data_events *events, int64_t now_ns)
+{
+    return true;
+}
+
+static void send_held(struct sent *sent)
+{
+    static struct shard_data_events events = {.may_be_fenced_early = is_in_a_gap};
+    data->events = &events;
+    broker.broker_session_timeout_ms = 600000;
+    int64_t end = partition_log_end(first());
+    send_batch(sent, 1, -1, -1, 1);
+    while (partition_appended_end(first()) == end)
+        turns(1);
+    assert_int_equal(sent->answers, 0);
+}
+
+static void a_leader_that_may_be_fenced_acknowledges_only_what_every_successor_has(void **state)
+{
+    struct sent copied, overdue, truncated;
+    led_by(1, 5, 3, 3);
+    send_held(&copied);
+    fetched(2, 1);
+    assert_int_equal(copied.answers, 0);
+    fetched(3, 1);
+    assert_int_equal(copied.answers, 1);
+    assert_int_equal(copied.append.error, KAFKA_ERROR_NONE);
+    send_held(&overdue);
+    broker.broker_session_timeout_ms = 1;
+    await(&overdue);
+    assert_int_equal(overdue.append.error, KAFKA_ERROR_NONE);
+    send_held(&truncated);
+    led_by(2, 6, 3, 3);
+    assert_int_equal(truncated.answers, 1);
+    assert_int_equal(truncated.append.error, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(truncated.append.base_offset, -1);
+}
+
+static void held_acks_need_no_minimum_isr_and_do_not_delay_a_shutdown(void **state)
+{
+    struct sent copied, waiting;
+    topic.config.min_insync_replicas = 3;
+    led_by(1, 5, 3, 2);
+    send_held(&copied);
+    fetched(2, 1);
+    assert_int_equal(copied.answers, 1);
+    assert_int_equal(copied.append.error, KAFKA_ERROR_NONE);
+    send_held(&waiting);
+    shard_data_resign(data);
+    assert_int_equal(waiting.answers, 1);
+    assert_int_equal(waiting.append.error, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+}
+
 /* The event loop does not run, so the leader's fsync stays pending. */
 static bool is_stalled_after(struct stalled_disk *disk, struct sent *sent, int64_t waited_ms, int followers)
 {
@@ -626,6 +679,8 @@ int main(void)
         ON_DISK(a_new_leader_asks_for_one_retry_before_it_reports_a_gap),
         ON_DISK(a_refused_first_batch_holds_back_only_its_own_producer),
         ON_DISK(a_leader_that_hears_nobody_sends_producers_away),
+        ON_DISK(a_leader_that_may_be_fenced_acknowledges_only_what_every_successor_has),
+        ON_DISK(held_acks_need_no_minimum_isr_and_do_not_delay_a_shutdown),
         ON_DISK(a_new_epoch_begins_after_the_batches_that_are_being_written),
         ON_DISK(a_former_leader_fetches_after_the_batches_that_it_was_writing),
         ON_DISK(a_leader_without_memory_for_its_replicas_acknowledges_nothing_alone),

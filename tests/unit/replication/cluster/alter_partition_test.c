@@ -322,6 +322,39 @@ static void a_waiting_consumer_learns_that_the_leader_was_reassigned(void **stat
     assert_int_equal(response.responses.items[0].partitions.items[0].error_code, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
 }
 
+static int32_t leader(void)
+{
+    return image_topic_by_id(newest(), topic.id)->partitions[0].leader;
+}
+
+/* The follower is in sync, and lacks one acknowledged record. */
+static void begin_handover(void)
+{
+    fetch_as(follower_epoch, 1);
+    pass(50);
+    assert_int_equal(handler_produce(&topic, 0, handler_text("v"), 1)->error_code, KAFKA_ERROR_NONE);
+    struct shard *shard = &handler.host.broker->shards[shard_map_find(handler.host.broker->shard_map, topic.id, 0)];
+    assert_true(alter_partition_resign(&shard->isr, shard_data_find(shard->data, topic.id, 0)));
+    sim_node_wake(handler.host.node);
+    pass(1000);
+    assert_int_equal(leader(), 1);
+}
+
+static void a_handover_waits_until_the_followers_have_what_was_acknowledged(void **state)
+{
+    begin_handover();
+    fetch_as(follower_epoch, 2);
+    pass(100);
+    assert_int_equal(leader(), FOLLOWER);
+}
+
+static void a_handover_acknowledges_no_more_and_does_not_wait_for_a_follower_without_progress(void **state)
+{
+    begin_handover();
+    assert_int_equal(handler_produce(&topic, 0, handler_text("v"), 1)->error_code, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(leader(), FOLLOWER);
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
@@ -334,6 +367,8 @@ int main(void)
         TEST(an_offline_replica_joins_only_when_it_has_a_directory_again),
         TEST(one_that_is_started_anew_meanwhile_joins_with_its_next_life),
         TEST(a_follower_that_has_more_to_ask_does_not_wait),
+        TEST(a_handover_waits_until_the_followers_have_what_was_acknowledged),
+        TEST(a_handover_acknowledges_no_more_and_does_not_wait_for_a_follower_without_progress),
         TEST(a_waiting_producer_learns_that_the_leader_was_reassigned),
         TEST(a_waiting_consumer_learns_that_the_leader_was_reassigned),
     };

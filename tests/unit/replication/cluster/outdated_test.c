@@ -159,6 +159,35 @@ static void the_end_offset_waits_for_the_followers_only_after_a_pause(void **sta
     assert_in_range(list_end_ms(), 0, 100);
 }
 
+static int64_t produce_ms(void)
+{
+    int64_t begin_ns = sim_now_ns(handler.host.sim);
+    assert_int_equal(handler_produce(&topic, 0, handler_text("v"), 1)->error_code, KAFKA_ERROR_NONE);
+    return (sim_now_ns(handler.host.sim) - begin_ns) / MS;
+}
+
+static void acks_1_waits_for_the_followers_only_after_a_pause(void **state)
+{
+    register_far();
+    replicate("t", OWN);
+    assert_in_range(produce_ms(), 0, 40);
+    sim_node_stall(handler.host.node, 1000 * (int64_t)MS);
+    assert_in_range(produce_ms(), 3000, 3100); /* the pause, and the time in which an image would name a successor */
+    assert_in_range(produce_ms(), 0, 40);
+}
+
+static void a_gap_holds_acks_1_only_while_kafka_would_not_have_fenced_the_broker(void **state)
+{
+    const struct liveness *liveness = &control()->member.liveness;
+    struct broker_config config = {.ringmain_session_timeout_ms = 2000, .broker_session_timeout_ms = 9000};
+    register_far();
+    int64_t now_ns = io_now_ns(control()->shard->io);
+    assert_true(liveness_may_be_fenced_early(liveness, &config, now_ns + 9000 * (int64_t)MS));
+    assert_false(liveness_may_be_fenced_early(liveness, &config, now_ns + 10000 * (int64_t)MS));
+    config.ringmain_session_timeout_ms = 9000;
+    assert_false(liveness_may_be_fenced_early(liveness, &config, now_ns + 9000 * (int64_t)MS));
+}
+
 static void after_a_pause_a_leader_acquires_no_records_until_it_is_confirmed(void **state)
 {
     static struct share_test_member member;
@@ -273,6 +302,8 @@ int main(void)
         TEST(only_a_confirmed_leader_says_that_an_offset_is_beyond_the_log),
         TEST(a_follower_says_so_only_to_a_consumer_that_knows_the_leader_epoch),
         TEST(the_end_offset_waits_for_the_followers_only_after_a_pause),
+        TEST(acks_1_waits_for_the_followers_only_after_a_pause),
+        TEST(a_gap_holds_acks_1_only_while_kafka_would_not_have_fenced_the_broker),
         TEST(after_a_pause_a_leader_acquires_no_records_until_it_is_confirmed),
         TEST(only_a_confirmed_share_coordinator_says_that_a_partition_is_not_initialized),
         TEST(a_refused_directory_assignment_is_repeated_without_a_metadata_change),
