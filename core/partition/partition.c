@@ -200,7 +200,7 @@ static bool diverges(const struct partition *partition, struct partition_read *r
     return true;
 }
 
-static void refuse(struct partition_read *read, int16_t error)
+void partition_refuse_read(struct partition_read *read, int16_t error)
 {
     read->error = error;
     read->length = read->first_batch_bytes = 0;
@@ -219,7 +219,7 @@ static bool partition_refuse_missing(struct partition_read *read)
     if (error == KAFKA_ERROR_NONE)
         return false;
     partition_release_read(read);
-    refuse(read, error);
+    partition_refuse_read(read, error);
     return true;
 }
 
@@ -229,9 +229,10 @@ static void take_over(struct partition_read *read)
     if (found->err == ERR_NO_DESCRIPTOR) /* that hook also closes idle files, so that the client's retry succeeds */
         io_at_turn_end(read->partition->_context->io, &read->partition->_context->appends.hook);
     if (found->err != ERR_OK) {
+        int16_t error = found->err == ERR_CORRUPT ? KAFKA_ERROR_CORRUPT_MESSAGE : KAFKA_ERROR_KAFKA_STORAGE_ERROR;
         read->lacks_memory = found->err == ERR_NO_MEMORY;
         if (!partition_refuse_missing(read))
-            refuse(read, found->err == ERR_CORRUPT ? KAFKA_ERROR_CORRUPT_MESSAGE : KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+            partition_refuse_read(read, error);
         return;
     }
     read->ref = found->ref;
@@ -252,8 +253,11 @@ static void take_over(struct partition_read *read)
     partition_release_read(read); /* without that list no record may be returned */
     read->length = read->first_batch_bytes = 0;
     read->lacks_memory = err == ERR_NO_MEMORY;
-    if (err != ERR_AGAIN) /* else the next fetch finds the records in remote storage, or finds that they are gone */
-        refuse(read, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    read->is_pending = err == ERR_AGAIN; /* the next read finds the records in remote storage, or that they are gone */
+    if (read->is_pending)
+        wait_queue_move(&read->partition->waits);
+    else
+        partition_refuse_read(read, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
 }
 
 static void aborted_ready(struct log_aborted_load *load)
@@ -304,7 +308,7 @@ static bool partition_read_remote(struct partition *partition, struct partition_
     read->is_remote_failure =
         read->error != KAFKA_ERROR_NONE && read->error != KAFKA_ERROR_OFFSET_MOVED_TO_TIERED_STORAGE;
     if (read->is_remote_failure)
-        refuse(read, read->error);
+        partition_refuse_read(read, read->error);
     return true;
 }
 
@@ -313,6 +317,7 @@ bool partition_read(struct partition *partition, struct partition_read *read)
     read->ref = NULL;
     read->partition = partition;
     read->aborted_count = 0;
+    read->is_pending = false;
     read->awaits_remote = read->is_remote_failure = read->is_unverified = read->lacks_nothing = false;
     read->length = read->first_batch_bytes = 0;
     read->high_watermark = read->last_stable_offset = read->log_start_offset = -1;

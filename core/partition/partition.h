@@ -248,6 +248,7 @@ struct partition_read {
     struct log_ref *ref;   /* holds the bytes; given back with partition_release_read on this shard; NULL: no bytes */
     io_file file;          /* IO_NONE: the bytes came from remote storage and are at `data` */
     bool awaits_remote;    /* there are no bytes yet, because they are in remote storage */
+    bool is_pending;       /* without bytes: some are below the reported end, and a watch will signal them */
     bool is_in_older_segment; /* with bytes: as in struct log_read */
     union {
         int64_t pos;
@@ -268,6 +269,7 @@ struct log_verification partition_verification(const struct partition *partition
  * that were acknowledged with acks=1 and cannot be read yet, so that no reader stops before those. */
 int64_t partition_reported_end(const struct partition *partition);
 int64_t partition_reported_stable(const struct partition *partition);
+void partition_refuse_read(struct partition_read *read, int16_t error); /* on any shard, for one that holds no bytes */
 void partition_release_read(struct partition_read *read);
 void partition_release_ref(struct partition *partition, struct log_ref *ref); /* the same for a read that is gone */
 /* So many of the bytes found were taken. While the read holds them. */

@@ -79,6 +79,12 @@ bool read_watch_needs_ack(const struct read_watch *watch, const struct partition
     return true;
 }
 
+static bool read_is_below_reported_end(const struct partition_read *read)
+{
+    bool is_committed = read->isolation == PARTITION_READ_COMMITTED;
+    return read->fetch_offset < (is_committed ? read->last_stable_offset : read->high_watermark);
+}
+
 bool read_watch_predict(const struct read_watch *watch, struct partition_read *read)
 {
     ASSERT(read->ref == NULL);
@@ -95,6 +101,7 @@ bool read_watch_predict(const struct read_watch *watch, struct partition_read *r
     /* In the opposite order of their stores, so that the first is never above the second. */
     read->last_stable_offset = atomic_load_explicit(&watch->_last_stable_offset, memory_order_acquire);
     read->high_watermark = atomic_load_explicit(&watch->_high_watermark, memory_order_acquire);
+    read->is_pending = read->replica_id < 0 && read_is_below_reported_end(read);
     return true;
 }
 
@@ -149,6 +156,9 @@ static bool read_watch_read_partition(struct partition *partition, struct partit
     if (read->replica_id < 0 && read->high_watermark >= 0 && partition_reported_end(partition) > read->high_watermark) {
         read->high_watermark = partition_reported_end(partition);
         read->last_stable_offset = partition_reported_stable(partition);
+        bool has_grown =
+            read->isolation != PARTITION_READ_COMMITTED || read->last_stable_offset > partition->high_watermark;
+        read->is_pending |= has_grown && !read->awaits_remote && read_is_below_reported_end(read);
     }
     return is_complete;
 }

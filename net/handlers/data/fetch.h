@@ -92,6 +92,7 @@ struct fetch {
     int64_t wait_ns; /* when the last wait began */
     int64_t waiting_bytes; /* what the present wait counts against the broker's waiting_fetch_bytes */
     bool timed_out, has_read;
+    bool awaits_pending; /* the client's own wait is over, and deadline_ns is that for pending records */
 };
 
 /* fetch.c */

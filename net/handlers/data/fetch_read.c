@@ -17,14 +17,16 @@ static struct shard *fetch_part_shard(const struct fetch_part *part)
     return &part->fetch->request->shard->broker->shards[part->shard];
 }
 
-/* Without memory for the hold, the next round or fetch reads the records again. */
 static void fetch_hold_records(struct fetch_part *part)
 {
     if (part->read.ref == NULL || part->shard == part->fetch->request->shard->index)
         return;
     part->hold = fetch_hold_new(fetch_part_shard(part)->io, &part->read);
-    if (part->hold == NULL)
-        partition_release_read(&part->read);
+    if (part->hold != NULL)
+        return;
+    partition_release_read(&part->read);
+    partition_refuse_read(&part->read, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    part->read.lacks_memory = true;
 }
 
 static void fetch_read_part_done(struct partition_read *read)

@@ -2,13 +2,19 @@
 #include "core/wire/error.h"
 #include "io/base/duration.h"
 #include "net/broker/endpoints.h"
+#include "net/conn/conn_watch.h"
 #include "net/conn/request_client.h"
 #include "net/conn/request_hooks.h"
 #include "net/handlers/data/fetch.h"
 
 #include <stdlib.h>
 
-enum { FETCH_WIDE_BYTES = 32 << 10, FETCH_PAUSE_MAX_MS = 500 };
+enum {
+    FETCH_WIDE_BYTES = 32 << 10,
+    FETCH_PAUSE_MAX_MS = 500,
+    FETCH_PENDING_MS = 10000,      /* an fsync on a busy drive may take seconds */
+    FETCH_URGENT_PENDING_MS = 500, /* while another partition has an error to report */
+};
 
 static void fetch_wait(struct fetch *fetch, int64_t missing_bytes);
 
@@ -143,6 +149,14 @@ static int64_t fetch_missing_bytes(const struct fetch *fetch)
     return missing_bytes;
 }
 
+static bool fetch_is_urgent(const struct fetch *fetch)
+{
+    for (int32_t i = 0; i < fetch->count; i++)
+        if (fetch_part_is_urgent(&fetch->parts[i]))
+            return true;
+    return false;
+}
+
 static bool fetch_may_wait(const struct fetch *fetch)
 {
     if (fetch->watches == NULL || fetch->timed_out || io_now_ns(fetch->request->io) >= fetch->deadline_ns)
@@ -151,10 +165,39 @@ static bool fetch_may_wait(const struct fetch *fetch)
         return false;
     if (fetch->request->is_abandoned || (fetch->replica_id >= 0 && fetch->request->is_in_the_way))
         return false;
-    for (int32_t i = 0; i < fetch->count; i++)
-        if (fetch_part_is_urgent(&fetch->parts[i]))
-            return false;
-    return true;
+    return !fetch->awaits_pending && !fetch_is_urgent(fetch);
+}
+
+/* Clients take a response without any records for a gap from compaction if it reports an end above the fetch offset,
+ * and skip that offset (docs/responses.md). The broker's own readers do not. */
+static bool fetch_part_looks_compacted(const struct fetch *fetch, const struct fetch_part *part)
+{
+    return part->read.is_pending && fetch->total_bytes == 0 && !fetch_part_is_urgent(part) &&
+           request_has_conn(fetch->request);
+}
+
+/* Such a fetch waits for its first records, whatever its min_bytes and max_wait_ms. False: it responds now. */
+static bool fetch_extend_for_pending(struct fetch *fetch)
+{
+    bool looks_compacted = false;
+    for (int32_t i = 0; i < fetch->count && fetch->total_bytes == 0; i++)
+        looks_compacted |= fetch_part_looks_compacted(fetch, &fetch->parts[i]);
+    if (LIKELY(!looks_compacted) || fetch->request->is_abandoned)
+        return false;
+    int64_t now_ns = io_now_ns(fetch->request->io);
+    int64_t deadline_ns = now_ns + (fetch_is_urgent(fetch) ? FETCH_URGENT_PENDING_MS : FETCH_PENDING_MS) * NS_PER_MS;
+    fetch->deadline_ns = fetch->awaits_pending ? MIN(fetch->deadline_ns, deadline_ns) : deadline_ns;
+    fetch->awaits_pending = true;
+    return now_ns < fetch->deadline_ns;
+}
+
+/* A partition whose records are still pending gets the error that every client retries. */
+static void fetch_respond(struct fetch *fetch)
+{
+    for (int32_t i = 0; i < fetch->count && fetch->total_bytes == 0; i++)
+        if (UNLIKELY(fetch_part_looks_compacted(fetch, &fetch->parts[i])))
+            partition_refuse_read(&fetch->parts[i].read, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    fetch_answer(fetch);
 }
 
 /* A fetch that has only remote records to return waits remote.fetch.max.wait.ms for them, even if its client asked for
@@ -188,7 +231,7 @@ static void fetch_verify_and_respond(struct fetch *fetch)
         part->has_result = is_verified = false;
     }
     if (is_verified) {
-        fetch_answer(fetch);
+        fetch_respond(fetch);
         return;
     }
     fetch->timed_out = true;
@@ -214,6 +257,8 @@ void fetch_round_read_done(struct fetch *fetch)
     int64_t missing_bytes = fetch_missing_bytes(fetch);
     if (missing_bytes > 0 && fetch_may_wait(fetch))
         fetch_wait(fetch, missing_bytes);
+    else if (fetch_extend_for_pending(fetch))
+        fetch_wait(fetch, 1);
     else
         fetch_verify_and_respond(fetch);
 }
@@ -250,7 +295,7 @@ static void fetch_skip_wait(struct fetch *fetch)
     client_limit_log(request->io, &limit, request_client_name(request));
     if (fetch->total_bytes == 0 && left_ms > 0)
         request_mute(request, left_ms < FETCH_PAUSE_MAX_MS ? (int32_t)left_ms : FETCH_PAUSE_MAX_MS);
-    fetch_answer(fetch);
+    fetch_respond(fetch);
 }
 
 static void fetch_wait_done(struct watch_wait *wait)
@@ -296,7 +341,7 @@ static void fetch_drop_results(struct fetch *fetch)
 static void fetch_relist_stale_watches(struct fetch *fetch)
 {
     for (struct fetch_part *part = fetch->parts; part != fetch->parts + fetch->count; part++)
-        if (part->watch != NULL && watch_is_stale(&part->watch->base))
+        if (part->watch != NULL && watch_is_stale(&part->watch->base) && !fetch_part_is_urgent(part))
             watch_publish(&part->watch->base);
 }
 

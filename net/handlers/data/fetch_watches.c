@@ -157,7 +157,7 @@ bool fetch_part_is_idle(const struct fetch *fetch, const struct fetch_part *part
 {
     if (part->watch == NULL || !fetch->session->by_topic_id || part->read.error != KAFKA_ERROR_NONE)
         return false;
-    return read_watch_is_current(part->watch, &part->read);
+    return !part->read.is_pending && read_watch_is_current(part->watch, &part->read);
 }
 
 /* A follower's fetch that lists no partition may wait longer than replica.fetch.wait.max.ms, and then stands for a

@@ -138,9 +138,8 @@ static int open_all(void **state)
     return 0;
 }
 
-static void the_high_watermark_includes_an_acknowledged_record_that_is_not_durable_yet(void **state)
+static void a_fetch_without_a_wait_gets_an_acknowledged_record_that_was_not_durable_yet(void **state)
 {
-    int hidden_count = 0;
     topic = handler_topic("flushed", PARTITIONS, NULL);
     consumer = (struct consumer){.has_session = *state != NULL, .count = PARTITIONS, .max_bytes = INT32_MAX};
     for (int i = 0; i < 4 * PARTITIONS; i++) {
@@ -150,9 +149,60 @@ static void the_high_watermark_includes_an_acknowledged_record_that_is_not_durab
         int64_t end = handler_produce(&topic, index, handler_text("v"), 1)->base_offset + 1;
         fetch(0);
         assert_int_equal(consumer.watermarks[index], end);
-        hidden_count += consumer.offsets[index] < end;
+        assert_int_equal(consumer.offsets[index], end);
     }
-    assert_true(hidden_count > 0);
+}
+
+/* Partition 0 gets a record with acks=1, which cannot be read for that long. */
+static void produce_on_hung_drive(void **state, int hang_ms)
+{
+    struct sim_disk_faults *faults = sim_disk_faults(sim_node_disk(handler.host.node));
+    topic = handler_topic("flushed", 2, NULL);
+    consumer = (struct consumer){.has_session = *state != NULL, .count = 2, .max_bytes = INT32_MAX};
+    produce(0);
+    assert_int_equal(fetch(0), 1);
+    produce(1);
+    faults->spares_buffered_writes = true;
+    faults->hangs_until_ns = (now_ms() + hang_ms) * NS_PER_MS;
+    assert_int_equal(handler_produce(&topic, 0, handler_text("v"), 1)->base_offset, 1);
+}
+
+static void a_record_that_is_not_durable_is_reported_and_does_not_delay_other_partitions(void **state)
+{
+    produce_on_hung_drive(state, 2000);
+    int64_t start_ms = now_ms();
+    assert_int_equal(fetch(0), 1);
+    assert_in_range(now_ms() - start_ms, 0, 10);
+    assert_int_equal(consumer.offsets[0], 1);
+    assert_int_equal(consumer.watermarks[0], 2);
+    assert_int_equal(fetch(0), 1);
+    assert_int_equal(consumer.offsets[0], 2);
+}
+
+static void a_hung_drive_gives_a_retriable_error_instead_of_an_empty_response(void **state)
+{
+    produce_on_hung_drive(state, 12000);
+    assert_int_equal(fetch(0), 1);
+    send_fetch(100);
+    pass(9000);
+    assert_int_equal(receive_fetch(), 0);
+    assert_int_equal(consumer.errors[0], KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(consumer.errors[1], KAFKA_ERROR_NONE);
+    assert_int_equal(fetch(0), 1);
+}
+
+static void the_error_of_another_partition_waits_only_briefly_for_a_hung_drive(void **state)
+{
+    produce_on_hung_drive(state, 2000);
+    consumer.offsets[1] = 100;
+    int64_t start_ms = now_ms();
+    uint64_t messages = message_count();
+    assert_int_equal(fetch(LONG_WAIT_MS), 0);
+    assert_in_range(now_ms() - start_ms, 500, 510);
+    assert_in_range(message_count() - messages, 0, 100);
+    assert_int_equal(consumer.errors[0], KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(consumer.errors[1], KAFKA_ERROR_OFFSET_OUT_OF_RANGE);
+    pass(2000);
 }
 
 static void a_record_that_a_consumer_waits_for_takes_at_most_five_messages(void **state)
@@ -436,7 +486,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         BOTH(a_record_that_a_consumer_waits_for_takes_at_most_five_messages),
         BOTH(fetches_of_idle_partitions_take_no_message),
-        BOTH(the_high_watermark_includes_an_acknowledged_record_that_is_not_durable_yet),
+        BOTH(a_fetch_without_a_wait_gets_an_acknowledged_record_that_was_not_durable_yet),
+        BOTH(a_record_that_is_not_durable_is_reported_and_does_not_delay_other_partitions),
+        BOTH(a_hung_drive_gives_a_retriable_error_instead_of_an_empty_response),
+        BOTH(the_error_of_another_partition_waits_only_briefly_for_a_hung_drive),
         BOTH(a_fetch_that_does_not_wait_sees_every_acknowledged_record),
         BOTH(a_consumer_that_seeks_back_gets_the_records_again),
         BOTH(a_wait_for_min_bytes_ends_with_the_record_that_completes_them),
