@@ -5,7 +5,9 @@
 
 #include "io/reactor/backend.h"
 #include "io/sim/sim.h"
+#include "io/sim/sim_links.h"
 #include "io/sim/sim_routes.h"
+#include "io/sim/sim_tap.h"
 
 enum { SIM_NODES_MAX = 64 };
 
@@ -55,6 +57,8 @@ struct sim {
     int node_count;
     int blocked[SIM_NODES_MAX][SIM_NODES_MAX]; /* by sender and receiver: a port of sim_block_port */
     struct sim_routes routes;
+    struct sim_link links[SIM_RACKS_MAX][SIM_RACKS_MAX]; /* by sender and receiver */
+    struct sim_tap *tap;                                 /* NULL: none */
     struct sim_socket **sockets; /* by handle; handles are never used twice */
     int socket_count, socket_capacity;
     struct list listeners; /* struct sim_listener */
@@ -81,7 +85,7 @@ struct sim_shard {
 
 struct sim_node {
     struct sim *sim;
-    int index;
+    int index, rack;
     struct sim_node_options options;
     struct sim_disk *disk;
     struct sim_shard *shards;

@@ -24,6 +24,7 @@ enum segment_kind { SEGMENT_BYTES_OF, SEGMENT_END, SEGMENT_BREAK };
 struct segment {
     struct list link;
     enum segment_kind kind;
+    bool is_transmitted; /* it has had its turn on a limited link */
     int64_t time_ns;
     size_t length;
     uint8_t data[];
@@ -149,6 +150,25 @@ static struct net_event *new_net_event(struct sim_socket *socket, void (*run)(st
     return event;
 }
 
+void sim_set_tap(struct sim *sim, struct sim_tap *tap)
+{
+    ASSERT(sim->socket_count == 0);
+    sim->tap = tap;
+}
+
+/* The client's socket is created just before the server's. */
+static void show_tap(const struct sim_socket *from, struct slice bytes)
+{
+    struct sim_tap *tap = from->sim->tap;
+    const struct sim_tapped tapped = {.connection = MIN(from->handle, from->peer->handle) / 2,
+                                      .port = from->port,
+                                      .is_from_client = from->handle < from->peer->handle,
+                                      .sender = from->node,
+                                      .bytes = bytes};
+    if (tap != NULL)
+        tap->sent(tap, &tapped);
+}
+
 /* On its way to `to`, behind everything that is. */
 static void put_on_way(struct sim_socket *to, enum segment_kind kind, const uint8_t *data, size_t length)
 {
@@ -205,6 +225,7 @@ static void arrive(struct sim_socket *socket, struct segment *segment)
 {
     struct sim *sim = socket->sim;
     socket->coming_bytes -= segment->length;
+    socket->arrived_bytes += segment->length;
     socket->backoff_ns = 0;
     socket->heard_ns = sim->now_ns;
     if (segment->kind == SEGMENT_BREAK) {
@@ -252,6 +273,12 @@ static void pump_due(struct sim_event *event)
         return;
     }
     struct segment *segment = CONTAINER_OF(socket->coming.next, struct segment, link);
+    struct sim_link *limited = sim_link_to(socket);
+    if (limited != NULL && !segment->is_transmitted) {
+        int64_t crossed_ns = sim_link_transmit(limited, segment->length, socket->sim->now_ns);
+        segment->time_ns = MAX(segment->time_ns, crossed_ns);
+        segment->is_transmitted = true;
+    }
     if (segment->time_ns <= socket->sim->now_ns) {
         list_remove(&segment->link);
         arrive(socket, segment);
@@ -293,12 +320,18 @@ static size_t segment_size(struct sim *sim)
     return (size_t)prng_between(&sim->machine, 1, dribble ? DRIBBLE_BYTES : SEGMENT_BYTES);
 }
 
+static void send_bytes(struct sim_socket *socket, const uint8_t *data, size_t length)
+{
+    show_tap(socket, slice_of(data, length));
+    put_on_way(socket->peer, SEGMENT_BYTES_OF, data, length);
+}
+
 /* The next part of a piece. False: the file does not give it. */
 static bool send_part(struct sim_socket *socket, const struct io_piece *piece, size_t length)
 {
     struct io_send *send = socket->send;
     if (piece->data != NULL) {
-        put_on_way(socket->peer, SEGMENT_BYTES_OF, piece->data + send->_sent, length);
+        send_bytes(socket, piece->data + send->_sent, length);
         return true;
     }
     uint8_t *bytes = sim_new(length);
@@ -307,7 +340,7 @@ static bool send_part(struct sim_socket *socket, const struct io_piece *piece, s
         sim_disk_read(socket->node->disk, piece->file, bytes, length, piece->pos + (int64_t)send->_sent, &got);
     bool whole = err == ERR_OK && got == length;
     if (whole)
-        put_on_way(socket->peer, SEGMENT_BYTES_OF, bytes, length);
+        send_bytes(socket, bytes, length);
     free(bytes);
     return whole;
 }
@@ -330,6 +363,7 @@ static void send_more(struct sim_socket *socket)
         size_t left = piece->length - send->_sent;
         size_t room = used < sim->network.window_bytes ? sim->network.window_bytes - used : 0;
         size_t part = MIN(MIN(left, room), segment_size(sim));
+        part = MIN(part, sim_link_segment_bytes(sim_link_to(socket->peer)));
         if (left > 0 && part == 0)
             return; /* until the peer takes something */
         if (part > 0 && !send_part(socket, piece, part)) {
@@ -633,4 +667,6 @@ void sim_net_free(struct sim *sim)
         free(sim->sockets[i]);
     }
     free(sim->sockets);
+    if (sim->tap != NULL)
+        sim->tap->closed(sim->tap);
 }

@@ -20,6 +20,7 @@ struct sim_socket {
     size_t in_start, in_end, in_capacity;
     struct list coming; /* struct segment */
     size_t coming_bytes;
+    uint64_t arrived_bytes;
     int64_t coming_ns; /* of the last one: they stay in order */
     bool ended;        /* the peer has finished */
     bool broken, no_linger, keeps_alive;
@@ -44,6 +45,11 @@ void sim_socket_abandon(struct sim_socket *socket);
 void sim_socket_reset(struct sim_socket *socket); /* this side of the connection, at once */
 
 bool sim_is_blocked(const struct sim_node *from, const struct sim_node *to, uint16_t port);
+
+/* sim_links.c */
+struct sim_link *sim_link_to(const struct sim_socket *receiver); /* NULL: the bandwidth is unlimited */
+size_t sim_link_segment_bytes(const struct sim_link *link);      /* what a connection may send in one turn */
+int64_t sim_link_transmit(struct sim_link *link, size_t bytes, int64_t now_ns); /* returns when they have crossed */
 
 void sim_listeners_turn(struct sim_shard *shard);
 void sim_listeners_gone(struct sim_node *node);
