@@ -9,6 +9,7 @@
 #ifndef RINGMAIN_CORE_PARTITION_NODE_LIMITS_H
 #define RINGMAIN_CORE_PARTITION_NODE_LIMITS_H
 
+#include "core/partition/leader/slow_links.h"
 #include "core/partition/throttle.h"
 #include "io/base/budget.h"
 
@@ -61,6 +62,7 @@ struct node_limits {
     struct throttle_rate leader_rate, follower_rate, move_rate;
     struct fair_limit remote_cache[NODE_REMOTE_POOLS], uploads;
     struct cleaner_queue cleaners;
+    struct slow_links slow_links;
     _Atomic(int64_t) producer_ids;          /* the sum of the shards' counts (producer_budget.h) */
     _Atomic(int64_t) producer_id_floor;     /* a log has had an id just below it that the metadata had not given out */
     _Atomic(uint32_t) descriptor_shortages; /* counts up when a shard cannot open a file, so that all close idle ones */

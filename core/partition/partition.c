@@ -123,9 +123,11 @@ void partition_taken(struct partition *partition, uint64_t bytes, int32_t replic
 {
     if (is_remote)
         remote_log_count(partition->_context, partition, METRIC_REMOTE_FETCH_BYTES, bytes);
+    struct replica *replica =
+        replica_id < 0 || partition->replicas == NULL ? NULL : replicas_find(partition->replicas, replica_id);
+    if (replica != NULL)
+        replica->is_passed_over = bytes == 0;
     if (replica_id >= 0 && partition->_role.is_leader_throttled) {
-        const struct replica *replica =
-            partition->replicas == NULL ? NULL : replicas_find(partition->replicas, replica_id);
         struct partition_context *context = partition->_context;
         throttle_count(&context->leader_throttle, context->config->leader_replication_throttled_rate,
                        io_now_ns(context->io), bytes, replica == NULL || !replica->in_isr);

@@ -67,6 +67,7 @@ static void node_link_connect(struct node_link *link)
     link->_peer.node_id = link->_node_id;
     link->_peer.cluster_id = link->_cluster_id;
     link->_peer.detects_stalls = link->detects_stalls;
+    link->_peer.reports_progress = link->reports_progress;
     link->_peer.client_id = link->client_id;
     link->_peer.drops_unsent = link->drops_unsent;
     link->_peer.connect_timeout_ms = link->connect_timeout_ms;

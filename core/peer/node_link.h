@@ -52,6 +52,7 @@ struct node_link {
     const char *purpose;                           /* for the log, such as "replica-fetcher" */
     const struct peer_security *security;          /* as a peer's */
     bool drops_unsent, detects_stalls;             /* as a peer's; both are on after node_link_init */
+    bool reports_progress;                         /* as a peer's */
     bool is_searching;                             /* the target is a guess, so its failures are not logged */
 
     struct io *_io;

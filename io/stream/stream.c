@@ -62,3 +62,8 @@ int64_t stream_round_trip_ms(const struct stream *stream)
 {
     return io_socket_health(stream->_io, stream->_socket).round_trip_ms;
 }
+
+uint64_t stream_moved_bytes(const struct stream *stream)
+{
+    return io_socket_health(stream->_io, stream->_socket).moved_bytes;
+}

@@ -54,6 +54,7 @@ bool stream_peer_has_closed(const struct stream *stream);
 void stream_watch(struct stream *stream);
 bool stream_is_stalled(struct stream *stream);
 int64_t stream_round_trip_ms(const struct stream *stream); /* the kernel's estimate, on the high side */
+uint64_t stream_moved_bytes(const struct stream *stream);  /* as in struct io_socket_health; a system call */
 
 /* ---- TLS ---- */
 

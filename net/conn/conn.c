@@ -128,6 +128,11 @@ bool request_has_conn(const struct request *request)
     return request->_conn != NULL;
 }
 
+const struct stream *request_stream(const struct request *request)
+{
+    return &request->_conn->stream;
+}
+
 struct conn_watcher *request_find_conn_watcher(const struct request *request,
                                                void (*closed)(struct conn_watcher *watcher))
 {
@@ -398,7 +403,7 @@ static bool conn_wants_bulk(const struct conn *conn)
 
 static bool conn_is_full(const struct conn *conn)
 {
-    return conn->request_count >= CONN_PIPELINE_MAX || conn_is_over_limit(conn);
+    return conn->request_count >= CONN_PIPELINE_MAX || conn_is_over_limit(conn) || conn->window.is_full;
 }
 
 bool conn_must_pause(const struct conn *conn)

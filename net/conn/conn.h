@@ -33,6 +33,7 @@
 #include "io/reactor/scatter.h"
 #include "io/stream/stream.h"
 #include "net/conn/conn_clients.h"
+#include "net/conn/produce_window.h"
 #include "net/conn/server.h"
 
 struct authentication; /* authentication.h */
@@ -107,6 +108,7 @@ struct conn {
     int request_count;
     size_t held_bytes;                        /* frames of requests */
     int running_count, running_overlap_count; /* handed to dispatch, not yet answered */
+    struct produce_window window;             /* their bytes */
     bool held_back;                           /* the newest running one holds those behind it */
     int64_t sending_ns;                       /* when it began */
     int sending_count;                        /* requests that the send in flight carries; 0: there is none */

@@ -26,6 +26,7 @@ static void check_requests(const struct conn *conn)
     }
     ASSERT(conn->request_count == count && conn->held_bytes == bytes && conn->sending_count == sending);
     ASSERT(conn->running_count == running && conn->running_overlap_count == overlapping);
+    ASSERT(running > 0 || (conn->window.running_bytes == 0 && !conn->window.is_full));
     bool waits_for_budget = !list_empty(&conn->unsent.waiting);
     ASSERT(conn->unsent.bytes == response_bytes && (!waits_for_budget || (running == 0 && response_bytes == 0)));
     ASSERT(conn->held_back == (holding == 1) && holding <= 1);

@@ -124,7 +124,8 @@ static void start_requests(struct conn *conn)
             ask_for_way(CONTAINER_OF(link->prev, struct request, _link));
             break;
         }
-        if (!unsent_admits(conn, request))
+        if (!unsent_admits(conn, request) ||
+            !produce_window_take(&conn->window, request->_frame_size, io_recent_ns(server->io)))
             break;
         request->_state = REQUEST_RUNNING;
         request->begun_ns = io_recent_ns(server->io);
@@ -315,6 +316,7 @@ void conn_complete_request(struct request *request, int32_t throttle_ms)
     request->_state = REQUEST_ANSWERED;
     request->_answered_ns = io_recent_ns(request->io);
     conn->running_count--;
+    produce_window_complete(&conn->window, request->_frame_size, request->begun_ns, request->_answered_ns);
     conn->running_overlap_count -= conn_may_overlap(request);
     if (request->_error != REQUEST_NO_ERROR_CODE)
         metrics_error(conn->server->metrics, request->header.api_key, request->_error, 1);

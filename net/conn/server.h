@@ -11,7 +11,7 @@
  * is used up, connections that need memory are not read until some is free; a frame that then makes no progress for
  * STALL_MS loses its connection, so that half-sent frames cannot hold the budget for ever. A connection with
  * PIPELINE_MAX unanswered requests is not read until answers have left. unsent.h limits responses, and pending.h
- * limits handshakes.
+ * limits handshakes. produce_window.h limits the bytes of the requests that overlap.
  *
  * Core: the owning shard. Memory: io_mem of the shard. Errors: bytes that make no request close their connection only.
  */

@@ -4,6 +4,7 @@ refusal. Needs root and iproute2, and ends with the process."""
 from __future__ import annotations
 
 import ctypes
+import functools
 import os
 import shutil
 import subprocess
@@ -68,6 +69,12 @@ class Network:
         for other in others:
             for near, far in ((node, other), (other, node)):
                 ip(self.spaces[near], f"neighbour replace {NET}.{far} lladdr {NOBODY} dev wire nud permanent")
+
+    def limit(self, node: int, megabits: int | None) -> None:
+        """Each direction of its link, with a queue of 20 ms. None removes the limit."""
+        queue = f"tbf rate {megabits}mbit burst 128k latency 20ms" if megabits else "pfifo"
+        for space, device in ((self.switch, f"node{node}"), (self.spaces[node], "wire")):
+            subprocess.run(f"tc qdisc replace dev {device} root {queue}".split(), check=True, preexec_fn=functools.partial(enter, space))
 
     def unplug(self, node: int) -> None:
         """From clients, too."""

@@ -245,6 +245,9 @@ void lead_note_fetch(struct partition *partition, struct partition_read *read)
 {
     struct replica *replica = replicas_find(partition->replicas, read->replica_id);
     read->is_called = replicas_note_check(partition->replicas, replica, !read->_was_noted);
+    if (replica->is_passed_over && !read->_was_noted)
+        replica->backlog_ns = io_now_ns(partition->_context->io);
+    replica->is_passed_over = false;
     read->_was_noted = true;
     lead_note_position(partition, read);
 }

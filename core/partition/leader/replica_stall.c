@@ -29,15 +29,31 @@ static int32_t stall_count_ahead(const struct replicas *replicas, const struct r
     return count;
 }
 
+/* When the amount of records last explained its delay. Outside the ISR a backlog is no excuse, or acks=all would wait
+ * for every broker that returns. */
+static int64_t stall_working_ns(const struct replica *replica)
+{
+    return replica->in_isr ? MAX(replica->backlog_ns, replica->link_moved_ns) : replica->link_moved_ns;
+}
+
 static bool stall_is_stalled(const struct replicas *replicas, const struct replica *replica,
                              const struct replicas_leader *leader, bool has_follower_ahead)
 {
     int32_t checks = replicas->stall.checks;
-    bool is_overdue = leader->now_ns - replicas->stall.target.since_ns >= leader->stall_ns;
-    bool is_unresponsive = replica->progress_ns <= leader->now_ns - leader->stall_ns - leader->fetch_wait_ns;
+    int64_t working_ns = stall_working_ns(replica);
+    bool is_overdue = leader->now_ns - MAX(replicas->stall.target.since_ns, working_ns) >= leader->stall_ns;
+    bool is_unresponsive =
+        MAX(replica->progress_ns, working_ns) <= leader->now_ns - leader->stall_ns - leader->fetch_wait_ns;
     if (is_unresponsive && checks >= (has_follower_ahead ? STALL_UNRESPONSIVE_CHECKS : STALL_SLOW_CHECKS))
         return true;
     return is_overdue && checks >= STALL_SLOW_CHECKS && (has_follower_ahead || !replica->in_isr);
+}
+
+void replica_stall_note_link(struct replica *replica, int64_t moved_ns, const struct replicas_leader *leader)
+{
+    replica->link_moved_ns = moved_ns;
+    if (!replica->in_isr && moved_ns > leader->now_ns - leader->stall_ns / 2)
+        replica->is_stalled = false;
 }
 
 enum replica_stall_result replica_stall_check(struct replicas *replicas, const struct replicas_leader *leader,

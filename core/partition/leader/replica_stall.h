@@ -10,6 +10,9 @@
  *   it has made no progress for T + replica.fetch.wait.max.ms                it is unresponsive
  *   it is outside the ISR, and the request has waited T                      it is still catching up
  *
+ * These times start again whenever the follower shows that it is working, and only has many records to fetch: a response
+ * is still moving over its link, or it is in the ISR and fetches after a response that could not take all records.
+ *
  * Load that delays all replicas alike therefore never changes the ISR, and neither does a slow leader. The lead of the
  * others is counted in checks and not in time, so that a pause of the leader's own process does not count.
  * Reasons: docs/decisions/stalled-followers.md.
@@ -28,6 +31,10 @@ enum replica_stall_result {
     REPLICA_STALL_WAITING, /* check again in T/8 */
     REPLICA_STALL_SHRINK,  /* likewise, and a member of the ISR is stalled: replicas_open_change removes it */
 };
+
+/* Takes the time from slow_links.h. A removed follower whose slow link works again is no longer stalled, so the high
+ * watermark waits for it as in Kafka. Otherwise it could not catch up before the load ends. */
+void replica_stall_note_link(struct replica *replica, int64_t moved_ns, const struct replicas_leader *leader);
 
 /* `oldest` is what the oldest waiting request needs, or all zeros. A target is kept until the followers have reached
  * it, even if its request has timed out. Sets is_stalled; the caller then advances the high watermark. */

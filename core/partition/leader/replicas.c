@@ -24,6 +24,9 @@ static struct replica unknown(int32_t id)
                             .caught_up_ns = INT64_MIN,
                             .fetched_ns = INT64_MIN,
                             .progress_ns = INT64_MIN,
+                            .backlog_ns = INT64_MIN,
+                            .link_moved_ns = INT64_MIN,
+                            .goal_ns = INT64_MIN,
                             .last_leader_end = INT64_MAX};
 }
 
@@ -74,6 +77,17 @@ void replicas_take_isr(struct replicas *replicas, const int32_t *isr, int32_t is
 
 /* ---- positions --------------------------------------------------------------------------------------------------- */
 
+/* Rule 10. */
+static void replicas_advance_goal(struct replica *replica, int64_t offset, const struct replicas_leader *leader)
+{
+    if (offset < replica->goal_offset)
+        return;
+    if (replica->in_isr)
+        replica->caught_up_ns = MAX(replica->caught_up_ns, replica->goal_ns);
+    replica->goal_offset = leader->end_offset;
+    replica->goal_ns = leader->now_ns;
+}
+
 void replicas_fetched(struct replicas *replicas, struct replica *replica, int64_t offset, int64_t start_offset,
                       int64_t broker_epoch, const struct replicas_leader *leader)
 {
@@ -84,6 +98,9 @@ void replicas_fetched(struct replicas *replicas, struct replica *replica, int64_
         replica->caught_up_ns = replica->fetched_ns;
     if (offset >= leader->end_offset || offset != replica->end_offset)
         replica->progress_ns = leader->now_ns;
+    if (offset > replica->end_offset && offset < MIN(replica->last_leader_end, leader->end_offset))
+        replica->backlog_ns = leader->now_ns;
+    replicas_advance_goal(replica, offset, leader);
     replica->fetched_ns = leader->now_ns;
     replica->last_leader_end = leader->end_offset;
     replica->end_offset = offset;

@@ -20,6 +20,8 @@
  *      records if it were elected before its next fetch response.
  *   9. While rule 5 stops the high watermark, a follower joins only if it is caught up as in rule 3. acks=1 may have
  *      appended for hours, and a reassignment or an election would lose those records.
+ *  10. A member of the ISR is also caught up as of an earlier fetch when X reaches the log end offset of that time.
+ *      Overlapping Produce requests can keep it more than one fetch behind for as long as a load lasts.
  *
  * Invariants: the leader is a member of both ISRs; at most one change is pending. Core: (pure) nothing but the struct
  * is touched; time and offsets are arguments. Memory: one block from the caller's mem, replicas_bytes() long. Errors:
@@ -39,12 +41,16 @@ struct replica {
     bool joins, leaves;                  /* in the pending change */
     bool may_join;                       /* online, not shutting down, fetches with the broker epoch of the image */
     bool is_stalled;                     /* rule 7 */
+    bool is_passed_over;                 /* the last response had no room for this partition's records */
     int64_t broker_epoch;                /* of its last fetch; -1: not sent */
     int64_t end_offset;                  /* -1: has not fetched in this leader epoch */
     int64_t start_offset;                /* -1: likewise */
     int64_t caught_up_ns;                /* INT64_MIN: never */
     int64_t fetched_ns;                  /* last fetch */
     int64_t progress_ns;                 /* last fetch that moved its offset or was at the leader's end */
+    int64_t backlog_ns;                  /* last fetch after a response that could not take all records */
+    int64_t link_moved_ns;               /* from slow_links.h; kept by the caller */
+    int64_t goal_offset, goal_ns;        /* rule 10: the leader's log end offset at that fetch */
     int64_t last_leader_end;             /* the leader's log end offset at the last fetch */
     int64_t check_seen, check_confirmed; /* numbers of leadership checks (rule 6) */
 };

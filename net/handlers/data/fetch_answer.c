@@ -8,6 +8,7 @@
 #include "net/broker/quotas.h"
 #include "net/handlers/authorize.h"
 #include "net/handlers/data/fetch.h"
+#include "net/handlers/data/fetch_transfer.h"
 
 typedef struct fetch_response_partition_data partition_answer;
 typedef struct fetch_response_fetchable_topic_response topic_answer;
@@ -293,6 +294,9 @@ void fetch_answer(struct fetch *fetch)
     bool filled = fetch->error != KAFKA_ERROR_NONE || is_throttled || fill_topics(fetch, &response);
     tell_refusals(fetch);
     bool moves = fetch_affinity_moves(fetch);
+    if (fetch->replica_id >= 0 && fetch->connection != NULL && !moves)
+        fetch_transfer_begin(fetch_connection_transfer(fetch->connection), request, fetch->replica_id,
+                             fetch->total_bytes);
     if (fetch->session != NULL) {
         bool is_kept = keep_session(fetch);
         response.session_id = is_kept || fetch->incremental ? fetch->session->id : FETCH_SESSION_NONE;

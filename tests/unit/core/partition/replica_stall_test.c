@@ -65,7 +65,7 @@ static void shrink_to_two(void)
 static void a_slow_follower_leaves_and_the_watermark_stops_waiting_for_it(void **state)
 {
     fetch(2, 1000);
-    assert_int_equal(ms_until_shrink(3), STALL_MS);
+    assert_int_equal(ms_until_shrink(0), STALL_MS);
     assert_true(replicas_high_watermark(replicas, &leader) < 1000);
     shrink_to_two();
     assert_int_equal(replicas_high_watermark(replicas, &leader), 1000);
@@ -116,7 +116,7 @@ static void a_request_that_has_timed_out_still_counts(void **state)
     fetch(2, 1000);
     assert_int_equal(replica_stall_check(replicas, &leader, waiting), REPLICA_STALL_WAITING);
     waiting = (struct replica_target){0};
-    assert_int_equal(ms_until_shrink(3), STALL_MS);
+    assert_int_equal(ms_until_shrink(0), STALL_MS);
 }
 
 static void a_silent_follower_does_not_hold_up_a_leadership_check(void **state)
@@ -150,6 +150,58 @@ static void a_repaired_follower_joins_again(void **state)
     assert_false(replicas_open_change(replicas, &leader, true));
 }
 
+static void a_follower_that_works_through_a_backlog_stays_until_it_stops(void **state)
+{
+    fetch(2, 1000);
+    assert_int_equal(ms_until_shrink(3), NEVER);
+    assert_int_equal(ms_until_shrink(0), STALL_MS);
+}
+
+static void a_follower_that_is_slow_without_a_backlog_leaves(void **state)
+{
+    fetch(3, 0);
+    append(1001);
+    fetch(2, 1001);
+    leader.now_ns += STALL_MS / 2;
+    fetch(3, 1000);
+    assert_int_equal(ms_until_shrink(0), STALL_MS / 2);
+}
+
+static void a_follower_stays_while_its_link_delivers(void **state)
+{
+    fetch(2, 1000);
+    for (; leader.now_ns < LONG_MS; leader.now_ns += CHECK_MS) {
+        replica_stall_note_link(replicas_find(replicas, 3), leader.now_ns, &leader);
+        assert_int_equal(replica_stall_check(replicas, &leader, waiting), REPLICA_STALL_WAITING);
+    }
+    assert_int_equal(ms_until_shrink(0), STALL_MS - CHECK_MS);
+}
+
+static void the_watermark_waits_for_a_removed_follower_once_its_slow_link_works_again(void **state)
+{
+    fetch(2, 1000);
+    assert_int_equal(ms_until_shrink(0), STALL_MS);
+    shrink_to_two();
+    replica_stall_note_link(replicas_find(replicas, 3), 0, &leader);
+    assert_int_equal(fetch(2, 1000), 1000);
+    replica_stall_note_link(replicas_find(replicas, 3), leader.now_ns, &leader);
+    append(2000);
+    assert_int_equal(fetch(2, 2000), 1000);
+}
+
+static void a_follower_that_stays_a_few_fetches_behind_does_not_lag_and_one_that_falls_back_does(void **state)
+{
+    const struct replica *follower = replicas_find(replicas, 3);
+    for (; leader.now_ns < 3 * leader.lag_ns; leader.now_ns += CHECK_MS) {
+        append(leader.end_offset + 100);
+        fetch(3, leader.end_offset - 1000);
+        assert_false(replicas_lags(replicas, follower, &leader));
+    }
+    for (; leader.now_ns < 4 * leader.lag_ns; leader.now_ns += CHECK_MS)
+        fetch(3, follower->end_offset + 1);
+    assert_true(replicas_lags(replicas, follower, &leader));
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup(test, set_up)
@@ -164,6 +216,11 @@ int main(void)
         TEST(a_silent_follower_does_not_hold_up_a_leadership_check),
         TEST(a_follower_that_catches_up_outside_the_isr_delays_acks_for_a_limited_time),
         TEST(a_repaired_follower_joins_again),
+        TEST(a_follower_that_works_through_a_backlog_stays_until_it_stops),
+        TEST(a_follower_that_is_slow_without_a_backlog_leaves),
+        TEST(a_follower_stays_while_its_link_delivers),
+        TEST(the_watermark_waits_for_a_removed_follower_once_its_slow_link_works_again),
+        TEST(a_follower_that_stays_a_few_fetches_behind_does_not_lag_and_one_that_falls_back_does),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

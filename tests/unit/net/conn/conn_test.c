@@ -24,11 +24,14 @@ static void requests_are_whole_however_their_bytes_are_cut(void **state)
             at += piece;
         }
         run_ms(1000);
-        assert_int_equal(taken_count, COUNT_OF(sizes));
         for (size_t i = 0; i < COUNT_OF(sizes); i++) {
-            assert_int_equal(taken[i]->header.correlation_id, i);
-            assert_true(body_is_right(taken[i], sizes[i]));
+            assert_true(taken_count > 0);
+            assert_int_equal(taken[0]->header.correlation_id, i);
+            assert_true(body_is_right(taken[0], sizes[i]));
+            answer(0);
+            run_ms(10);
         }
+        assert_int_equal(taken_count, 0);
         close_server();
     }
 }
@@ -147,19 +150,20 @@ static void an_api_without_a_table_closes_the_connection(void **state)
     close_server();
 }
 
-static void reading_stops_at_64_unanswered_requests_and_goes_on(void **state)
+static void assert_reading_stops_and_goes_on(size_t frame_bytes, uint64_t count)
 {
     open_server(1, NULL, 0);
     struct client *client = connect_client(0);
     size_t total = 0;
     for (int i = 0; i < 200; i++)
-        total += make_frame(bytes + total, API_PRODUCE, i, 20000);
+        total += make_frame(bytes + total, API_PRODUCE, i, frame_bytes);
     client->piece = (struct io_piece){.data = bytes, .length = total};
     client->send = (struct io_send){.done = on_sent, .pieces = &client->piece, .count = 1};
     io_send(own(), &client->send, client->socket);
     run_ms(2000);
     /* what one buffer holds beyond the limit is taken, no more */
-    assert_in_range(server.request_count, CONN_PIPELINE_MAX, CONN_PIPELINE_MAX + 8);
+    assert_in_range(server.request_count, count, count + 8);
+    assert_int_equal(taken_count, count);
     for (int i = 0; i < 200; i++) {
         assert_true(taken_count > 0);
         answer(0);
@@ -167,6 +171,16 @@ static void reading_stops_at_64_unanswered_requests_and_goes_on(void **state)
     }
     assert_int_equal(answers_of(client), 200);
     close_server();
+}
+
+static void reading_stops_at_64_unanswered_requests_and_goes_on(void **state)
+{
+    assert_reading_stops_and_goes_on(16000, CONN_PIPELINE_MAX);
+}
+
+static void reading_stops_at_a_full_window_and_goes_on(void **state)
+{
+    assert_reading_stops_and_goes_on(20000, PRODUCE_WINDOW_MIN_BYTES / 20000);
 }
 
 static void what_connections_hold_stays_below_the_budget_and_all_are_served(void **state)
@@ -551,6 +565,7 @@ int main(void)
         cmocka_unit_test(sizes_that_cannot_be_close_their_connection_only),
         cmocka_unit_test(an_api_without_a_table_closes_the_connection),
         cmocka_unit_test(reading_stops_at_64_unanswered_requests_and_goes_on),
+        cmocka_unit_test(reading_stops_at_a_full_window_and_goes_on),
         cmocka_unit_test(what_connections_hold_stays_below_the_budget_and_all_are_served),
         cmocka_unit_test(large_requests_whose_parts_fill_the_budget_are_all_served),
         cmocka_unit_test(a_request_above_the_budget_is_served_and_one_above_the_memory_is_refused_at_once),
