@@ -235,6 +235,8 @@ static void send_fetch(struct consumer *consumer)
     WIRE_DEFAULTS(fetch_request_schema, &request);
     request.max_wait_ms = (int32_t)prng_between(prng, 0, consumer->auditing ? 10 : 200);
     request.min_bytes = (int32_t)prng_between(prng, 0, 2000);
+    if (request.min_bytes % 8 == 0) /* as brod does */
+        request.min_bytes = 0;
     request.max_bytes = (int32_t)prng_between(prng, 1, 256 << 10);
     request.isolation_level = consumer->auditing ? 1 : (int8_t)prng_below(prng, 2);
     request.topics.items = topics;

@@ -4,6 +4,7 @@
  * --registry with --cluster: clients also use the schema registry.
  * --balancer with --cluster: the balancer is on, and brokers join or stay down.
  * --scrub with --cluster: the brokers scrub, and bits flip in all replicas of a partition.
+ * --racks with --cluster: racks fail, and a bulk load exceeds the links between them.
  * --mirror with --cluster: two mirrors write the topic until a failover, mirror/mirroring.h.
  * --operator: one broker or a cluster, whose files are moved, lost, damaged or restored from a copy before a start.
  * --large with any of these: every seed has a large machine, shape.h.
@@ -91,11 +92,11 @@ static void print_failure(uint64_t seed, const char *program)
         printf("FAIL scenario; again: %s --scenario %s --hours %d --seed %" PRIu64 "\n", program, failed.scenario,
                failed.hours, failed.seed);
     else
-        printf("FAIL seed %" PRIu64 "; again: %s%s%s%s%s%s%s%s%s%s --seed %" PRIu64 "\n", seed, program,
+        printf("FAIL seed %" PRIu64 "; again: %s%s%s%s%s%s%s%s%s%s%s --seed %" PRIu64 "\n", seed, program,
                is_cluster ? " --cluster" : "", plan.is_tiered ? " --tiered" : "", plan.is_large ? " --large" : "",
                plan.has_registry ? " --registry" : "", plan.has_balancer ? " --balancer" : "",
                plan.has_operator ? " --operator" : "", plan.scrubs ? " --scrub" : "", plan.has_mirrors ? " --mirror" : "",
-               limited_drive_is_in_all_seeds() ? " --limited" : "", seed);
+               plan.has_racks ? " --racks" : "", limited_drive_is_in_all_seeds() ? " --limited" : "", seed);
 }
 
 static void run_one(uint64_t seed)
@@ -229,6 +230,7 @@ int main(int argc, char **argv)
     plan.has_operator = is_given(argc, argv, "--operator");
     is_cluster = plan.has_operator || plan.has_shapes || is_given(argc, argv, "--cluster");
     plan.has_mirrors = is_given(argc, argv, "--mirror");
+    plan.has_racks = is_given(argc, argv, "--racks");
     plan.scrubs = is_given(argc, argv, "--scrub");
     plan.is_tiered = is_given(argc, argv, "--tiered");
     plan.has_registry = is_given(argc, argv, "--registry");

@@ -1,6 +1,7 @@
 /* One seed: its draws, its faults, and the end of it, when everything must come right. */
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/limited_drive.h"
+#include "tests/sim/responses/responses.h"
 #include "tests/sim/world.h"
 
 #include "core/wire/compress.h"
@@ -279,6 +280,7 @@ uint64_t scenario_run(uint64_t seed, bool is_large, bool verbose, char *report, 
     world->verbose = verbose;
     world->sim = sim_open(
         &(struct sim_options){.seed = seed, .print = verbose ? cluster_print_line : NULL});
+    responses_watch(world->sim, &world->host, 1);
     world->prng = sim_prng(world->sim);
     draw_limits(world);
     draw_shape(world, is_large);

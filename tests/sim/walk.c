@@ -7,6 +7,7 @@
  *   allocations  each allocation fails once
  */
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/responses/responses.h"
 #include "tests/sim/world.h"
 
 #include "io/base/hash.h"
@@ -157,6 +158,7 @@ static void open_world(struct walk *walk, const struct walk_options *options)
     world->dirs = options->moves ? 2 : 1;
     world->sim = sim_open(
         &(struct sim_options){.seed = options->seed, .print = options->step > 0 ? cluster_print_line : NULL});
+    responses_watch(world->sim, &world->host, 1);
     world->prng = sim_prng(world->sim);
     world->limits = (struct limits){.topics = 3,
                                     .producers = 2,

@@ -18,6 +18,7 @@ if [ "${2:-}" = sample ]; then
     run simulated-operator 600 "$sim" --operator --seeds 9
     run simulated-scrubbing 600 "$sim" --cluster --scrub --seeds 3
     run simulated-mirrors 600 "$sim" --cluster --mirror --seeds 3
+    run simulated-racks 600 "$sim" --cluster --racks --seeds 5
     run simulated-shapes 600 "$sim" --shapes --seeds 8
     finish sim
     exit
@@ -35,6 +36,7 @@ seeds() { # QUARTER
     simulate simulated-operator "${OPERATOR_SEEDS:-75}" --operator
     simulate simulated-scrubbing "${SCRUB_SEEDS:-10}" --cluster --scrub
     simulate simulated-mirrors "${MIRROR_SEEDS:-70}" --cluster --mirror
+    simulate simulated-racks "${RACK_SEEDS:-50}" --cluster --racks
     simulate simulated-shapes "${SHAPES_SEEDS:-80}" --shapes
 }
 

@@ -10,8 +10,9 @@
  *   it has made no progress for T + replica.fetch.wait.max.ms                it is unresponsive
  *   it is outside the ISR, and the request has waited T                      it is still catching up
  *
- * These times start again whenever the follower shows that it is working, and only has many records to fetch: a response
- * is still moving over its link, or it is in the ISR and fetches after a response that could not take all records.
+ * These times start again whenever the follower shows that it is working, and only has many records to fetch: a
+ * response is still moving over its link, or it is in the ISR and fetches after a response that could not take all
+ * records.
  *
  * Load that delays all replicas alike therefore never changes the ISR, and neither does a slow leader. The lead of the
  * others is counted in checks and not in time, so that a pause of the leader's own process does not count.

@@ -5,6 +5,7 @@
 #include "tests/sim/balancer/balancing.h"
 #include "tests/sim/balancer/scenarios.h"
 #include "tests/sim/clients/clients.h"
+#include "tests/sim/cluster/cluster_bulk.h"
 #include "tests/sim/cluster/cluster_compaction.h"
 #include "tests/sim/cluster/cluster_hung_drive.h"
 #include "tests/sim/cluster/cluster_members.h"
@@ -21,6 +22,7 @@
 #include "tests/sim/limited_drive.h"
 #include "tests/sim/mirror/mirroring.h"
 #include "tests/sim/operator/operator.h"
+#include "tests/sim/responses/responses.h"
 #include "tests/sim/shapes/shapes.h"
 
 #include <inttypes.h>
@@ -503,6 +505,15 @@ static void run_faults_with_scrubbing(struct cluster *cluster)
     cluster_await_recovery(cluster);
 }
 
+static void run_faults_with_racks(struct cluster *cluster)
+{
+    enum { STORM_MIN_MS = 1000, STORM_MAX_MS = 10000 };
+    storm(cluster, cluster_between(cluster, STORM_MIN_MS, STORM_MAX_MS));
+    cluster_await_recovery(cluster);
+    cluster_load_in_bulk(cluster);
+    cluster_await_recovery(cluster);
+}
+
 static struct sim *open_machines(const struct cluster_plan *plan)
 {
     enum { CHECKS_EVERY = 16 };
@@ -550,6 +561,8 @@ static void run_plan(struct cluster *cluster, const struct cluster_plan *plan, s
         run_faults_with_operator(cluster);
     else if (plan->scrubs)
         run_faults_with_scrubbing(cluster);
+    else if (plan->has_racks)
+        run_faults_with_racks(cluster);
     else
         run_faults(cluster);
 }
@@ -573,7 +586,9 @@ void cluster_run(const struct cluster_plan *plan, struct cluster_result *result)
     cluster->inside.committed = -1;
     cluster->verbose = plan->verbose;
     cluster->has_registry = plan->has_registry;
+    cluster->has_racks = plan->has_racks;
     cluster->sim = open_machines(plan);
+    responses_watch(cluster->sim, cluster->hosts, NODES_MAX);
     prng_seed(&cluster->prng, plan->seed);
     sim_network(cluster->sim)->whole_ppm = MOSTLY_PPM;
     if (plan->has_shapes)

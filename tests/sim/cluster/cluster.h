@@ -19,7 +19,7 @@ void cluster_print_line(const struct sim *sim, int node, const char *line, size_
 
 struct cluster_plan {
     uint64_t seed;
-    bool is_tiered, has_registry, has_balancer, has_operator, has_mirrors, scrubs, verbose;
+    bool is_tiered, has_registry, has_balancer, has_operator, has_mirrors, has_racks, scrubs, verbose;
     bool is_large;        /* the machines are large whatever the seed, shape.h */
     bool is_walk;         /* the workload of cluster_walk.h instead of the seed's faults */
     uint64_t cut_step;    /* of a walk: the power fails before it; 0: never */

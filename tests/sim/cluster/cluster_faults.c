@@ -1,4 +1,5 @@
 /* What goes wrong in a simulated cluster, and its end. */
+#include "tests/sim/cluster/cluster_racks.h"
 #include "tests/sim/cluster/cluster_tiered.h"
 #include "tests/sim/cluster/cluster_world.h"
 #include "tests/sim/limited_drive.h"
@@ -184,6 +185,7 @@ void cluster_make_trouble(struct cluster *cluster)
     enum { TRIES = 3, SOON_MS = 100 };
     cluster_commit_foreign(cluster);
     cluster_tiered_disturb(cluster);
+    cluster_disturb_racks(cluster);
     for (int tries = 0; tries < TRIES; tries++) {
         enum trouble what = (enum trouble)cluster_between(cluster, 0, TROUBLE_KINDS - 1);
         if (try_trouble(cluster, what, cluster_between(cluster, 0, cluster->count - 1)))
@@ -201,6 +203,8 @@ void cluster_end_faults(struct cluster *cluster)
     cluster_repair_names(cluster);
     cluster_tiered_repair(cluster);
     unblock_all(cluster);
+    if (cluster->has_racks)
+        cluster_limit_links(cluster, (struct sim_link){0});
     *sim_network(cluster->sim) = cluster->calm_network;
     for (int i = 0; i < cluster->count; i++) {
         struct sim_disk_faults *faults = sim_disk_faults(sim_node_disk(cluster->hosts[i].node));

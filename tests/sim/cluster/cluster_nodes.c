@@ -1,6 +1,7 @@
 /* The nodes of a simulated cluster: their settings, and whoever starts them again. */
 #include "io/sim/sim_store.h"
 #include "tests/sim/balancer/balancing.h"
+#include "tests/sim/cluster/cluster_racks.h"
 #include "tests/sim/cluster/cluster_world.h"
 #include "tests/sim/limited_drive.h"
 
@@ -114,6 +115,15 @@ static void set_balancing(const struct balancing *balancing, struct settings *se
         set(settings, "%s", balancing->settings[k]);
 }
 
+/* Some clusters do not know their racks. Small responses stand for many more partitions than a seed has. */
+static void set_racks(struct cluster *cluster, struct settings *settings, int i)
+{
+    if (cluster->seed % 4 != 3)
+        set(settings, "broker.rack=rack-%d", cluster_rack_of(i));
+    if (cluster_one_in(cluster, 3))
+        set(settings, "replica.fetch.response.max.bytes=%d", cluster_between(cluster, 20000, 200000));
+}
+
 void cluster_format_node(struct cluster *cluster, int i)
 {
     char identity[SETTING_BYTES];
@@ -158,7 +168,7 @@ void cluster_open_node(struct cluster *cluster, int i)
             (shape->is_large ? SHAPE_JOURNAL_BYTES : 1 << 20));
     set(&settings, "ringmain.write.buffer.bytes=%d", 256 << cluster_between(cluster, 0, 4));
     set(&settings, "replica.lag.time.max.ms=%d",
-        cluster_one_in(cluster, 2) ? 30000 : cluster_between(cluster, 600, 5000));
+        cluster->has_racks || cluster_one_in(cluster, 2) ? 30000 : cluster_between(cluster, 600, 5000));
     set(&settings, "replica.fetch.backoff.ms=%d", cluster_between(cluster, 10, 1000));
     if (cluster->balancing == NULL) { /* they would take precedence over its throttle */
         set(&settings, "leader.replication.throttled.rate=%d", cluster_between(cluster, 2, 20) * 500000);
@@ -168,9 +178,12 @@ void cluster_open_node(struct cluster *cluster, int i)
         set(&settings, "replica.alter.log.dirs.io.max.bytes.per.second=%d", cluster_between(cluster, 1, 50) * 1000);
     if (cluster_one_in(cluster, 2))
         set(&settings, "replica.fetch.max.bytes=%d", cluster_between(cluster, 1, 5000));
+    if (cluster->has_racks)
+        set_racks(cluster, &settings, i);
     if (cluster->balancing != NULL)
         set_balancing(cluster->balancing, &settings, i);
     host_open(&cluster->hosts[i], cluster->sim, &options, settings.pointers, settings.count);
+    sim_node_set_rack(cluster->hosts[i].node, cluster_rack_of(i));
     differing_configure(cluster, i);
     cluster->hosts[i].kernel_dirty_bytes = shape->kernel_dirty_bytes;
     cluster_format_node(cluster, i);

@@ -5,6 +5,8 @@
  *   cluster_nodes.c    settings; nodes that come and go
  *   cluster_faults.c   what goes wrong
  *   cluster_gray.c     one link or disk fails, and the time that this costs is limited
+ *   cluster_racks.c    racks fail, and the links between them are slow
+ *   cluster_bulk.c     a load that exceeds such a link
  *   cluster_replaced.c paused coordinators and leaders; a crash after a disk replacement
  *   cluster_network.c  names, addresses that move, firewalls
  *   cluster_tiered.c   the object store of a tiered topic, and crashes during uploads and deletions
@@ -224,7 +226,7 @@ struct cluster {
     struct balancing *balancing;         /* NULL: the balancer is off */
     struct operator_seed *operator_seed; /* NULL: nobody touches the nodes' files */
     struct mirroring *mirroring;         /* NULL: the topic is not mirrored */
-    bool has_registry;
+    bool has_registry, has_racks;
     struct cluster_inside inside;
     struct foreign_change foreign[FOREIGN_CHANGES_MAX];
     int foreign_count;
