@@ -126,7 +126,7 @@ void partition_taken(struct partition *partition, uint64_t bytes, int32_t replic
     struct replica *replica =
         replica_id < 0 || partition->replicas == NULL ? NULL : replicas_find(partition->replicas, replica_id);
     if (replica != NULL)
-        replica->is_passed_over = bytes == 0;
+        replica->delivery = bytes > 0 ? REPLICA_RECORDS_SENT : REPLICA_NO_ROOM_IN_RESPONSE;
     if (replica_id >= 0 && partition->_role.is_leader_throttled) {
         struct partition_context *context = partition->_context;
         throttle_count(&context->leader_throttle, context->config->leader_replication_throttled_rate,

@@ -38,9 +38,9 @@ void fetch_holds_release(struct fetch_hold *first, struct io *io)
         struct fetch_hold *hold = first;
         ASSERT(hold->owner == io_shard(io));
         first = hold->next;
+        partition_taken(hold->partition, hold->sent_bytes, hold->replica_id, hold->is_remote);
         if (hold->has_ack)
             read_watch_acknowledge(hold->partition, &hold->ack);
-        partition_taken(hold->partition, hold->sent_bytes, hold->replica_id, hold->is_remote);
         partition_release_ref(hold->partition, hold->ref);
         MEM_DELETE(io_mem(io), hold);
     }

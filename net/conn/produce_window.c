@@ -16,7 +16,8 @@ static void produce_window_advance(struct produce_window *window, int64_t now_ns
 bool produce_window_take(struct produce_window *window, size_t bytes, int64_t now_ns)
 {
     produce_window_advance(window, now_ns);
-    size_t limit_bytes = PRODUCE_WINDOW_MIN_BYTES + window->_completed_bytes[0] + window->_completed_bytes[1];
+    size_t limit_bytes =
+        PRODUCE_WINDOW_FIRST_BYTES - window->_reduced_bytes + window->_completed_bytes[0] + window->_completed_bytes[1];
     window->is_full = window->running_bytes > 0 && window->running_bytes + bytes > limit_bytes;
     if (!window->is_full)
         window->running_bytes += bytes;
@@ -29,6 +30,10 @@ void produce_window_complete(struct produce_window *window, size_t bytes, int64_
     produce_window_advance(window, now_ns);
     window->running_bytes -= bytes;
     window->is_full = false;
-    if (now_ns - begun_ns <= PRODUCE_WINDOW_MS * NS_PER_MS)
+    if (now_ns - begun_ns <= PRODUCE_WINDOW_MS * NS_PER_MS) {
         window->_completed_bytes[0] += bytes;
+        window->_reduced_bytes -= MIN(window->_reduced_bytes, bytes);
+    } else if (now_ns - begun_ns > PRODUCE_WINDOW_SLOW_MS * NS_PER_MS) {
+        window->_reduced_bytes = MIN(window->_reduced_bytes + bytes, (size_t)PRODUCE_WINDOW_FIRST_BYTES);
+    }
 }

@@ -8,6 +8,7 @@
 #include "core/partition/leader/held_acks.h"
 #include "core/partition/leader/isr_log.h"
 #include "core/partition/leader/mirror_lag.h"
+#include "core/partition/leader/replica_stall.h"
 #include "core/partition/leader/stalled_followers.h"
 #include "core/partition/repair.h"
 #include "core/wire/error.h"
@@ -245,9 +246,8 @@ void lead_note_fetch(struct partition *partition, struct partition_read *read)
 {
     struct replica *replica = replicas_find(partition->replicas, read->replica_id);
     read->is_called = replicas_note_check(partition->replicas, replica, !read->_was_noted);
-    if (replica->is_passed_over && !read->_was_noted)
-        replica->backlog_ns = io_now_ns(partition->_context->io);
-    replica->is_passed_over = false;
+    if (!read->_was_noted)
+        replica_stall_note_fetch(replica, io_recent_ns(partition->_context->io));
     read->_was_noted = true;
     lead_note_position(partition, read);
 }

@@ -4,6 +4,9 @@
  * which writes to one partition after another does not wait the full time for each. */
 enum { STALL_SLOW_CHECKS = 4, STALL_UNRESPONSIVE_CHECKS = 2 };
 
+/* One response may be lost with its connection. A follower that needs the same records more often cannot store them. */
+enum { STALL_REFETCHES = 2 };
+
 static bool stall_has_reached(const struct replica *replica, const struct replica_target *target)
 {
     return replica->end_offset >= target->offset && replica->check_confirmed >= target->check;
@@ -33,6 +36,8 @@ static int32_t stall_count_ahead(const struct replicas *replicas, const struct r
  * for every broker that returns. */
 static int64_t stall_working_ns(const struct replica *replica)
 {
+    if (replica->refetch_count >= STALL_REFETCHES)
+        return INT64_MIN;
     return replica->in_isr ? MAX(replica->backlog_ns, replica->link_moved_ns) : replica->link_moved_ns;
 }
 
@@ -49,10 +54,18 @@ static bool stall_is_stalled(const struct replicas *replicas, const struct repli
     return is_overdue && checks >= STALL_SLOW_CHECKS && (has_follower_ahead || !replica->in_isr);
 }
 
+void replica_stall_note_fetch(struct replica *replica, int64_t now_ns)
+{
+    if (replica->delivery == REPLICA_NO_ROOM_IN_RESPONSE)
+        replica->backlog_ns = now_ns;
+    else if (replica->delivery == REPLICA_RECORDS_SENT && replica->refetch_count < STALL_REFETCHES)
+        replica->refetch_count++;
+}
+
 void replica_stall_note_link(struct replica *replica, int64_t moved_ns, const struct replicas_leader *leader)
 {
     replica->link_moved_ns = moved_ns;
-    if (!replica->in_isr && moved_ns > leader->now_ns - leader->stall_ns / 2)
+    if (!replica->in_isr && stall_working_ns(replica) > leader->now_ns - leader->stall_ns / 2)
         replica->is_stalled = false;
 }
 

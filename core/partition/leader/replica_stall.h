@@ -33,6 +33,8 @@ enum replica_stall_result {
     REPLICA_STALL_SHRINK,  /* likewise, and a member of the ISR is stalled: replicas_open_change removes it */
 };
 
+void replica_stall_note_fetch(struct replica *replica, int64_t now_ns); /* once for each, before replicas_fetched */
+
 /* Takes the time from slow_links.h. A removed follower whose slow link works again is no longer stalled, so the high
  * watermark waits for it as in Kafka. Otherwise it could not catch up before the load ends. */
 void replica_stall_note_link(struct replica *replica, int64_t moved_ns, const struct replicas_leader *leader);

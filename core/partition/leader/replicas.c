@@ -100,6 +100,9 @@ void replicas_fetched(struct replicas *replicas, struct replica *replica, int64_
         replica->progress_ns = leader->now_ns;
     if (offset > replica->end_offset && offset < MIN(replica->last_leader_end, leader->end_offset))
         replica->backlog_ns = leader->now_ns;
+    if (offset != replica->end_offset)
+        replica->refetch_count = 0;
+    replica->delivery = REPLICA_NOTHING_FOUND;
     replicas_advance_goal(replica, offset, leader);
     replica->fetched_ns = leader->now_ns;
     replica->last_leader_end = leader->end_offset;

@@ -35,13 +35,16 @@
 
 struct partition;
 
+enum replica_delivery { REPLICA_NOTHING_FOUND, REPLICA_NO_ROOM_IN_RESPONSE, REPLICA_RECORDS_SENT };
+
 struct replica {
     int32_t id;
     bool in_isr;                         /* committed */
     bool joins, leaves;                  /* in the pending change */
     bool may_join;                       /* online, not shutting down, fetches with the broker epoch of the image */
     bool is_stalled;                     /* rule 7 */
-    bool is_passed_over;                 /* the last response had no room for this partition's records */
+    enum replica_delivery delivery;      /* of the last read; set by the caller */
+    int32_t refetch_count;               /* times that it has got the records at end_offset and requested them again */
     int64_t broker_epoch;                /* of its last fetch; -1: not sent */
     int64_t end_offset;                  /* -1: has not fetched in this leader epoch */
     int64_t start_offset;                /* -1: likewise */

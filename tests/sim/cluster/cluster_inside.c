@@ -190,6 +190,8 @@ static void check_bounds(const struct cluster *cluster, int i)
 {
     const struct sim_node *node = cluster->hosts[i].node;
     size_t memory = sim_node_memory_used(node);
+    /* The requests of a bulk load may fill their budget, which is a quarter of the memory. */
+    size_t memory_max = cluster->has_racks ? 3 * MEMORY_MAX : MEMORY_MAX;
     int sockets = sim_node_open_sockets(node), files = sim_node_open_files(node);
     /* While the store stalls, a tiered topic collects small segments, and each stays open for a minute. */
     int files_max = cluster->tiered != NULL ? 3 * FILES_MAX : FILES_MAX;
@@ -197,7 +199,7 @@ static void check_bounds(const struct cluster *cluster, int i)
     int shards = cluster->shape.is_large ? sim_node_shards(node) : 0;
     int sockets_max = SOCKETS_MAX + shards * cluster->hosts[i].config->listener_count;
     files_max += cluster->shape.is_large ? cluster->dirs : 0; /* the journals */
-    if (memory > MEMORY_MAX + ((size_t)shards << 20) || sockets > sockets_max || files > files_max)
+    if (memory > memory_max + ((size_t)shards << 20) || sockets > sockets_max || files > files_max)
         cluster_broke(cluster, "K8: node %d has %zu bytes, %d sockets, %d files", i + 1, memory, sockets, files);
 }
 

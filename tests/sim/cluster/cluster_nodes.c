@@ -176,8 +176,9 @@ void cluster_open_node(struct cluster *cluster, int i)
     }
     if (cluster->dirs > 1 && cluster_one_in(cluster, 2)) /* copies that live long enough to see their log cut */
         set(&settings, "replica.alter.log.dirs.io.max.bytes.per.second=%d", cluster_between(cluster, 1, 50) * 1000);
-    if (cluster_one_in(cluster, 2))
-        set(&settings, "replica.fetch.max.bytes=%d", cluster_between(cluster, 1, 5000));
+    if (cluster_one_in(cluster, 2)) /* on a full link, one small batch in each fetch would be too little */
+        set(&settings, "replica.fetch.max.bytes=%d",
+            cluster_between(cluster, 1, 5000) + (cluster->has_racks ? 20000 : 0));
     if (cluster->has_racks)
         set_racks(cluster, &settings, i);
     if (cluster->balancing != NULL)

@@ -202,6 +202,20 @@ static void a_follower_that_stays_a_few_fetches_behind_does_not_lag_and_one_that
     assert_true(replicas_lags(replicas, follower, &leader));
 }
 
+static void a_follower_that_cannot_store_its_records_is_not_excused_by_full_responses(void **state)
+{
+    struct replica *follower = replicas_find(replicas, 3);
+    fetch(2, 1000);
+    for (int i = 1; i <= 40; i++) {
+        leader.now_ns += CHECK_MS;
+        follower->delivery = i % 20 == 0 ? REPLICA_RECORDS_SENT : REPLICA_NO_ROOM_IN_RESPONSE;
+        replica_stall_note_fetch(follower, leader.now_ns);
+        fetch(3, 0);
+        assert_int_equal(replica_stall_check(replicas, &leader, waiting),
+                         i < 40 ? REPLICA_STALL_WAITING : REPLICA_STALL_SHRINK);
+    }
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup(test, set_up)
@@ -221,6 +235,7 @@ int main(void)
         TEST(a_follower_stays_while_its_link_delivers),
         TEST(the_watermark_waits_for_a_removed_follower_once_its_slow_link_works_again),
         TEST(a_follower_that_stays_a_few_fetches_behind_does_not_lag_and_one_that_falls_back_does),
+        TEST(a_follower_that_cannot_store_its_records_is_not_excused_by_full_responses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -180,7 +180,7 @@ static void reading_stops_at_64_unanswered_requests_and_goes_on(void **state)
 
 static void reading_stops_at_a_full_window_and_goes_on(void **state)
 {
-    assert_reading_stops_and_goes_on(20000, PRODUCE_WINDOW_MIN_BYTES / 20000);
+    assert_reading_stops_and_goes_on(20000, PRODUCE_WINDOW_FIRST_BYTES / 20000);
 }
 
 static void what_connections_hold_stays_below_the_budget_and_all_are_served(void **state)
