@@ -10,6 +10,7 @@
   frames          request frames and record batches as bytes
   wire            any Kafka message as a dictionary, encoded with the schemas in Apache Kafka's jar
   topics, load    producing, consuming and comparing replicas; an idempotent load that verifies its records
+  counted_load    a producer with any settings, whose lost and duplicated records are counted
   floods          a client that floods a cluster, beside well-behaved ones
   transactions    a transactional client that verifies exactly-once delivery
   numbered_topic  one partition of consecutive numbers

@@ -1,0 +1,41 @@
+"""Limits for the situations of differences.py in which early fencing or a hand-over could lose records or stop a client."""
+
+from __future__ import annotations
+
+import time
+
+from tests.cluster import differences
+from tests.harness.checks import difference
+from tests.harness.counted_load import install_clients
+from tests.harness.nodes import LATE_FENCING, Cluster
+from tests.harness.scenario import Tier, scenario
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", namespaces=True, prepare=install_clients, timed=True)
+def an_outage_loses_only_its_first_records_with_acks_1(cluster: Cluster) -> list[str]:
+    """5,000 records are sent during each fault, and up to 400 before the leader notices it."""
+    problems = []
+    for fault in (differences.isolate, differences.pause):
+        results = differences.outage(cluster, fault, 5)
+        if not results["leader moved"] or results["acks=1"].lost > 1000 or results["acks=1"].failed or results["acks=all"].lost:
+            problems.append(f"{fault.__name__}: {results}")
+    return problems
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=LATE_FENCING, namespaces=True, prepare=install_clients, timed=True)
+def without_early_fencing_an_outage_moves_no_leader(cluster: Cluster) -> list[str]:
+    results = differences.outage(cluster, differences.isolate, 4, Cluster.active_controller)
+    return [str(results)] if results["leader moved"] or results["acks=1"].lost or results["acks=all retries=0"].failed else []
+
+
+@scenario(Tier.ALL, nodes="Rc,Rb,Rb", namespaces=True, prepare=install_clients, timed=True)
+def aiokafka_still_knows_a_broker_that_was_fenced_early(cluster: Cluster) -> list[str]:
+    time.sleep(2)  # a broker gets the short session timeout only after several frequent heartbeats
+    return difference("the result", differences.aiokafka_after_outage(cluster, differences.isolate, 3), {"the producer continues": True})
+
+
+@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings=LATE_FENCING, start=False, namespaces=True, prepare=install_clients, timed=True)
+def a_handover_loses_no_record_with_acks_1(cluster: Cluster) -> list[str]:
+    with differences.started_on_drives(cluster):
+        results = differences.nearly_full_disk(cluster)
+    return [str(results)] if not results["leader moved"] or results["acks=1"].lost else []
