@@ -39,6 +39,7 @@ class CountedLoad:
                 [*map(str, words), *settings], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True, preexec_fn=end_with_parent
             )
         cluster.loads.append(self.process)
+        assert self.process.stdout
         if not select.select([self.process.stdout], [], [], 90)[0]:
             raise RuntimeError(f"no record of {topic} was acknowledged")
 

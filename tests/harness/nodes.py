@@ -35,9 +35,9 @@ KAFKA_CLASSES = f"-XX:SharedArchiveFile={TOP}/build/kafka/classes.jsa"  # tests/
 JAVA = ["java", "-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", KAFKA_CLASSES, "-cp", f"{KAFKA}/*"]
 START_SECONDS = 180
 QUERY_SECONDS = 3
-# A broker that stalls for half a second is fenced and loses its leaderships. These settings allow it about three seconds.
+# A broker that stalls for half a second is fenced and loses its leaderships. These settings allow it Kafka's nine seconds.
 LATE_FENCING = {"ringmain.session.timeout.ms": "9000"}
-# An active controller that stalls is replaced and fenced regardless. With these no leader or ISR changes after a stall of five seconds.
+# An active controller that stalls is replaced regardless. With these no leader or ISR changes after a stall of five seconds.
 # They also delay cordons and changes of voters.
 STABLE_LEADERS = {
     "ringmain.session.timeout.ms": "30000",

@@ -62,7 +62,9 @@ class Session:
         await self.client.start()
 
     async def refresh_single_broker(self) -> None:
-        """aiokafka never bootstraps again. If it was told of only one broker, it would depend on that one for five minutes."""
+        """aiokafka never bootstraps again. If it was told of only one broker, it would depend on that one for five minutes.
+
+        A restart of the others causes that on Apache Kafka too: see aiokafka-restart in tests/cluster/differences.py."""
         while True:
             await asyncio.sleep(0.2)
             client = getattr(self.client, "client" if isinstance(self.client, AIOKafkaProducer) else "_client", None)
