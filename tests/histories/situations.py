@@ -125,8 +125,9 @@ class Situations:
 
     def fetch_after_acks_1(self) -> None:
         for version, isolation, (min_bytes, wait) in itertools.product(_versions("Fetch"), (0, 1), ((0, 0), (0, 1000), (1, 0), (1, 1))):
-            offset = self._newest("Produce", "single", 1, Acks=1)["BaseOffset"]
-            self.call("Fetch", version, self._one("single", 1, FetchOffset=offset, IsolationLevel=isolation, MinBytes=min_bytes, MaxWaitMs=wait))
+            last = self._newest("Produce", "single", 1, Acks=1)["BaseOffset"]
+            for offset in (last, last + 1):
+                self.call("Fetch", version, self._one("single", 1, FetchOffset=offset, IsolationLevel=isolation, MinBytes=min_bytes, MaxWaitMs=wait))
 
     def transactions(self) -> None:
         """The last one stays open."""
@@ -155,6 +156,8 @@ class Situations:
         ]
         for variant, isolation in itertools.product(variants, (0, 1)):
             self._in_every_version("Fetch", self._all(**{"FetchOffset": 2, "IsolationLevel": isolation} | variant))
+        for offset, isolation in itertools.product((end - 1, end), (0, 1)):  # Records of other partitions would excuse an empty one.
+            self._in_every_version("Fetch", self._one("single", 0, FetchOffset=offset, IsolationLevel=isolation))
 
     def redirect(self) -> None:
         _require("a preferred read replica", lambda: self._newest("Fetch", "replicated", RackId="2")["PreferredReadReplica"] == 2)
@@ -240,6 +243,7 @@ def check_rules(binary: str, kind: str, results: Results) -> None:
 
 
 def check_controls(binary: str, rules: list[str], results: Results) -> None:
+    check_rules(binary, "R", results)  # A control shows nothing if the unchanged broker breaks its rule too.
     changed, caught = build_for_rules(binary), set()
 
     def report(chosen: str, rule: str, node: int, text: str) -> None:
