@@ -32,13 +32,14 @@ static int32_t stall_count_ahead(const struct replicas *replicas, const struct r
     return count;
 }
 
-/* When the amount of records last explained its delay. Outside the ISR a backlog is no excuse, or acks=all would wait
- * for every broker that returns. */
+/* When the amount of records last explained its delay. Outside the ISR a backlog counts only if it has grown, or
+ * acks=all would wait for every broker that returns. */
 static int64_t stall_working_ns(const struct replica *replica)
 {
     if (replica->refetch_count >= STALL_REFETCHES)
         return INT64_MIN;
-    return replica->in_isr ? MAX(replica->backlog_ns, replica->link_moved_ns) : replica->link_moved_ns;
+    bool counts_backlog = replica->in_isr || replica->trend.is_falling_behind;
+    return counts_backlog ? MAX(replica->backlog_ns, replica->link_moved_ns) : replica->link_moved_ns;
 }
 
 static bool stall_is_stalled(const struct replicas *replicas, const struct replica *replica,
@@ -62,9 +63,28 @@ void replica_stall_note_fetch(struct replica *replica, int64_t now_ns)
         replica->refetch_count++;
 }
 
-void replica_stall_note_link(struct replica *replica, int64_t moved_ns, const struct replicas_leader *leader)
+/* The result is kept for as long as it fetches steadily, because its lag shrinks once the producers wait for it. */
+static void stall_update_trend(struct replica *replica, const struct replicas_leader *leader)
+{
+    struct replica_trend *trend = &replica->trend;
+    int64_t lag = leader->end_offset - replica->end_offset;
+    if (replica->in_isr || MAX(replica->backlog_ns, replica->link_moved_ns) < leader->now_ns - leader->stall_ns / 4) {
+        *trend = (struct replica_trend){0};
+        return;
+    }
+    bool is_first = trend->since_ns == 0;
+    if (!is_first && (leader->now_ns - trend->since_ns < leader->stall_ns / 2 || replica->end_offset == trend->offset))
+        return;
+    trend->is_falling_behind |= !is_first && lag > trend->lag;
+    trend->since_ns = leader->now_ns;
+    trend->offset = replica->end_offset;
+    trend->lag = lag;
+}
+
+void replica_stall_observe(struct replica *replica, int64_t moved_ns, const struct replicas_leader *leader)
 {
     replica->link_moved_ns = moved_ns;
+    stall_update_trend(replica, leader);
     if (!replica->in_isr && stall_working_ns(replica) > leader->now_ns - leader->stall_ns / 2)
         replica->is_stalled = false;
 }

@@ -35,9 +35,10 @@ enum replica_stall_result {
 
 void replica_stall_note_fetch(struct replica *replica, int64_t now_ns); /* once for each, before replicas_fetched */
 
-/* Takes the time from slow_links.h. A removed follower whose slow link works again is no longer stalled, so the high
- * watermark waits for it as in Kafka. Otherwise it could not catch up before the load ends. */
-void replica_stall_note_link(struct replica *replica, int64_t moved_ns, const struct replicas_leader *leader);
+/* Before each check, with the time from slow_links.h. A removed follower is no longer stalled if its slow link works
+ * again, or if it fetches steadily and still falls behind. The high watermark then waits for it as in Kafka. Otherwise
+ * it could not catch up before the load ends. */
+void replica_stall_observe(struct replica *replica, int64_t moved_ns, const struct replicas_leader *leader);
 
 /* `oldest` is what the oldest waiting request needs, or all zeros. A target is kept until the followers have reached
  * it, even if its request has timed out. Sets is_stalled; the caller then advances the high watermark. */

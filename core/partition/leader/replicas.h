@@ -56,6 +56,10 @@ struct replica {
     int64_t goal_offset, goal_ns;        /* rule 10: the leader's log end offset at that fetch */
     int64_t last_leader_end;             /* the leader's log end offset at the last fetch */
     int64_t check_seen, check_confirmed; /* numbers of leadership checks (rule 6) */
+    struct replica_trend {               /* while it fetches a backlog outside the ISR (replica_stall.c) */
+        int64_t since_ns, offset, lag;   /* of the last comparison; since_ns is 0 before the first */
+        bool is_falling_behind;
+    } trend;
 };
 
 /* What a request waits for from the followers (replica_stall.h). */

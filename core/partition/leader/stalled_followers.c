@@ -46,12 +46,12 @@ static struct replica_target stalled_followers_oldest(const struct partition *pa
     return (struct replica_target){0};
 }
 
-static void stalled_followers_read_links(struct partition *partition, const struct replicas_leader *leader)
+static void stalled_followers_observe(struct partition *partition, const struct replicas_leader *leader)
 {
     const struct slow_links *links = &partition->_context->limits->slow_links;
     for (int32_t i = 0; i < partition->replicas->count; i++) {
         struct replica *replica = &partition->replicas->items[i];
-        replica_stall_note_link(replica, slow_links_moved_ns(links, replica->id), leader);
+        replica_stall_observe(replica, slow_links_moved_ns(links, replica->id), leader);
     }
 }
 
@@ -60,7 +60,7 @@ static void stalled_followers_check_partition(struct partition *partition)
     if (partition->state != PARTITION_ONLINE)
         return;
     const struct replicas_leader leader = lead_position(partition);
-    stalled_followers_read_links(partition, &leader);
+    stalled_followers_observe(partition, &leader);
     enum replica_stall_result result =
         replica_stall_check(partition->replicas, &leader, stalled_followers_oldest(partition, leader.now_ns));
     if (result == REPLICA_STALL_IDLE)

@@ -45,6 +45,7 @@ struct bulk {
     int producer_count, partition_count, value_bytes, in_flight_max;
     int link_bytes_per_second;
     bool is_healthy;
+    int64_t ready_bytes; /* that the producers have yet to send */
     int64_t acknowledged_bytes, acknowledged_offsets[BULK_PARTITIONS_MAX];
 };
 
@@ -116,8 +117,10 @@ static void bulk_step(struct bulk *bulk)
         quiet->next_ns = sim_now_ns(cluster->sim) + cluster_between(cluster, 0, QUIET_MAX_MS) * MS;
     }
     for (struct bulk_producer *producer = quiet + 1; producer < quiet + bulk->producer_count; producer++)
-        while (bulk->is_healthy && producer->link.state == PEER_UP && producer->in_flight < bulk->in_flight_max)
+        while (bulk->ready_bytes > 0 && producer->link.state == PEER_UP && producer->in_flight < bulk->in_flight_max) {
             bulk_produce(producer, cluster_between(cluster, 1, bulk->partition_count - 1), bulk->value_bytes);
+            bulk->ready_bytes -= bulk->value_bytes;
+        }
     sim_node_wake(cluster->client_node);
     cluster_wait_ms(cluster, BULK_STEP_MS);
 }
@@ -185,12 +188,14 @@ static void bulk_run(struct bulk *bulk, int ms)
     cluster_say(cluster, "bulk: %d producers write batches of %d bytes to %d partitions for %d ms",
                 bulk->producer_count - 1, bulk->value_bytes, bulk->partition_count - 1, ms);
     bulk->is_healthy = true;
+    bulk->ready_bytes = INT64_MAX;
     for (int passed_ms = 0; passed_ms < ms; passed_ms += BULK_STEP_MS) {
         bulk_step(bulk);
         if (!cluster_has_full_isrs(cluster))
             cluster_broke(cluster, "K49: a working follower has left an ISR after %d ms of the bulk load", passed_ms);
     }
     bulk->is_healthy = false;
+    bulk->ready_bytes = 0;
     int64_t link_bytes = (int64_t)bulk->link_bytes_per_second * ms / 1000;
     if (bulk->acknowledged_bytes > link_bytes ||
         bulk->acknowledged_bytes + (int64_t)UNDER_WAY_BYTES * (bulk->producer_count - 1) < link_bytes * 3 / 4)
@@ -234,11 +239,28 @@ static void bulk_await_removal(struct bulk *bulk, int limit_ms)
             cluster_broke(bulk->cluster, "K49: a failed follower holds up partition %d for %d ms", i, limit_ms);
 }
 
+/* The load goes on at twice the speed of the link. */
+static void bulk_await_return(struct bulk *bulk)
+{
+    for (int32_t i = 0, ms = 0; i < bulk->partition_count; i++)
+        for (; bulk_topic(bulk->cluster)->partitions[i].isr_count <
+               bulk_topic(bulk->cluster)->partitions[i].replica_count;
+             ms += BULK_STEP_MS) {
+            if (ms > BULK_TIMEOUT_MS)
+                cluster_broke(bulk->cluster, "K49: after a short outage, partition %d stays under-replicated", i);
+            if (bulk->ready_bytes <= 0)
+                bulk->ready_bytes += 2 * bulk->link_bytes_per_second * BULK_STEP_MS / 1000;
+            bulk_step(bulk);
+        }
+}
+
 static void bulk_cut_link(struct bulk *bulk)
 {
     cluster_cut_rack(bulk->cluster, cluster_rack_of(BULK_FAR - 1), HOST_PORT);
     bulk_await_removal(bulk, BULK_REMOVAL_MS);
     cluster_cut_rack(bulk->cluster, cluster_rack_of(BULK_FAR - 1), SIM_NO_PORT);
+    if (bulk->producer_count == 2) /* with more, a fetch takes up much of replica.lag.time.max.ms */
+        bulk_await_return(bulk);
 }
 
 /* A follower cannot be blamed before it has the records, so they arrive at once. */

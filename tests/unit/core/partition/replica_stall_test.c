@@ -171,7 +171,7 @@ static void a_follower_stays_while_its_link_delivers(void **state)
 {
     fetch(2, 1000);
     for (; leader.now_ns < LONG_MS; leader.now_ns += CHECK_MS) {
-        replica_stall_note_link(replicas_find(replicas, 3), leader.now_ns, &leader);
+        replica_stall_observe(replicas_find(replicas, 3), leader.now_ns, &leader);
         assert_int_equal(replica_stall_check(replicas, &leader, waiting), REPLICA_STALL_WAITING);
     }
     assert_int_equal(ms_until_shrink(0), STALL_MS - CHECK_MS);
@@ -182,9 +182,9 @@ static void the_watermark_waits_for_a_removed_follower_once_its_slow_link_works_
     fetch(2, 1000);
     assert_int_equal(ms_until_shrink(0), STALL_MS);
     shrink_to_two();
-    replica_stall_note_link(replicas_find(replicas, 3), 0, &leader);
+    replica_stall_observe(replicas_find(replicas, 3), 0, &leader);
     assert_int_equal(fetch(2, 1000), 1000);
-    replica_stall_note_link(replicas_find(replicas, 3), leader.now_ns, &leader);
+    replica_stall_observe(replicas_find(replicas, 3), leader.now_ns, &leader);
     append(2000);
     assert_int_equal(fetch(2, 2000), 1000);
 }
@@ -216,6 +216,23 @@ static void a_follower_that_cannot_store_its_records_is_not_excused_by_full_resp
     }
 }
 
+static void the_watermark_waits_for_a_removed_follower_only_if_it_falls_further_behind(void **state)
+{
+    struct replica *follower = replicas_find(replicas, 3);
+    fetch(2, 1000);
+    assert_int_equal(ms_until_shrink(0), STALL_MS);
+    shrink_to_two();
+    for (int appended = 9; appended <= 11; appended += 2) {
+        for (int i = 0; i < 2 * REPLICA_STALL_CHECKS; i++) {
+            leader.now_ns += CHECK_MS;
+            append(leader.end_offset + appended);
+            fetch(3, follower->end_offset + 10);
+            replica_stall_observe(follower, INT64_MIN, &leader);
+        }
+        assert_int_equal(replicas_holds_watermark(follower, &leader), appended > 10);
+    }
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup(test, set_up)
@@ -236,6 +253,7 @@ int main(void)
         TEST(the_watermark_waits_for_a_removed_follower_once_its_slow_link_works_again),
         TEST(a_follower_that_stays_a_few_fetches_behind_does_not_lag_and_one_that_falls_back_does),
         TEST(a_follower_that_cannot_store_its_records_is_not_excused_by_full_responses),
+        TEST(the_watermark_waits_for_a_removed_follower_only_if_it_falls_further_behind),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
