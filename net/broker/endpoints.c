@@ -20,6 +20,20 @@ bool endpoint_of(const struct request *request, const struct image_broker *broke
     return false;
 }
 
+int32_t endpoint_controller_id(const struct request *request)
+{
+    const struct image *image = request->shard->image;
+    int32_t chosen = -1, port;
+    struct slice host;
+    for (int i = 0; i < image->broker_count; i++) {
+        const struct image_broker *broker = &image->brokers[i];
+        bool is_better = chosen < 0 || broker->id == request->shard->broker->node_id;
+        if (is_better && !broker->fenced && endpoint_of(request, broker, &host, &port))
+            chosen = broker->id;
+    }
+    return chosen;
+}
+
 /* A name has the addresses that this node last found for it. */
 static bool endpoint_has_address(struct io *io, const struct image_endpoint *endpoint, const struct io_address *address)
 {

@@ -9,6 +9,10 @@
 /* False: the broker does not have the listener that the request came in on. The text belongs to the image. */
 bool endpoint_of(const struct request *request, const struct image_broker *broker, struct slice *host, int32_t *port);
 
+/* The broker that clients are to take for the controller; -1: none. Any broker forwards their requests, but they find
+ * only those that are not fenced. */
+int32_t endpoint_controller_id(const struct request *request);
+
 /* Whether another broker's inter-broker endpoint has this address. One that this broker's has too tells nothing. */
 bool endpoint_is_of_other_broker(struct shard *shard, const struct io_address *address);
 

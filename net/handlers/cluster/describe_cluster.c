@@ -125,8 +125,8 @@ void handle_describe_cluster(struct request *request)
     bool is_for_controllers = request_is_for_controller(request);
     WIRE_DEFAULTS(describe_cluster_response_schema, &response);
     response.cluster_id = slice_from_string(broker->cluster_id);
-    response.controller_id =
-        is_for_controllers ? quorum_leader(metadata_quorum(request->shard->control->metadata)) : broker->node_id;
+    response.controller_id = is_for_controllers ? quorum_leader(metadata_quorum(request->shard->control->metadata))
+                                                : endpoint_controller_id(request);
     if (!is_refused(request, asked.endpoint_type, &response) &&
         !(is_for_controllers ? fill_controllers(request, &response)
                              : fill_brokers(request, asked.include_fenced_brokers, &response))) {

@@ -200,16 +200,6 @@ static bool fill_brokers(struct request *request, struct metadata_response *resp
     return true;
 }
 
-/* Any broker forwards requests to the controller, but a client finds only the listed ones. This one may be fenced. */
-static int32_t metadata_controller_id(const struct request *request, const struct metadata_response *response)
-{
-    int32_t own_id = request->shard->broker->node_id;
-    for (int32_t i = 0; i < response->brokers.count; i++)
-        if (response->brokers.items[i].node_id == own_id)
-            return own_id;
-    return response->brokers.count > 0 ? response->brokers.items[0].node_id : -1;
-}
-
 /* KIP-430: since version 8; those of the cluster went to DescribeCluster after version 10. */
 static void fill_operations(const struct request *request, const struct metadata_request *asked,
                             struct metadata_response *response)
@@ -239,7 +229,7 @@ static void answer(struct request *request, const struct metadata_request *asked
         request_close(request);
         return;
     }
-    response.controller_id = metadata_controller_id(request, &response);
+    response.controller_id = endpoint_controller_id(request);
     fill_operations(request, asked, &response);
     request_answer(request, &response);
 }

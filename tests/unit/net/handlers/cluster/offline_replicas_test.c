@@ -142,6 +142,9 @@ static int32_t controller_after_fencing(int32_t id)
     record.fence_broker.epoch = image_broker_by_id(image, id)->epoch;
     handler_commit(&record);
     handler_ask(API_METADATA, &(struct metadata_request){0}, &response);
+    struct describe_cluster_response described;
+    handler_ask(API_DESCRIBE_CLUSTER, &(struct describe_cluster_request){.endpoint_type = 1}, &described);
+    assert_int_equal(described.controller_id, response.controller_id);
     return response.controller_id;
 }
 
