@@ -6,6 +6,7 @@
 enum {
     QUICK_MS = 10, /* the other partitions wait while a response is transferred */
     QUICK_ROUND_TRIPS = 4,
+    SLOW_MS = 500,    /* after such a response, halving the size each time would take seconds */
     MEMORY_SHARE = 4, /* of the data shards' memory, for the enlarged responses of all fetchers */
 };
 
@@ -38,6 +39,8 @@ void fetch_size_adjust(struct leader *leader, int64_t total_bytes, int64_t large
     int64_t quick_ns = QUICK_MS * NS_PER_MS + QUICK_ROUND_TRIPS * leader->round_trip_ns;
     if (largest_bytes >= size_bytes && 2 * total_bytes <= room_bytes && taken_ns <= quick_ns)
         leader->size_doublings++;
+    else if (taken_ns > SLOW_MS * NS_PER_MS + 2 * quick_ns)
+        leader->size_doublings = 0;
     else if (leader->size_doublings > 0 && (total_bytes > room_bytes || taken_ns > 2 * quick_ns))
         leader->size_doublings--;
 }

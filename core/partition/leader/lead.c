@@ -160,6 +160,7 @@ static void lead_set_isr(struct partition *partition, int32_t partition_epoch, c
     metrics_add(metrics, METRIC_ISR_SHRINKS, partition->replicas->is_changing && isr_count < before);
     metrics_add(metrics, METRIC_ISR_EXPANDS, partition->replicas->is_changing && isr_count > before);
     partition->replicas->isr_epoch = partition_epoch;
+    stalled_followers_before_change(partition);
     replicas_take_isr(partition->replicas, isr, isr_count);
 }
 
@@ -248,6 +249,7 @@ void lead_note_fetch(struct partition *partition, struct partition_read *read)
     read->is_called = replicas_note_check(partition->replicas, replica, !read->_was_noted);
     if (!read->_was_noted)
         replica_stall_note_fetch(replica, io_recent_ns(partition->_context->io));
+    read->is_refetch = read->fetch_offset == replica->end_offset && replica->refetch_count >= REPLICA_STALL_REFETCHES;
     read->_was_noted = true;
     lead_note_position(partition, read);
 }

@@ -1,11 +1,9 @@
 #include "core/partition/leader/replica_stall.h"
 
 /* The others must be ahead at this many checks in a row. A follower without progress gets less time, so that a producer
- * which writes to one partition after another does not wait the full time for each. */
+ * which writes to one partition after another does not wait the full time for each. After a stall in another
+ * partition, one check is enough. */
 enum { STALL_SLOW_CHECKS = 4, STALL_UNRESPONSIVE_CHECKS = 2 };
-
-/* One response may be lost with its connection. A follower that needs the same records more often cannot store them. */
-enum { STALL_REFETCHES = 2 };
 
 static bool stall_has_reached(const struct replica *replica, const struct replica_target *target)
 {
@@ -32,14 +30,13 @@ static int32_t stall_count_ahead(const struct replicas *replicas, const struct r
     return count;
 }
 
-/* When the amount of records last explained its delay. Outside the ISR a backlog counts only if it has grown, or
+/* When the amount of records last explained its delay. Outside the ISR that counts only if its lag has grown, or
  * acks=all would wait for every broker that returns. */
 static int64_t stall_working_ns(const struct replica *replica)
 {
-    if (replica->refetch_count >= STALL_REFETCHES)
+    if (replica->refetch_count >= REPLICA_STALL_REFETCHES || !(replica->in_isr || replica->trend.is_falling_behind))
         return INT64_MIN;
-    bool counts_backlog = replica->in_isr || replica->trend.is_falling_behind;
-    return counts_backlog ? MAX(replica->backlog_ns, replica->link_moved_ns) : replica->link_moved_ns;
+    return MAX(replica->backlog_ns, replica->link_moved_ns);
 }
 
 static bool stall_is_stalled(const struct replicas *replicas, const struct replica *replica,
@@ -50,7 +47,8 @@ static bool stall_is_stalled(const struct replicas *replicas, const struct repli
     bool is_overdue = leader->now_ns - MAX(replicas->stall.target.since_ns, working_ns) >= leader->stall_ns;
     bool is_unresponsive =
         MAX(replica->progress_ns, working_ns) <= leader->now_ns - leader->stall_ns - leader->fetch_wait_ns;
-    if (is_unresponsive && checks >= (has_follower_ahead ? STALL_UNRESPONSIVE_CHECKS : STALL_SLOW_CHECKS))
+    int32_t least_checks = has_follower_ahead ? STALL_UNRESPONSIVE_CHECKS : STALL_SLOW_CHECKS;
+    if (is_unresponsive && (checks >= least_checks || leader->has_recent_stall))
         return true;
     return is_overdue && checks >= STALL_SLOW_CHECKS && (has_follower_ahead || !replica->in_isr);
 }
@@ -59,7 +57,7 @@ void replica_stall_note_fetch(struct replica *replica, int64_t now_ns)
 {
     if (replica->delivery == REPLICA_NO_ROOM_IN_RESPONSE)
         replica->backlog_ns = now_ns;
-    else if (replica->delivery == REPLICA_RECORDS_SENT && replica->refetch_count < STALL_REFETCHES)
+    else if (replica->delivery == REPLICA_RECORDS_SENT && replica->refetch_count < REPLICA_STALL_REFETCHES)
         replica->refetch_count++;
 }
 
@@ -75,7 +73,9 @@ static void stall_update_trend(struct replica *replica, const struct replicas_le
     bool is_first = trend->since_ns == 0;
     if (!is_first && (leader->now_ns - trend->since_ns < leader->stall_ns / 2 || replica->end_offset == trend->offset))
         return;
-    trend->is_falling_behind |= !is_first && lag > trend->lag;
+    bool has_grown = !is_first && lag > trend->lag;
+    trend->is_falling_behind |= has_grown && trend->has_grown; /* once can be a response without room for it */
+    trend->has_grown = has_grown;
     trend->since_ns = leader->now_ns;
     trend->offset = replica->end_offset;
     trend->lag = lag;

@@ -10,9 +10,8 @@
  *   it has made no progress for T + replica.fetch.wait.max.ms                it is unresponsive
  *   it is outside the ISR, and the request has waited T                      it is still catching up
  *
- * These times start again whenever the follower shows that it is working, and only has many records to fetch: a
- * response is still moving over its link, or it is in the ISR and fetches after a response that could not take all
- * records.
+ * These times start again whenever a member of the ISR shows that it is working, and only has many records to fetch: a
+ * response is still moving over its link, or it fetches after a response that could not take all records.
  *
  * Load that delays all replicas alike therefore never changes the ISR, and neither does a slow leader. The lead of the
  * others is counted in checks and not in time, so that a pause of the leader's own process does not count.
@@ -27,6 +26,9 @@
 
 enum { REPLICA_STALL_CHECKS = 8 }; /* in T */
 
+/* One response may be lost with its connection. A follower that needs the same records more often cannot store them. */
+enum { REPLICA_STALL_REFETCHES = 2 };
+
 enum replica_stall_result {
     REPLICA_STALL_IDLE,    /* nothing waits: no further check is needed */
     REPLICA_STALL_WAITING, /* check again in T/8 */
@@ -35,9 +37,9 @@ enum replica_stall_result {
 
 void replica_stall_note_fetch(struct replica *replica, int64_t now_ns); /* once for each, before replicas_fetched */
 
-/* Before each check, with the time from slow_links.h. A removed follower is no longer stalled if its slow link works
- * again, or if it fetches steadily and still falls behind. The high watermark then waits for it as in Kafka. Otherwise
- * it could not catch up before the load ends. */
+/* Before each check, with the time from slow_links.h. A removed follower is no longer stalled if it fetches steadily
+ * and still falls behind. The high watermark then waits for it as in Kafka, or it could not catch up under this load.
+ * */
 void replica_stall_observe(struct replica *replica, int64_t moved_ns, const struct replicas_leader *leader);
 
 /* `oldest` is what the oldest waiting request needs, or all zeros. A target is kept until the followers have reached

@@ -53,12 +53,13 @@ struct replica {
     int64_t progress_ns;                 /* last fetch that moved its offset or was at the leader's end */
     int64_t backlog_ns;                  /* last fetch after a response that could not take all records */
     int64_t link_moved_ns;               /* from slow_links.h; kept by the caller */
+    int64_t paces_until_ns;              /* it has left the ISR while its link was full (stalled_followers.h) */
     int64_t goal_offset, goal_ns;        /* rule 10: the leader's log end offset at that fetch */
     int64_t last_leader_end;             /* the leader's log end offset at the last fetch */
     int64_t check_seen, check_confirmed; /* numbers of leadership checks (rule 6) */
     struct replica_trend {               /* while it fetches a backlog outside the ISR (replica_stall.c) */
         int64_t since_ns, offset, lag;   /* of the last comparison; since_ns is 0 before the first */
-        bool is_falling_behind;
+        bool has_grown, is_falling_behind;
     } trend;
 };
 
@@ -98,6 +99,7 @@ struct replicas_leader {
     int64_t stall_ns;       /* ringmain.replica.stall.time.max.ms */
     int64_t fetch_wait_ns;  /* replica.fetch.wait.max.ms */
     int32_t min_in_sync;    /* min.insync.replicas */
+    bool has_recent_stall;  /* in any partition; only for replica_stall_check */
 };
 
 size_t replicas_bytes(int32_t capacity);

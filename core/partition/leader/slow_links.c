@@ -1,6 +1,25 @@
 #include "core/partition/leader/slow_links.h"
 
+#include "io/base/check.h"
+#include "io/base/duration.h"
+
 #include <stdatomic.h>
+
+enum {
+    SLOW_LINK_GAP_MS = 500, /* between two responses; a longer one shows that the link is not full */
+    SLOW_LINK_MEASURE_MS = 1500,
+    SLOW_LINK_VALID_MS = 30000, /* a single response may take that long */
+    SLOW_LINK_PAUSE_MAX_MS = 5000,
+};
+
+/* -1: none. */
+static int slow_links_find(const struct slow_links *links, int32_t follower_id)
+{
+    for (int i = 0; i < SLOW_LINKS_MAX && atomic_load(&links->_entries[i].moved_ns) != 0; i++)
+        if (atomic_load(&links->_entries[i].follower_id) == follower_id)
+            return i;
+    return -1;
+}
 
 void slow_links_note(struct slow_links *links, int32_t follower_id, int64_t moved_ns)
 {
@@ -20,12 +39,48 @@ void slow_links_note(struct slow_links *links, int32_t follower_id, int64_t move
 
 int64_t slow_links_moved_ns(const struct slow_links *links, int32_t follower_id)
 {
-    for (const struct slow_link *link = links->_entries; link < links->_entries + SLOW_LINKS_MAX; link++) {
-        int64_t moved_ns = atomic_load(&link->moved_ns);
-        if (moved_ns == 0)
-            break;
-        if (atomic_load(&link->follower_id) == follower_id)
-            return moved_ns;
+    int index = slow_links_find(links, follower_id);
+    return index < 0 ? INT64_MIN : atomic_load(&links->_entries[index].moved_ns);
+}
+
+void slow_links_note_delivery(struct slow_links *links, int32_t follower_id, int64_t bytes, int64_t sent_ns,
+                              int64_t now_ns)
+{
+    int index = slow_links_find(links, follower_id);
+    if (index < 0)
+        return;
+    struct slow_link *link = &links->_entries[index];
+    if (sent_ns - atomic_exchange(&link->busy_until_ns, now_ns) > SLOW_LINK_GAP_MS * NS_PER_MS) {
+        atomic_store(&link->busy_from_ns, sent_ns);
+        atomic_store(&link->busy_bytes, 0);
     }
-    return INT64_MIN;
+    int64_t busy_bytes = atomic_fetch_add(&link->busy_bytes, bytes) + bytes;
+    int64_t busy_ms = (now_ns - atomic_load(&link->busy_from_ns)) / NS_PER_MS;
+    if (busy_ms < SLOW_LINK_MEASURE_MS)
+        return;
+    atomic_store(&link->bytes_per_second, busy_bytes / busy_ms * 1000);
+    atomic_store(&link->measured_ns, now_ns);
+}
+
+bool slow_links_was_full(const struct slow_links *links, int32_t follower_id, int64_t since_ns)
+{
+    int index = slow_links_find(links, follower_id);
+    if (index < 0)
+        return false;
+    const struct slow_link *link = &links->_entries[index];
+    return atomic_load(&link->moved_ns) >= since_ns && atomic_load(&link->bytes_per_second) > 0 &&
+           atomic_load(&link->measured_ns) >= since_ns - SLOW_LINK_VALID_MS * NS_PER_MS;
+}
+
+int64_t slow_links_pace(struct slow_links *links, int32_t follower_id, int64_t bytes, int64_t now_ns)
+{
+    int index = slow_links_find(links, follower_id);
+    int64_t rate = index < 0 ? 0 : atomic_load(&links->_entries[index].bytes_per_second) / 2;
+    if (rate == 0)
+        return 0;
+    _Atomic(int64_t) *paced_until_ns = &links->_entries[index].paced_until_ns;
+    int64_t until_ns = MAX(atomic_load(paced_until_ns), now_ns) + bytes * NS_PER_SECOND / rate;
+    until_ns = MIN(until_ns, now_ns + SLOW_LINK_PAUSE_MAX_MS * NS_PER_MS);
+    atomic_store(paced_until_ns, until_ns);
+    return until_ns;
 }

@@ -59,15 +59,19 @@ static void stalled_followers_check_partition(struct partition *partition)
 {
     if (partition->state != PARTITION_ONLINE)
         return;
-    const struct replicas_leader leader = lead_position(partition);
+    struct replicas_leader leader = lead_position(partition);
+    _Atomic(int64_t) *stalled_ns = &partition->_context->limits->follower_stalled_ns;
+    leader.has_recent_stall = atomic_load(stalled_ns) > MAX(leader.now_ns - leader.stall_ns, 0);
     stalled_followers_observe(partition, &leader);
     enum replica_stall_result result =
         replica_stall_check(partition->replicas, &leader, stalled_followers_oldest(partition, leader.now_ns));
     if (result == REPLICA_STALL_IDLE)
         return;
     stalled_followers_watch(partition);
-    if (result == REPLICA_STALL_SHRINK)
+    if (result == REPLICA_STALL_SHRINK) {
+        atomic_store(stalled_ns, leader.now_ns);
         partition->_context->listener->isr_change_due(partition);
+    }
     lead_advance(partition);
 }
 
@@ -79,4 +83,29 @@ static void stalled_followers_check(struct io_timer *timer)
     list_take(&due, &context->stalls.watched);
     for (struct list *link; (link = list_pop_front(&due)) != NULL;)
         stalled_followers_check_partition(CONTAINER_OF(link, struct replicas, stall.link)->stall.partition);
+}
+
+void stalled_followers_before_change(struct partition *partition)
+{
+    const struct slow_links *links = &partition->_context->limits->slow_links;
+    const struct replicas_leader leader = lead_position(partition);
+    for (int32_t i = 0; i < partition->replicas->count; i++) {
+        struct replica *replica = &partition->replicas->items[i];
+        if (!replica->in_isr)
+            continue;
+        bool was_full = slow_links_was_full(links, replica->id, leader.now_ns - 2 * leader.stall_ns);
+        replica->paces_until_ns = was_full ? leader.now_ns + leader.lag_ns : 0;
+    }
+}
+
+int64_t stalled_followers_pace(struct partition *partition, size_t bytes)
+{
+    struct slow_links *links = &partition->_context->limits->slow_links;
+    int64_t now_ns = io_recent_ns(partition->_context->io), until_ns = 0;
+    for (int32_t i = 0; i < partition->replicas->count; i++) {
+        const struct replica *replica = &partition->replicas->items[i];
+        if (!replica->in_isr && now_ns < replica->paces_until_ns)
+            until_ns = MAX(until_ns, slow_links_pace(links, replica->id, (int64_t)bytes, now_ns));
+    }
+    return until_ns;
 }

@@ -14,4 +14,10 @@ void stalled_followers_init(struct partition_context *context);
 /* An append with acks=all or a leadership check has begun to wait. The partition has followers. */
 void stalled_followers_watch(struct partition *partition);
 
+/* A follower that leaves the ISR while its link is full could never catch up if the producers then ran freely. So for
+ * replica.lag.time.max.ms, or until it is back, acks=all gets half of that link's speed. Call the first before each
+ * change of the ISR, and the second for each append meanwhile. It returns the end of the producer's pause, or 0. */
+void stalled_followers_before_change(struct partition *partition);
+int64_t stalled_followers_pace(struct partition *partition, size_t bytes);
+
 #endif

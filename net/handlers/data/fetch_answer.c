@@ -280,6 +280,14 @@ static bool fetch_is_throttled(struct fetch *fetch, int32_t *throttle_ms)
     return true;
 }
 
+static uint64_t fetch_useful_bytes(const struct fetch *fetch)
+{
+    uint64_t bytes = 0;
+    for (int32_t i = 0; i < fetch->count; i++)
+        bytes += fetch->parts[i].read.is_refetch ? 0 : fetch->parts[i].take;
+    return bytes;
+}
+
 void fetch_answer(struct fetch *fetch)
 {
     struct request *request = fetch->request;
@@ -296,7 +304,7 @@ void fetch_answer(struct fetch *fetch)
     bool moves = fetch_affinity_moves(fetch);
     if (fetch->replica_id >= 0 && fetch->connection != NULL && !moves)
         fetch_transfer_begin(fetch_connection_transfer(fetch->connection), request, fetch->replica_id,
-                             fetch->total_bytes);
+                             fetch_useful_bytes(fetch));
     if (fetch->session != NULL) {
         bool is_kept = keep_session(fetch);
         response.session_id = is_kept || fetch->incremental ? fetch->session->id : FETCH_SESSION_NONE;

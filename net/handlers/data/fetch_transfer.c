@@ -24,8 +24,10 @@ static void fetch_transfer_sample(struct io_timer *timer)
     if (transfer->_stream == NULL)
         return;
     uint64_t moved_bytes = stream_moved_bytes(transfer->_stream);
-    if (transfer->_sampled_ns > 0 && moved_bytes > transfer->_moved_bytes)
+    if (transfer->_sampled_ns > 0 && moved_bytes > transfer->_moved_bytes) {
+        transfer->_is_slow = true;
         slow_links_note(&transfer->_shard->broker->limits.slow_links, transfer->_follower_id, transfer->_sampled_ns);
+    }
     transfer->_moved_bytes = moved_bytes;
     transfer->_sampled_ns = io_now_ns(transfer->_shard->io);
     fetch_transfer_schedule(transfer);
@@ -41,6 +43,8 @@ void fetch_transfer_begin(struct fetch_transfer *transfer, const struct request 
     transfer->_shard = request->shard;
     transfer->_stream = request_stream(request);
     transfer->_follower_id = follower_id;
+    transfer->_bytes = (int64_t)bytes;
+    transfer->_sent_ns = io_recent_ns(request->io);
     transfer->_sampled_ns = 0;
     if (!io_timer_running(&transfer->_timer))
         fetch_transfer_schedule(transfer);
@@ -48,6 +52,10 @@ void fetch_transfer_begin(struct fetch_transfer *transfer, const struct request 
 
 void fetch_transfer_end(struct fetch_transfer *transfer)
 {
+    if (UNLIKELY(transfer->_is_slow))
+        slow_links_note_delivery(&transfer->_shard->broker->limits.slow_links, transfer->_follower_id, transfer->_bytes,
+                                 transfer->_sent_ns, io_now_ns(transfer->_shard->io));
+    transfer->_is_slow = false;
     transfer->_stream = NULL;
 }
 

@@ -27,6 +27,7 @@
 #include "net/conn/request_client.h"
 #include "net/conn/slow_requests.h"
 #include "net/conn/unacknowledged.h"
+#include "net/conn/request_hooks.h"
 #include "net/handlers/api.h"
 #include "net/handlers/authorize.h"
 #include "net/handlers/data/produce_mirror.h"
@@ -650,6 +651,16 @@ static bool produce_throttle(struct produce *produce)
     return io_timer_start(request->io, &produce->throttle, until_ns) == ERR_OK;
 }
 
+static void produce_pause_for_followers(const struct produce *produce)
+{
+    int64_t until_ns = 0;
+    for (int32_t i = 0; i < produce->part_count; i++)
+        until_ns = MAX(until_ns, produce->parts[i].append.pause_until_ns);
+    int64_t pause_ms = (until_ns - io_recent_ns(produce->request->io)) / NS_PER_MS;
+    if (UNLIKELY(pause_ms > 0))
+        request_mute(produce->request, (int32_t)pause_ms);
+}
+
 static void produce_finish(struct io_scatter *scatter)
 {
     struct produce *produce = CONTAINER_OF(scatter, struct produce, scatter);
@@ -661,6 +672,7 @@ static void produce_finish(struct io_scatter *scatter)
                            "asks another broker");
             return;
         }
+    produce_pause_for_followers(produce);
     if (UNLIKELY(produce_throttle(produce)))
         return;
     produce_count(produce);

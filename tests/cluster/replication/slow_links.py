@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import subprocess
+import time
 
 from tests.harness.load import Load
 from tests.harness.nodes import Cluster, end_with_parent
@@ -54,3 +55,19 @@ def other_rack_has_all_records_after_a_bulk_load(cluster: Cluster) -> list[str]:
 def long_bulk_load_in_both_directions_changes_no_isr(cluster: Cluster) -> list[str]:
     """It outlasts replica.lag.time.max.ms, and the heartbeats share the link with it."""
     return lose_rack_after_bulk_load(cluster, [[1, 2, 3], [2, 1, 3], [3, 1, 2]], 60)
+
+
+@scenario(Tier.ALL, nodes=NODES, namespaces=True, timed=True)
+def follower_joins_again_after_a_short_outage_during_a_bulk_load(cluster: Cluster) -> list[str]:
+    assert cluster.network
+    cluster.network.limit(3, MEGABITS)
+    load = start_bulk_load(cluster, [1, 2, 3], 60)
+    time.sleep(6)  # The leader measures the link.
+    cluster.excluded = [cluster.node(3)]
+    cluster.isolate(cluster.node(3))
+    cluster.wait_for_isr("bulk-1", 2)
+    time.sleep(2)
+    cluster.heal(cluster.node(3))
+    for partition in range(PARTITIONS):
+        cluster.wait_for_isr("bulk-1", 3, partition, seconds=25)
+    return [] if load.poll() is None else ["the load has ended early"]

@@ -239,9 +239,10 @@ static void bulk_await_removal(struct bulk *bulk, int limit_ms)
             cluster_broke(bulk->cluster, "K49: a failed follower holds up partition %d for %d ms", i, limit_ms);
 }
 
-/* The load goes on at twice the speed of the link. */
+/* The load goes on at twice the speed of the link, or at twenty times if each response takes long to cross it. */
 static void bulk_await_return(struct bulk *bulk)
 {
+    int factor = bulk->value_bytes == BULK_VALUE_MAX ? 20 : 2;
     for (int32_t i = 0, ms = 0; i < bulk->partition_count; i++)
         for (; bulk_topic(bulk->cluster)->partitions[i].isr_count <
                bulk_topic(bulk->cluster)->partitions[i].replica_count;
@@ -249,7 +250,7 @@ static void bulk_await_return(struct bulk *bulk)
             if (ms > BULK_TIMEOUT_MS)
                 cluster_broke(bulk->cluster, "K49: after a short outage, partition %d stays under-replicated", i);
             if (bulk->ready_bytes <= 0)
-                bulk->ready_bytes += 2 * bulk->link_bytes_per_second * BULK_STEP_MS / 1000;
+                bulk->ready_bytes += factor * bulk->link_bytes_per_second * BULK_STEP_MS / 1000;
             bulk_step(bulk);
         }
 }

@@ -177,7 +177,7 @@ static void a_follower_stays_while_its_link_delivers(void **state)
     assert_int_equal(ms_until_shrink(0), STALL_MS - CHECK_MS);
 }
 
-static void the_watermark_waits_for_a_removed_follower_once_its_slow_link_works_again(void **state)
+static void a_busy_link_alone_does_not_make_the_watermark_wait_for_a_removed_follower(void **state)
 {
     fetch(2, 1000);
     assert_int_equal(ms_until_shrink(0), STALL_MS);
@@ -186,7 +186,7 @@ static void the_watermark_waits_for_a_removed_follower_once_its_slow_link_works_
     assert_int_equal(fetch(2, 1000), 1000);
     replica_stall_observe(replicas_find(replicas, 3), leader.now_ns, &leader);
     append(2000);
-    assert_int_equal(fetch(2, 2000), 1000);
+    assert_int_equal(fetch(2, 2000), 2000);
 }
 
 static void a_follower_that_stays_a_few_fetches_behind_does_not_lag_and_one_that_falls_back_does(void **state)
@@ -233,6 +233,18 @@ static void the_watermark_waits_for_a_removed_follower_only_if_it_falls_further_
     }
 }
 
+static void after_a_stall_elsewhere_only_a_silent_follower_leaves_at_the_first_check(void **state)
+{
+    leader.has_recent_stall = true;
+    fetch(2, 1000);
+    assert_int_equal(replica_stall_check(replicas, &leader, waiting), REPLICA_STALL_WAITING);
+    fetch(3, 1000);
+    leader.now_ns = 5000;
+    append(1001);
+    fetch(2, 1001);
+    assert_int_equal(ms_until_shrink(0), CHECK_MS);
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup(test, set_up)
@@ -250,10 +262,11 @@ int main(void)
         TEST(a_follower_that_works_through_a_backlog_stays_until_it_stops),
         TEST(a_follower_that_is_slow_without_a_backlog_leaves),
         TEST(a_follower_stays_while_its_link_delivers),
-        TEST(the_watermark_waits_for_a_removed_follower_once_its_slow_link_works_again),
+        TEST(a_busy_link_alone_does_not_make_the_watermark_wait_for_a_removed_follower),
         TEST(a_follower_that_stays_a_few_fetches_behind_does_not_lag_and_one_that_falls_back_does),
         TEST(a_follower_that_cannot_store_its_records_is_not_excused_by_full_responses),
         TEST(the_watermark_waits_for_a_removed_follower_only_if_it_falls_further_behind),
+        TEST(after_a_stall_elsewhere_only_a_silent_follower_leaves_at_the_first_check),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
