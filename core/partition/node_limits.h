@@ -63,8 +63,8 @@ struct node_limits {
     struct fair_limit remote_cache[NODE_REMOTE_POOLS], uploads;
     struct cleaner_queue cleaners;
     struct slow_links slow_links;
-    _Atomic(int64_t) follower_stalled_ns;   /* when a shard last found a member of an ISR stalled; 0: never */
-    _Atomic(int64_t) producer_ids;          /* the sum of the shards' counts (producer_budget.h) */
+    _Atomic(int64_t) stalled_ns[SLOW_LINKS_MAX]; /* when a follower was last found stalled, by a hash of its id */
+    _Atomic(int64_t) producer_ids;               /* the sum of the shards' counts (producer_budget.h) */
     _Atomic(int64_t) producer_id_floor;     /* a log has had an id just below it that the metadata had not given out */
     _Atomic(uint32_t) descriptor_shortages; /* counts up when a shard cannot open a file, so that all close idle ones */
 };

@@ -48,7 +48,7 @@ static bool stall_is_stalled(const struct replicas *replicas, const struct repli
     bool is_unresponsive =
         MAX(replica->progress_ns, working_ns) <= leader->now_ns - leader->stall_ns - leader->fetch_wait_ns;
     int32_t least_checks = has_follower_ahead ? STALL_UNRESPONSIVE_CHECKS : STALL_SLOW_CHECKS;
-    if (is_unresponsive && (checks >= least_checks || leader->has_recent_stall))
+    if (is_unresponsive && (checks >= least_checks || replica->has_recent_stall))
         return true;
     return is_overdue && checks >= STALL_SLOW_CHECKS && (has_follower_ahead || !replica->in_isr);
 }

@@ -43,6 +43,7 @@ struct replica {
     bool joins, leaves;                  /* in the pending change */
     bool may_join;                       /* online, not shutting down, fetches with the broker epoch of the image */
     bool is_stalled;                     /* rule 7 */
+    bool has_recent_stall;               /* in any partition; kept by the caller */
     enum replica_delivery delivery;      /* of the last read; set by the caller */
     int32_t refetch_count;               /* times that it has got the records at end_offset and requested them again */
     int64_t broker_epoch;                /* of its last fetch; -1: not sent */
@@ -99,7 +100,6 @@ struct replicas_leader {
     int64_t stall_ns;       /* ringmain.replica.stall.time.max.ms */
     int64_t fetch_wait_ns;  /* replica.fetch.wait.max.ms */
     int32_t min_in_sync;    /* min.insync.replicas */
-    bool has_recent_stall;  /* in any partition; only for replica_stall_check */
 };
 
 size_t replicas_bytes(int32_t capacity);

@@ -6,10 +6,10 @@
 #include <stdatomic.h>
 
 enum {
-    SLOW_LINK_GAP_MS = 500, /* between two responses; a longer one shows that the link is not full */
+    SLOW_LINK_GAP_MS = 900, /* between two slow responses; a longer one shows that the link is not full */
     SLOW_LINK_MEASURE_MS = 1500,
-    SLOW_LINK_VALID_MS = 30000, /* a single response may take that long */
-    SLOW_LINK_PAUSE_MAX_MS = 5000,
+    SLOW_LINK_VALID_MS = 30000,     /* a single response may take that long */
+    SLOW_LINK_PAUSE_MAX_MS = 15000, /* half of the default request.timeout.ms */
 };
 
 /* -1: none. */
@@ -33,7 +33,8 @@ void slow_links_note(struct slow_links *links, int32_t follower_id, int64_t move
         if (known_ns < atomic_load(&chosen->moved_ns))
             chosen = link;
     }
-    atomic_store(&chosen->follower_id, follower_id);
+    if (atomic_exchange(&chosen->follower_id, follower_id) != follower_id)
+        atomic_store(&chosen->bytes_per_second, 0);
     atomic_store(&chosen->moved_ns, moved_ns);
 }
 
@@ -62,6 +63,17 @@ void slow_links_note_delivery(struct slow_links *links, int32_t follower_id, int
     atomic_store(&link->measured_ns, now_ns);
 }
 
+void slow_links_note_quick(struct slow_links *links, int32_t follower_id, int64_t bytes, int64_t now_ns)
+{
+    int index = slow_links_find(links, follower_id);
+    if (index < 0)
+        return;
+    struct slow_link *link = &links->_entries[index];
+    atomic_fetch_add(&link->busy_bytes, bytes);
+    if (now_ns - atomic_load(&link->moved_ns) > SLOW_LINK_MEASURE_MS * NS_PER_MS)
+        atomic_store(&link->measured_ns, INT64_MIN);
+}
+
 bool slow_links_was_full(const struct slow_links *links, int32_t follower_id, int64_t since_ns)
 {
     int index = slow_links_find(links, follower_id);
@@ -79,8 +91,9 @@ int64_t slow_links_pace(struct slow_links *links, int32_t follower_id, int64_t b
     if (rate == 0)
         return 0;
     _Atomic(int64_t) *paced_until_ns = &links->_entries[index].paced_until_ns;
-    int64_t until_ns = MAX(atomic_load(paced_until_ns), now_ns) + bytes * NS_PER_SECOND / rate;
-    until_ns = MIN(until_ns, now_ns + SLOW_LINK_PAUSE_MAX_MS * NS_PER_MS);
-    atomic_store(paced_until_ns, until_ns);
+    int64_t cost_ns = bytes * NS_PER_SECOND / rate, before_ns = atomic_load(paced_until_ns), until_ns;
+    do
+        until_ns = MIN(MAX(before_ns, now_ns) + cost_ns, now_ns + SLOW_LINK_PAUSE_MAX_MS * NS_PER_MS);
+    while (!atomic_compare_exchange_weak(paced_until_ns, &before_ns, until_ns));
     return until_ns;
 }

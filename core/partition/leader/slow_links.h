@@ -28,6 +28,8 @@ int64_t slow_links_moved_ns(const struct slow_links *links, int32_t follower_id)
 /* The follower has fetched again after a response that was seen moving. */
 void slow_links_note_delivery(struct slow_links *links, int32_t follower_id, int64_t bytes, int64_t sent_ns,
                               int64_t now_ns);
+/* The bytes of all other responses, without which the link would seem slower than it is. */
+void slow_links_note_quick(struct slow_links *links, int32_t follower_id, int64_t bytes, int64_t now_ns);
 
 /* Whether the link was full at about that time or later, and its speed is known. */
 bool slow_links_was_full(const struct slow_links *links, int32_t follower_id, int64_t since_ns);

@@ -46,11 +46,27 @@ static struct replica_target stalled_followers_oldest(const struct partition *pa
     return (struct replica_target){0};
 }
 
+static _Atomic(int64_t) *stalled_followers_time_of(const struct partition *partition, const struct replica *replica)
+{
+    return &partition->_context->limits->stalled_ns[(uint32_t)replica->id % SLOW_LINKS_MAX];
+}
+
+static void stalled_followers_tell_other_partitions(const struct partition *partition, int64_t now_ns)
+{
+    for (int32_t i = 0; i < partition->replicas->count; i++) {
+        const struct replica *replica = &partition->replicas->items[i];
+        if (replica->in_isr && replica->is_stalled)
+            atomic_store(stalled_followers_time_of(partition, replica), now_ns);
+    }
+}
+
 static void stalled_followers_observe(struct partition *partition, const struct replicas_leader *leader)
 {
     const struct slow_links *links = &partition->_context->limits->slow_links;
     for (int32_t i = 0; i < partition->replicas->count; i++) {
         struct replica *replica = &partition->replicas->items[i];
+        int64_t stalled_ns = atomic_load(stalled_followers_time_of(partition, replica));
+        replica->has_recent_stall = stalled_ns > MAX(leader->now_ns - leader->stall_ns, 0);
         replica_stall_observe(replica, slow_links_moved_ns(links, replica->id), leader);
     }
 }
@@ -59,9 +75,7 @@ static void stalled_followers_check_partition(struct partition *partition)
 {
     if (partition->state != PARTITION_ONLINE)
         return;
-    struct replicas_leader leader = lead_position(partition);
-    _Atomic(int64_t) *stalled_ns = &partition->_context->limits->follower_stalled_ns;
-    leader.has_recent_stall = atomic_load(stalled_ns) > MAX(leader.now_ns - leader.stall_ns, 0);
+    const struct replicas_leader leader = lead_position(partition);
     stalled_followers_observe(partition, &leader);
     enum replica_stall_result result =
         replica_stall_check(partition->replicas, &leader, stalled_followers_oldest(partition, leader.now_ns));
@@ -69,7 +83,7 @@ static void stalled_followers_check_partition(struct partition *partition)
         return;
     stalled_followers_watch(partition);
     if (result == REPLICA_STALL_SHRINK) {
-        atomic_store(stalled_ns, leader.now_ns);
+        stalled_followers_tell_other_partitions(partition, leader.now_ns);
         partition->_context->listener->isr_change_due(partition);
     }
     lead_advance(partition);

@@ -7,7 +7,8 @@
 
 enum {
     TRANSFER_MIN_BYTES = 8 << 10, /* less fits into TCP's initial congestion window */
-    TRANSFER_SAMPLES = 16,        /* in ringmain.replica.stall.time.max.ms */
+    TRANSFER_LARGE_BYTES = 512 << 10,
+    TRANSFER_SAMPLES = 32, /* in ringmain.replica.stall.time.max.ms */
 };
 
 static void fetch_transfer_schedule(struct fetch_transfer *transfer)
@@ -21,11 +22,16 @@ static void fetch_transfer_schedule(struct fetch_transfer *transfer)
 static void fetch_transfer_sample(struct io_timer *timer)
 {
     struct fetch_transfer *transfer = CONTAINER_OF(timer, struct fetch_transfer, _timer);
+    if (transfer->_quick_bytes > 0)
+        slow_links_note_quick(&transfer->_shard->broker->limits.slow_links, transfer->_follower_id,
+                              transfer->_quick_bytes, io_now_ns(transfer->_shard->io));
+    transfer->_quick_bytes = 0;
     if (transfer->_stream == NULL)
         return;
+    transfer->_sample_count++;
     uint64_t moved_bytes = stream_moved_bytes(transfer->_stream);
     if (transfer->_sampled_ns > 0 && moved_bytes > transfer->_moved_bytes) {
-        transfer->_is_slow = true;
+        transfer->_moved_count++;
         slow_links_note(&transfer->_shard->broker->limits.slow_links, transfer->_follower_id, transfer->_sampled_ns);
     }
     transfer->_moved_bytes = moved_bytes;
@@ -52,10 +58,14 @@ void fetch_transfer_begin(struct fetch_transfer *transfer, const struct request 
 
 void fetch_transfer_end(struct fetch_transfer *transfer)
 {
-    if (UNLIKELY(transfer->_is_slow))
+    /* A long round trip, a retransmission or a pause also delays a response, but it then moves in few samples. */
+    int least_count = transfer->_bytes >= TRANSFER_LARGE_BYTES ? 1 : 2;
+    if (UNLIKELY(transfer->_moved_count >= MAX(least_count, transfer->_sample_count / 6)))
         slow_links_note_delivery(&transfer->_shard->broker->limits.slow_links, transfer->_follower_id, transfer->_bytes,
                                  transfer->_sent_ns, io_now_ns(transfer->_shard->io));
-    transfer->_is_slow = false;
+    else if (transfer->_stream != NULL)
+        transfer->_quick_bytes += transfer->_bytes;
+    transfer->_sample_count = transfer->_moved_count = 0;
     transfer->_stream = NULL;
 }
 

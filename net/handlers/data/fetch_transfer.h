@@ -15,7 +15,8 @@ struct fetch_transfer {
     struct shard *_shard;
     const struct stream *_stream; /* NULL: no response is under way */
     int32_t _follower_id;
-    bool _is_slow;
+    int _sample_count, _moved_count; /* of this response; the second counts those that saw progress */
+    int64_t _quick_bytes;            /* of other responses since the last sample */
     int64_t _bytes, _sent_ns;
     int64_t _sampled_ns; /* 0: not yet during this response */
     uint64_t _moved_bytes;

@@ -235,7 +235,7 @@ static void the_watermark_waits_for_a_removed_follower_only_if_it_falls_further_
 
 static void after_a_stall_elsewhere_only_a_silent_follower_leaves_at_the_first_check(void **state)
 {
-    leader.has_recent_stall = true;
+    replicas_find(replicas, 3)->has_recent_stall = true;
     fetch(2, 1000);
     assert_int_equal(replica_stall_check(replicas, &leader, waiting), REPLICA_STALL_WAITING);
     fetch(3, 1000);
