@@ -107,9 +107,10 @@ void log_forget_blocks(struct segment *segment)
         segment->preallocation->is_outdated = true;
 }
 
+/* After an undelete, the file of a retired log belongs to a new one, which may have appended to it. */
 void log_give_back_blocks(struct log *log, struct segment *segment)
 {
-    if (segment->file == IO_NONE || segment->allocated_pos <= segment->size || segment->has_tail)
+    if (segment->file == IO_NONE || segment->allocated_pos <= segment->size || segment->has_tail || log->retired)
         return;
     log_forget_blocks(segment);
     enum err ignored = fs_truncate(log_fs(log), segment->file, segment->size);

@@ -263,6 +263,24 @@ static void a_retired_log_keeps_its_name_until_its_index_is_loaded(void **state)
     close_log(log);
 }
 
+/* A response can hold a deleted topic's log until after the undelete. */
+static void closing_a_retired_log_keeps_what_its_successor_has_appended(void **state)
+{
+    struct log_read read;
+    struct log *deleted = open_log(true, 0, NULL);
+    append(deleted, 1, 1, time_of(0));
+    flush(deleted);
+    wait_for_jobs(deleted);
+    log_active(deleted)->allocated_pos = 1 << 20;
+    log_retire(deleted);
+    struct log *undeleted = open_log(false, 1, NULL);
+    append(undeleted, 1, 1, time_of(1));
+    flush(undeleted);
+    close_log(deleted);
+    assert_int_equal(read_at(undeleted, 1, 1, &read).base_offset, 1);
+    close_log(undeleted);
+}
+
 static bool append_needs_flush(struct log *log, int64_t timestamp)
 {
     struct segment_image image;
@@ -318,6 +336,7 @@ int main(void)
         ON_DISK(unsaved_entries_are_bounded_while_no_job_completes),
         ON_DISK(an_entry_that_points_too_far_hides_no_records),
         ON_DISK(a_retired_log_keeps_its_name_until_its_index_is_loaded),
+        ON_DISK(closing_a_retired_log_keeps_what_its_successor_has_appended),
         ON_DISK(the_time_index_is_flushed_before_a_much_older_batch_is_indexed),
         ON_DISK(a_leader_epoch_file_of_any_size_is_read),
     };
