@@ -75,6 +75,7 @@ static void stall_update_trend(struct replica *replica, const struct replicas_le
         return;
     bool has_grown = !is_first && lag > trend->lag;
     trend->is_falling_behind |= has_grown && trend->has_grown; /* once can be a response without room for it */
+    trend->is_falling_behind |= !is_first && leader->now_ns < replica->paces_until_ns; /* its link is full */
     trend->has_grown = has_grown;
     trend->since_ns = leader->now_ns;
     trend->offset = replica->end_offset;

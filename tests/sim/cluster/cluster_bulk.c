@@ -24,6 +24,7 @@ enum {
     BULK_VERSION = 9,
     BULK_TIMEOUT_MS = 30000,
     BULK_REMOVAL_MS = 3000,
+    BULK_NEXT_ADDRESS_MS = 300,
     BULK_STEP_MS = 20,
 };
 
@@ -257,7 +258,8 @@ static void bulk_await_return(struct bulk *bulk)
 static void bulk_cut_link(struct bulk *bulk)
 {
     cluster_cut_rack(bulk->cluster, cluster_rack_of(BULK_FAR - 1), HOST_PORT);
-    bulk_await_removal(bulk, BULK_REMOVAL_MS);
+    /* The leader may have to connect to the controller, whose first address can be dead. */
+    bulk_await_removal(bulk, BULK_REMOVAL_MS + (bulk->cluster->network.has_names ? BULK_NEXT_ADDRESS_MS : 0));
     if (bulk->producer_count == 2 && 2 * bulk->value_bytes >= bulk->link_bytes_per_second) {
         cluster_say(bulk->cluster, "bulk: the leader has measured the link, and the producer writes as fast as it can");
         bulk->ready_bytes = (int64_t)bulk->link_bytes_per_second * 2 * BULK_TIMEOUT_MS / 1000;
