@@ -228,8 +228,10 @@ static void bulk_lose_leaders_rack(struct bulk *bulk)
 }
 
 /* What the leader has appended by now must be committed without that follower. */
-static void bulk_await_removal(struct bulk *bulk, int limit_ms)
+static void bulk_await_removal(struct bulk *bulk)
 {
+    /* The leader may have to connect to the controller, whose first address can be dead. */
+    int limit_ms = BULK_REMOVAL_MS + (bulk->cluster->network.has_names ? BULK_NEXT_ADDRESS_MS : 0);
     int64_t end_offsets[BULK_PARTITIONS_MAX] = {0};
     for (int32_t i = 0; i < bulk->partition_count; i++)
         end_offsets[i] = partition_log_end(bulk_replica(bulk, BULK_LEADER, i));
@@ -258,8 +260,7 @@ static void bulk_await_return(struct bulk *bulk)
 static void bulk_cut_link(struct bulk *bulk)
 {
     cluster_cut_rack(bulk->cluster, cluster_rack_of(BULK_FAR - 1), HOST_PORT);
-    /* The leader may have to connect to the controller, whose first address can be dead. */
-    bulk_await_removal(bulk, BULK_REMOVAL_MS + (bulk->cluster->network.has_names ? BULK_NEXT_ADDRESS_MS : 0));
+    bulk_await_removal(bulk);
     if (bulk->producer_count == 2 && 2 * bulk->value_bytes >= bulk->link_bytes_per_second) {
         cluster_say(bulk->cluster, "bulk: the leader has measured the link, and the producer writes as fast as it can");
         bulk->ready_bytes = (int64_t)bulk->link_bytes_per_second * 2 * BULK_TIMEOUT_MS / 1000;
@@ -279,7 +280,7 @@ static void bulk_hang_disk(struct bulk *bulk)
     cluster_say(cluster, "bulk: the disk of node %d hangs", BULK_FAR);
     cluster_limit_links(cluster, (struct sim_link){0});
     disk->hangs_until_ns = sim_now_ns(cluster->sim) + 2 * MS * BULK_REMOVAL_MS;
-    bulk_await_removal(bulk, BULK_REMOVAL_MS);
+    bulk_await_removal(bulk);
 }
 
 /* A long load outlasts replica.lag.time.max.ms, and its producers send more at once than the link carries in that time.
