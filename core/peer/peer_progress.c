@@ -4,8 +4,8 @@
 #include "io/base/duration.h"
 
 enum {
-    PROGRESS_INTERVAL_MS = 250,
-    PROGRESS_REPORTS_MAX = 128, /* they cover the default of replica.lag.time.max.ms */
+    PROGRESS_INTERVAL_MS = 125,
+    PROGRESS_REPORTS_MAX = 256, /* they cover the default of replica.lag.time.max.ms */
     PROGRESS_VERSION = 2,       /* the last without fields */
     PROGRESS_RESPONSE_BYTES = 64 << 10,
 };

@@ -2,7 +2,7 @@
  *
  * The leader takes any traffic on the connection for progress (net/handlers/data/fetch_transfer.h). Behind a TCP proxy
  * it would see none, because the proxy acknowledges the response at once. So the follower sends an ApiVersions request
- * four times a second for as long as more of the response arrives.
+ * eight times a second for as long as more of the response arrives.
  *
  * Core: the peer's shard. Memory: each request has its own until it completes; without memory none is sent. */
 #ifndef RINGMAIN_CORE_PEER_PEER_PROGRESS_H

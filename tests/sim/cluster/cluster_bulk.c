@@ -197,9 +197,10 @@ static void bulk_run(struct bulk *bulk, int ms)
     }
     bulk->is_healthy = false;
     bulk->ready_bytes = 0;
+    /* As in Kafka, a response can end with most of a batch, which is then sent again. */
     int64_t link_bytes = (int64_t)bulk->link_bytes_per_second * ms / 1000;
     if (bulk->acknowledged_bytes > link_bytes ||
-        bulk->acknowledged_bytes + (int64_t)UNDER_WAY_BYTES * (bulk->producer_count - 1) < link_bytes * 3 / 4)
+        bulk->acknowledged_bytes + (int64_t)UNDER_WAY_BYTES * (bulk->producer_count - 1) < link_bytes / 2)
         cluster_broke(cluster, "K49: %" PRId64 " bytes are acknowledged, and the link carries %" PRId64,
                       bulk->acknowledged_bytes, link_bytes);
 }
