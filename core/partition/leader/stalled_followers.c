@@ -107,7 +107,9 @@ void stalled_followers_before_change(struct partition *partition)
         struct replica *replica = &partition->replicas->items[i];
         if (!replica->in_isr)
             continue;
-        bool was_full = slow_links_was_full(links, replica->id, leader.now_ns - 2 * leader.stall_ns);
+        /* A partition removes it only when a request waits, which can be long after its last fetch. */
+        int64_t fetched_ns = MAX(replica->fetched_ns, leader.now_ns - leader.lag_ns);
+        bool was_full = slow_links_was_full(links, replica->id, fetched_ns - 2 * leader.stall_ns);
         replica->paces_until_ns = was_full ? leader.now_ns + leader.lag_ns : 0;
     }
 }
