@@ -34,17 +34,18 @@ static int64_t target_offset(const struct log_read *read)
     return read->_stage == STAGE_BEGIN ? read->offset : read->below;
 }
 
-/* Whether a send need not check that the range is cached: it was written recently, or the read of its first header has
- * just brought most of it in. */
+/* Whether a send need not check that the range is cached, because it was appended within the last few seconds. */
 static bool read_is_hot(const struct log_read *read)
 {
-    enum { NEWEST_BYTES = 4 << 20, SHORT_BYTES = 64 << 10 };
+    enum { NEWEST_BYTES = 4 << 20, RECENT_NS = 2000000000 };
+    const struct log_load *load = &read->_log->load;
     const struct segment *segment = read->_segment;
     /* On XFS, sendfile waits for the inode lock of a blocked write (xfs_file_splice_read). The check does not. */
     if (log_is_stalled(read->_log) || (read->_log->drive != NULL && read->_log->writing != NULL))
         return false;
     return segment == log_active(read->_log) && read->pos >= segment->evicted_pos &&
-           (segment->size - read->pos <= NEWEST_BYTES || read->length <= SHORT_BYTES);
+           io_now_ns(read->_log->io) - load->window_ns < RECENT_NS &&
+           segment->size - read->pos <= MIN(load->window_bytes + load->previous_window_bytes, NEWEST_BYTES);
 }
 
 static void read_hold_range(struct log_read *read)

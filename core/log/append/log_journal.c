@@ -138,8 +138,6 @@ static bool log_journal_enter(struct log *log, const struct log_piece *pieces, i
 
 void log_journal_add(struct log *log, const struct log_piece *pieces, int count, int64_t from, int64_t pos)
 {
-    if (log->journal == NULL)
-        return;
     int64_t bytes = log_active(log)->size - pos, now_ns = io_recent_ns(log->io);
     if (now_ns - log->load.window_ns >= WINDOW_NS) {
         log->load.previous_window_bytes = (now_ns - log->load.window_ns) / WINDOW_NS < 2 ? log->load.window_bytes : 0;
@@ -147,6 +145,8 @@ void log_journal_add(struct log *log, const struct log_piece *pieces, int count,
         log->load.window_bytes = 0;
     }
     log->load.window_bytes += bytes;
+    if (log->journal == NULL)
+        return;
     if (log_journal_is_worth_it(log, bytes, now_ns) && log_journal_enter(log, pieces, count, from, pos))
         return;
     if (log->load.bypassed.bytes == 0)

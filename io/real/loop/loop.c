@@ -3,6 +3,7 @@
 
 #include "io/real/loop/call_thread.h"
 #include "io/real/loop/epoll_loop.h"
+#include "io/real/loop/page_cache.h"
 #include "io/real/fs_posix.h"
 #include "io/real/http/http_lane.h"
 #include "io/real/ktls.h"
@@ -347,7 +348,7 @@ const struct io_backend loop_backend = {
     .job_run = call_thread_run,
     .write_in_job = loop_write_in_job,
     .write_now = loop_write_now,
-    .read_now = loop_read_now,
+    .read_now = page_cache_read,
     .allocate_now = loop_allocate_now,
     .open_now = loop_open_now,
     .close_now = loop_close_now,

@@ -11,6 +11,7 @@
  */
 #include "io/real/fs_posix.h"
 #include "io/real/loop/loop_send.h"
+#include "io/real/loop/page_cache.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -88,7 +89,7 @@ bool loop_send_ends(const struct io_send *send, size_t length)
 static enum err read_small(struct loop *loop, const struct io_piece *piece, size_t skip, uint8_t *into, size_t *got)
 {
     *got = 0;
-    enum err err = loop_read_now(&loop->io, piece->file, into, piece->length - skip, piece->pos + (int64_t)skip, got);
+    enum err err = page_cache_read(&loop->io, piece->file, into, piece->length - skip, piece->pos + (int64_t)skip, got);
     if (err == ERR_AGAIN)
         return ERR_OK;
     if (err == ERR_OK && *got < piece->length - skip)
@@ -157,25 +158,12 @@ static enum loop_step send_batch(struct loop *loop, struct io_send *send, struct
 /* ---- large file pieces
  * ------------------------------------------------------------------------------------------------ */
 
-static bool byte_in_memory(struct loop *loop, io_file file, int64_t pos)
-{
-    uint8_t byte;
-    size_t got = 0;
-    return loop_read_now(&loop->io, file, &byte, 1, pos, &got) == ERR_OK;
-}
-
-static bool is_in_memory(struct loop *loop, const struct io_piece *piece, int64_t pos, size_t length)
-{
-    return piece->hot ||
-           (byte_in_memory(loop, piece->file, pos) && byte_in_memory(loop, piece->file, pos + (int64_t)length - 1));
-}
-
 static enum loop_step send_file(struct loop *loop, struct io_send *send)
 {
     const struct io_piece *piece = &send->pieces[send->_piece];
     size_t length = MIN(loop_send_left(send), LOOP_SENDFILE_MAX);
     off_t pos = piece->pos + (int64_t)send->_sent;
-    if (!loop_uses(loop, FEATURE_SENDFILE) || !is_in_memory(loop, piece, pos, length))
+    if (!loop_uses(loop, FEATURE_SENDFILE) || !(piece->hot || page_cache_can_splice(loop, piece->file, pos, length)))
         return STEP_COLD;
     if (loop->transport == MACHINE_SPLICE)
         return loop_send_spliced(loop, send, length);

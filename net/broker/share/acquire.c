@@ -148,7 +148,7 @@ static bool acquire_after_read(struct share_acquire *acquire) // NOLINT(misc-no-
     if (read->error != KAFKA_ERROR_NONE || read->length == 0 || is_too_large)
         return acquire_end(acquire, read->error);
     /* The end of an older segment will not grow, so waiting for more would be in vain. */
-    acquire->found_bytes += read->hot ? (int64_t)read->length : INT32_MAX;
+    acquire->found_bytes += read->is_in_older_segment ? INT32_MAX : (int64_t)read->length;
     if (acquire->only_measures)
         return acquire_end(acquire, KAFKA_ERROR_NONE);
     if (read->aborted_count > read->aborted_capacity) {

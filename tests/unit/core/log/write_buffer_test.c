@@ -633,6 +633,7 @@ static void a_backlog_in_the_active_segment_is_not_assumed_to_be_cached(void **s
 {
     buffer_produce(400);
     assert_false(buffer_read(0, 60, true).hot);
+    assert_false(buffer_read(0, 3, true).hot);
     assert_true(buffer_read(340, 400, true).hot);
 }
 

@@ -239,6 +239,31 @@ static void mixed_pieces_that_are_not_in_memory_arrive_whole(void **state)
     assert_true(io_stats(env->io)->cold_reads > 0);
 }
 
+static void a_piece_whose_middle_is_not_cached_is_read_by_a_thread(void **state)
+{
+    enum { LENGTH = 1 << 20 };
+    struct env *env = *state;
+    struct stream *stream = malloc(sizeof(*stream));
+    uint8_t byte;
+    size_t got;
+    forget_pages(env);
+    assert_int_equal(posix_fadvise(env->file, 0, 0, POSIX_FADV_RANDOM), 0);
+    for (int64_t pos = 0; pos < LENGTH; pos += LENGTH - 1) {
+        (void)io_read_now(env->io, env->file, &byte, 1, pos, &got); /* as the search for a batch does */
+        assert_int_equal(pread(env->file, &byte, 1, pos), 1);
+    }
+    stream_open(env, stream);
+    stream->total = LENGTH;
+    stream->pieces[0] = (struct io_piece){.file = env->file, .length = LENGTH};
+    stream->send = (struct io_send){.done = stream_done, .pieces = stream->pieces, .count = 1};
+    io_send(env->io, &stream->send, stream->pair.server);
+    uint64_t cold_reads = io_stats(env->io)->cold_reads;
+    pump(env, stream, SIZE_MAX);
+    stream_close(env, stream);
+    free(stream);
+    assert_int_equal(cold_reads, 1);
+}
+
 static void more_cold_sends_than_buffers_wait_their_turn(void **state)
 {
     struct env *env = *state;
@@ -394,6 +419,7 @@ int main(void)
         {"zero copy, little locked memory: mixed_pieces_in_memory_arrive_whole", mixed_pieces_in_memory_arrive_whole,
          setup_scarce, teardown_scarce, NULL},
         ON_EVERY_TRANSPORT(mixed_pieces_that_are_not_in_memory_arrive_whole),
+        ON_EVERY_TRANSPORT(a_piece_whose_middle_is_not_cached_is_read_by_a_thread),
         ON_EVERY_TRANSPORT(more_cold_sends_than_buffers_wait_their_turn),
         ON_EVERY_TRANSPORT(a_peer_that_goes_away_fails_the_send),
         ON_EVERY_TRANSPORT(shutdown_fails_a_send_that_waits),

@@ -1,0 +1,132 @@
+#include "io/real/loop/page_cache.h"
+
+#include "io/base/duration.h"
+
+#include <errno.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum {
+    CACHESTAT_CALL = 451, /* on x86-64 and arm64; the headers of Linux 6.1 lack it */
+    PAGE_BYTES_MIN = 4096,
+    READAHEAD_BYTES = 4 << 20, /* reading a cached page may start a read so far ahead */
+    REGION_BYTES = 16 << 20,
+    REGION_SLOTS = 4093,
+    MISS_LIFETIME_MS = 2000,
+};
+
+enum presence { PAGES_PRESENT, PAGES_MISSING, PAGES_UNKNOWN };
+
+static _Atomic(int64_t) missed_until_ns[REGION_SLOTS];
+static _Atomic(bool) lacks_cachestat;
+
+static _Atomic(int64_t) *page_cache_slot(io_file file, int64_t pos)
+{
+    return &missed_until_ns[((uint64_t)file * 67 + (uint64_t)pos / REGION_BYTES) % REGION_SLOTS];
+}
+
+static void page_cache_note_miss(const struct io *io, io_file file, int64_t pos)
+{
+    int64_t until_ns = io_now_ns(io) + MISS_LIFETIME_MS * NS_PER_MS;
+    atomic_store_explicit(page_cache_slot(file, pos), until_ns, memory_order_relaxed);
+    atomic_store_explicit(page_cache_slot(file, pos + READAHEAD_BYTES), until_ns, memory_order_relaxed);
+}
+
+static bool page_cache_has_missed(const struct io *io, io_file file, int64_t pos)
+{
+    return io_now_ns(io) < atomic_load_explicit(page_cache_slot(file, pos), memory_order_relaxed);
+}
+
+static size_t page_cache_page_count(int64_t pos, size_t length)
+{
+    size_t page_bytes = (size_t)getpagesize();
+    return ((size_t)pos % page_bytes + length + page_bytes - 1) / page_bytes;
+}
+
+/* The part of `length` that lies before the end of the file. */
+static size_t page_cache_clamp(io_file file, int64_t pos, size_t length)
+{
+    struct stat status;
+    if (fstat(file, &status) != 0 || status.st_size <= pos)
+        return 0;
+    return MIN(length, (size_t)(status.st_size - pos));
+}
+
+static enum presence page_cache_cachestat(io_file file, int64_t pos, size_t length)
+{
+    const uint64_t range[2] = {(uint64_t)pos, length};
+    struct {
+        uint64_t cached, dirty, in_writeback, evicted, recently_evicted;
+    } pages = {0};
+    if (length == 0 || atomic_load_explicit(&lacks_cachestat, memory_order_relaxed))
+        return PAGES_UNKNOWN;
+    if (syscall(CACHESTAT_CALL, file, range, &pages, 0) == 0)
+        return pages.cached >= page_cache_page_count(pos, length) ? PAGES_PRESENT : PAGES_MISSING;
+    if (errno == ENOSYS || errno == EPERM)
+        atomic_store_explicit(&lacks_cachestat, true, memory_order_relaxed);
+    return PAGES_UNKNOWN;
+}
+
+static enum presence page_cache_mincore(io_file file, int64_t pos, size_t length)
+{
+    unsigned char pages[(LOOP_SENDFILE_MAX + READAHEAD_BYTES) / PAGE_BYTES_MIN + 1];
+    size_t count = page_cache_page_count(pos, length), bytes = count * (size_t)getpagesize();
+    ASSERT(count <= sizeof pages);
+    void *mapping = mmap(NULL, bytes, PROT_READ, MAP_SHARED, file, pos - pos % getpagesize());
+    if (mapping == MAP_FAILED)
+        return PAGES_UNKNOWN;
+    enum presence presence = mincore(mapping, bytes, pages) == 0 ? PAGES_PRESENT : PAGES_UNKNOWN;
+    munmap(mapping, bytes);
+    for (size_t i = 0; i < count && presence == PAGES_PRESENT; i++)
+        if ((pages[i] & 1) == 0)
+            presence = PAGES_MISSING;
+    return presence;
+}
+
+static enum presence page_cache_probe(struct loop *loop, io_file file, int64_t pos)
+{
+    uint8_t byte;
+    size_t got = 0;
+    return loop_read_now(&loop->io, file, &byte, 1, pos, &got) == ERR_OK ? PAGES_PRESENT : PAGES_MISSING;
+}
+
+static enum presence page_cache_check_quickly(struct loop *loop, io_file file, int64_t pos, size_t length)
+{
+    enum presence presence = page_cache_cachestat(file, pos, length);
+    return presence == PAGES_UNKNOWN ? page_cache_probe(loop, file, pos) : presence;
+}
+
+/* It includes what follows the range, so that the readahead for a backlog is left to the thread that reads it. */
+static enum presence page_cache_check_exactly(io_file file, int64_t pos, size_t length)
+{
+    length = page_cache_clamp(file, pos, length + READAHEAD_BYTES);
+    if (page_cache_cachestat(file, pos, length) == PAGES_MISSING)
+        return PAGES_MISSING;
+    return page_cache_mincore(file, pos, length);
+}
+
+bool page_cache_can_splice(struct loop *loop, io_file file, int64_t pos, size_t length)
+{
+    ASSERT(length > 0 && length <= LOOP_SENDFILE_MAX);
+    if (!loop_uses(loop, FEATURE_NOWAIT_READ))
+        return false;
+    bool has_missed = page_cache_has_missed(&loop->io, file, pos);
+    enum presence presence =
+        has_missed ? page_cache_check_exactly(file, pos, length) : page_cache_check_quickly(loop, file, pos, length);
+    if (presence == PAGES_PRESENT)
+        presence = page_cache_probe(loop, file, pos + (int64_t)length - 1);
+    if (presence == PAGES_MISSING)
+        page_cache_note_miss(&loop->io, file, pos);
+    return presence == PAGES_PRESENT;
+}
+
+enum err page_cache_read(struct io *io, io_file file, void *buffer, size_t length, int64_t pos, size_t *got)
+{
+    bool is_missing = page_cache_has_missed(io, file, pos) &&
+                      page_cache_cachestat(file, pos, page_cache_clamp(file, pos, length)) == PAGES_MISSING;
+    enum err err = is_missing ? ERR_AGAIN : loop_read_now(io, file, buffer, length, pos, got);
+    if (err == ERR_AGAIN)
+        page_cache_note_miss(io, file, pos);
+    return err;
+}
