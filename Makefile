@@ -264,6 +264,10 @@ $(BUILD)/bench/micro/micro: bench/micro/main.cc $(patsubst %.c,$(BUILD)/%.o,$(wi
 	@echo "  LD   $@"
 	$(Q)$(CXX) $(CPPFLAGS) -O2 -g $(LDFLAGS) -o $@ $^ -lbenchmark $(LIBS)
 
+$(BUILD)/bench/tail/tail: $(patsubst %.c,$(BUILD)/%.o,$(wildcard bench/tail/*.c)) $(LIBRARY)
+	@echo "  LD   $@"
+	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
+
 LIMIT := $(patsubst %,$(BUILD)/bench/limits/%.o,limit serve work disk)
 $(BUILD)/bench/limits/limit: $(LIMIT) $(LIBRARY)
 	@echo "  LD   $@"
@@ -271,14 +275,16 @@ $(BUILD)/bench/limits/limit: $(LIMIT) $(LIBRARY)
 
 # Limits of the machine, Ringmain and a peer in the same rounds. PEER=kafka (default, needs java and mvn), none, or
 # HOST:PORT:PID of a broker that runs here already. BENCH: options of bench/run/main.py, such as --smoke.
-bench: all $(addprefix $(BUILD)/bench/limits/,limit http drive)
+bench: bench-programs
 	python3 bench/run/main.py $(if $(PEER),--peer $(PEER)) $(BENCH)
 
 # A cluster on other machines: make bench-cluster BOOTSTRAP=kafka1:9092. BENCH: options of bench/run/remote.py.
 bench-cluster: all
 	python3 bench/run/remote.py --bootstrap '$(or $(BOOTSTRAP),$(error BOOTSTRAP=HOST:PORT is required))' $(BENCH)
 
-.PHONY: bench-cluster
+bench-programs: all $(addprefix $(BUILD)/bench/,limits/limit limits/http limits/drive tail/tail)
+
+.PHONY: bench-cluster bench-programs
 
 # What counting costs: a build without it against this one, in alternating runs. COMPARE: options of bench/run/compare.py.
 bench-metrics: all

@@ -29,7 +29,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { PAGE_BYTES = 4096, REQUEST_MAX_BYTES = 1 << 20, QUEUE_MAX = 1024, ARGUMENT_COUNT = 10 };
+enum { PAGE_BYTES = 4096, LINE_BYTES = 64, REQUEST_MAX_BYTES = 1 << 20, QUEUE_MAX = 1024, ARGUMENT_COUNT = 10 };
 
 struct drive_counters {
     _Atomic(int64_t) is_limited; /* set by the other program; otherwise requests take no time */
@@ -43,13 +43,20 @@ struct drive_limit {
 struct drive_request {
     uint64_t unique;
     int64_t due_ns;
-    struct fuse_write_out written;
-    struct iovec response;
+    uint64_t pos;
+    uint32_t length;
+    bool is_read;
+};
+
+/* A page without its leading and trailing zeros. A virtual machine is slow to provide memory that it has never used. */
+struct drive_page {
+    uint8_t *data;
+    uint32_t start, length;
 };
 
 struct drive {
     int fuse;
-    uint8_t *data;
+    struct drive_page *pages;
     uint64_t size;
     struct drive_counters *counters;
     struct drive_limit write_limit, read_limit;
@@ -103,15 +110,47 @@ static bool drive_contains(const struct drive *drive, uint64_t pos, uint64_t len
     return pos <= drive->size && length <= drive->size - pos && (pos | length) % PAGE_BYTES == 0;
 }
 
+static void drive_store(struct drive_page *page, const uint8_t *from)
+{
+    static const uint8_t zeros[LINE_BYTES];
+    uint32_t start = 0, end = PAGE_BYTES;
+    while (start < end && memcmp(from + start, zeros, LINE_BYTES) == 0)
+        start += LINE_BYTES;
+    while (start < end && memcmp(from + end - LINE_BYTES, zeros, LINE_BYTES) == 0)
+        end -= LINE_BYTES;
+    free(page->data);
+    *page = (struct drive_page){.start = start, .length = end - start};
+    if (page->length == 0)
+        return;
+    page->data = malloc(page->length);
+    drive_require(page->data != NULL, "malloc");
+    memcpy(page->data, from + start, page->length);
+}
+
+/* The result is valid until the next call. */
+static uint8_t *drive_load(const struct drive *drive, uint64_t pos, uint32_t length)
+{
+    static uint8_t data[REQUEST_MAX_BYTES];
+    memset(data, 0, length);
+    for (uint32_t done = 0; done < length; done += PAGE_BYTES) {
+        const struct drive_page *page = &drive->pages[(pos + done) / PAGE_BYTES];
+        if (page->data != NULL)
+            memcpy(data + done + page->start, page->data, page->length);
+    }
+    return data;
+}
+
 static int drive_read(struct drive *drive, uint64_t unique, const struct fuse_read_in *call)
 {
-    if (!drive_contains(drive, call->offset, call->size))
+    if (!drive_contains(drive, call->offset, call->size) || call->size > REQUEST_MAX_BYTES)
         return EINVAL;
     drive->counters->read_bytes += call->size;
     drive->queue[drive->next++ % QUEUE_MAX] =
         (struct drive_request){.unique = unique,
                                .due_ns = drive_schedule(drive, &drive->read_limit, call->size),
-                               .response = {drive->data + call->offset, call->size}};
+                               .pos = call->offset,
+                               .length = call->size,
+                               .is_read = true};
     return 0;
 }
 
@@ -120,11 +159,10 @@ static int drive_write(struct drive *drive, uint64_t unique, const struct fuse_w
     if (!drive_contains(drive, call->offset, call->size))
         return EINVAL;
     struct drive_request *request = &drive->queue[drive->next++ % QUEUE_MAX];
-    *request = (struct drive_request){.unique = unique,
-                                      .due_ns = drive_schedule(drive, &drive->write_limit, call->size),
-                                      .written.size = call->size,
-                                      .response = {&request->written, sizeof request->written}};
-    memcpy(drive->data + call->offset, call + 1, call->size);
+    *request = (struct drive_request){
+        .unique = unique, .due_ns = drive_schedule(drive, &drive->write_limit, call->size), .length = call->size};
+    for (uint32_t done = 0; done < call->size; done += PAGE_BYTES)
+        drive_store(&drive->pages[(call->offset + done) / PAGE_BYTES], (const uint8_t *)(call + 1) + done);
     drive->counters->writes++;
     drive->counters->written_bytes += call->size;
     return 0;
@@ -133,8 +171,16 @@ static int drive_write(struct drive *drive, uint64_t unique, const struct fuse_w
 /* The loop device discards and writes zeros in this way. */
 static int drive_zero(const struct drive *drive, const struct fuse_fallocate_in *call)
 {
-    bool is_valid = drive_contains(drive, call->offset, call->length);
-    return is_valid && madvise(drive->data + call->offset, call->length, MADV_DONTNEED) == 0 ? 0 : EINVAL;
+    if (!drive_contains(drive, call->offset, call->length))
+        return EINVAL;
+    for (uint64_t done = 0; done < call->length; done += PAGE_BYTES) {
+        struct drive_page *page = &drive->pages[(call->offset + done) / PAGE_BYTES];
+        if (page->data == NULL)
+            continue;
+        free(page->data);
+        page->data = NULL;
+    }
+    return 0;
 }
 
 static void drive_handle(struct drive *drive, const struct fuse_in_header *header)
@@ -197,7 +243,11 @@ static int64_t drive_complete_due(struct drive *drive)
         const struct drive_request *request = &drive->queue[drive->first % QUEUE_MAX];
         if (request->due_ns > now_ns)
             return request->due_ns - now_ns;
-        drive_respond(drive, request->unique, 0, request->response.iov_base, request->response.iov_len);
+        struct fuse_write_out written = {.size = request->length};
+        if (request->is_read)
+            drive_respond(drive, request->unique, 0, drive_load(drive, request->pos, request->length), request->length);
+        else
+            drive_respond(drive, request->unique, 0, &written, sizeof written);
     }
     return NS_PER_SECOND;
 }
@@ -237,8 +287,8 @@ int main(int argc, char **argv)
     drive_require(counters >= 0, argv[2]);
     drive.counters = mmap(NULL, sizeof *drive.counters, PROT_READ | PROT_WRITE, MAP_SHARED, counters, 0);
     drive.size = strtoull(argv[3], NULL, 10);
-    drive.data = mmap(NULL, drive.size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    drive_require(drive.counters != MAP_FAILED && drive.data != MAP_FAILED, "mmap");
+    drive.pages = calloc(drive.size / PAGE_BYTES, sizeof *drive.pages);
+    drive_require(drive.counters != MAP_FAILED && drive.pages != NULL, "mmap");
     drive.write_limit = drive_parse_limit(argv[4], argv[5]);
     drive.read_limit = drive_parse_limit(argv[6], argv[7]);
     drive.latency_ns = strtoll(argv[8], NULL, 10);

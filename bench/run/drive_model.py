@@ -1,4 +1,4 @@
-"""A file system on a model of a drive that is so slow that it is the limit, and not this machine's cores.
+"""A file system on a model of a drive, either at its real speed or so slow that it is the limit, and not this machine's cores.
 
 bench/limits/drive.c serves a loop device from memory. The model has one queue and no garbage collection."""
 
@@ -25,12 +25,15 @@ PROGRAM = f"{ROOT}/build/bench/limits/drive"
 SIZE_BYTES, DIRTY_BYTES = 32 << 30, 192 << 20
 LOOP_CTL_ADD, LOOP_CTL_REMOVE = 0x4C80, 0x4C81
 MKFS = {"xfs": ["mkfs.xfs", "-q", "-K"], "ext4": ["mkfs.ext4", "-q", "-E", "lazy_itable_init=0,lazy_journal_init=0"]}
-# A drive with power-loss protection needs no flushes. The dirty limit applies to this device alone, and needs Linux 6.2.
+# A drive with power-loss protection needs no flushes.
 DEVICE_SETTINGS = {
     "queue/write_cache": "write through", "queue/scheduler": "none", "queue/rotational": 0, "queue/wbt_lat_usec": 0,
     "queue/max_sectors_kb": 256, "queue/read_ahead_kb": 128,
-    "bdi/strict_limit": 1, "bdi/max_bytes": DIRTY_BYTES, "bdi/min_bytes": DIRTY_BYTES * 9 // 10,
 }
+# Of a model that is slowed down. It applies to this device alone, and needs Linux 6.2.
+DIRTY_LIMIT = {"bdi/strict_limit": 1, "bdi/max_bytes": DIRTY_BYTES, "bdi/min_bytes": DIRTY_BYTES * 9 // 10}
+# At real speed, XFS gets the log of a drive of 1 TB. Fewer inodes make mkfs.ext4 faster.
+REAL_SPEED_MKFS = {"xfs": ["-l", "size=512m"], "ext4": ["-N", "400000", "-E", "nodiscard,lazy_itable_init=0"]}
 
 
 @dataclass(frozen=True)
@@ -38,13 +41,18 @@ class Model:
     slowdown: int  # against the real drive; the clients' linger.ms and the brokers' intervals are stretched by it too
     write_limits: tuple[float, int]  # bytes and operations per second
     read_limits: tuple[float, int]
-    latency_ms: int
+    latency_ms: float
     has_separate_limits: bool = False
 
 
 MODELS = {
     "nvme": Model(38, (30e6, 3200), (41e6, 5800), 1),  # AWS i4i.2xlarge: 1,131 MB/s and 121,000 IOPS in ScyllaDB's aws_io_params.yaml
     "gp3": Model(4, (30e6, 690), (30e6, 690), 4, has_separate_limits=True),  # AWS gp3: 125 MiB/s and 3,000 IOPS
+}
+REAL_SPEED_MODELS = {
+    "gp3": Model(1, (131e6, 3000), (131e6, 3000), 1, has_separate_limits=True),
+    "nvme": Model(1, (1131e6, 121_000), (1131e6, 121_000), 0.026),
+    "slow": Model(1, (131e6, 3000), (131e6, 3000), 30, has_separate_limits=True),  # every wait for this drive is easy to see
 }
 
 
@@ -101,12 +109,13 @@ class Drive:
     """It is mounted at `path` until the stack is closed, and has no limits until `set_limited`."""
 
     def __init__(self, stack: contextlib.ExitStack, path: Path, model: Model, file_system: str) -> None:
+        self.path, has_real_speed = path, model.slowdown == 1
         image, counters = path.with_suffix(".image"), path.with_suffix(".counters")
         image.touch()
         counters.write_bytes(bytes(mmap.PAGESIZE))
         with counters.open("r+b") as file:
             self._counters = stack.enter_context(mmap.mmap(file.fileno(), 0))
-        words = (PROGRAM, image, counters, SIZE_BYTES, *model.write_limits, *model.read_limits, model.latency_ms * 1_000_000,
+        words = (PROGRAM, image, counters, SIZE_BYTES, *model.write_limits, *model.read_limits, round(model.latency_ms * 1e6),
                  "separate" if model.has_separate_limits else "shared")
         # In a session of its own, so that it still serves the unmounting after Ctrl-C.
         server = stack.enter_context(subprocess.Popen(list(map(str, words)), stdout=subprocess.PIPE, start_new_session=True))
@@ -114,12 +123,15 @@ class Drive:
         if not (server.stdout and server.stdout.readline()):
             raise RuntimeError("the model of a drive did not start")
         stack.callback(_run, "umount", "--lazy", image)
+        if has_real_speed:
+            with contextlib.suppress(PermissionError):  # A real drive does not wait for a CPU.
+                os.sched_setscheduler(server.pid, os.SCHED_FIFO, os.sched_param(2))
         device = _add_loop_device(stack)
         _run("losetup", "--direct-io=on", "--sector-size", 4096, f"/dev/{device}", image)
         stack.callback(_run, "losetup", "--detach", f"/dev/{device}")
-        for name, value in DEVICE_SETTINGS.items():
+        for name, value in (DEVICE_SETTINGS if has_real_speed else DEVICE_SETTINGS | DIRTY_LIMIT).items():
             Path("/sys/block", device, name).write_text(str(value))
-        _run(*MKFS[file_system], f"/dev/{device}")
+        _run(*MKFS[file_system], *(REAL_SPEED_MKFS[file_system] if has_real_speed else []), f"/dev/{device}")
         path.mkdir()
         stack.callback(path.rmdir)  # This also removes the mount from namespaces that have copied it meanwhile.
         _run("mount", "-o", "noatime", f"/dev/{device}", path)

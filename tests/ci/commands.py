@@ -72,7 +72,7 @@ def _faults(build: str, binary: str) -> Iterator[Case]:
 
     part = Part("epoll", Tier.CI)
     refused = f"{build}/tests/support/without_io_uring"
-    programs = [refused, *(f"{build}/bench/limits/{name}" for name in ("limit", "http", "drive"))]
+    programs = [refused, f"{build}/bench/tail/tail", *(f"{build}/bench/limits/{name}" for name in ("limit", "http", "drive"))]
     yield part.background(HELPERS, f"{MAKE} BUILD={build} {' '.join(programs)}", nice=0, function="step")
     yield part.suite("crash on epoll", 300, f"{refused} ENOSYS tests/crash/run.sh {binary} ${{CRASH_KILLS:-10}}", after=HELPERS)
     yield part.suite("journal on epoll", 100, f"{refused} ENOSYS tests/crash/journal.sh {binary}", after=HELPERS)

@@ -47,9 +47,9 @@ def isolate_environment() -> None:
 class Minio:
     """A server with one bucket. With public.crt and private.key in folder/minio/certs it speaks TLS."""
 
-    def __init__(self, folder: Path, bucket: str = "bucket", prefix: str = "kafka/", region: str = "us-east-1") -> None:
+    def __init__(self, folder: Path, bucket: str = "bucket", prefix: str = "kafka/", region: str = "us-east-1", port: int = 0) -> None:
         self.folder, self.bucket, self.prefix, self.region = folder / "minio", bucket, prefix, region
-        self.port = free_port(HOST)
+        self.port = port or free_port(HOST)
         self.process: subprocess.Popen[bytes] | None = None
         self.uses_tls = (self.folder / "certs/public.crt").exists()
         self.endpoint = f"{'https' if self.uses_tls else 'http'}://{HOST}:{self.port}"
