@@ -163,7 +163,7 @@ static enum loop_step send_file(struct loop *loop, struct io_send *send)
     const struct io_piece *piece = &send->pieces[send->_piece];
     size_t length = MIN(loop_send_left(send), LOOP_SENDFILE_MAX);
     off_t pos = piece->pos + (int64_t)send->_sent;
-    if (!loop_uses(loop, FEATURE_SENDFILE) || !(piece->hot || page_cache_can_splice(loop, piece->file, pos, length)))
+    if (!loop_uses(loop, FEATURE_SENDFILE) || !page_cache_can_splice(loop, piece, pos, length))
         return STEP_COLD;
     if (loop->transport == MACHINE_SPLICE)
         return loop_send_spliced(loop, send, length);

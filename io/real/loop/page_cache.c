@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <sys/mman.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 enum {
@@ -47,10 +46,8 @@ static size_t page_cache_page_count(int64_t pos, size_t length)
 /* The part of `length` that lies before the end of the file. */
 static size_t page_cache_clamp(io_file file, int64_t pos, size_t length)
 {
-    struct stat status;
-    if (fstat(file, &status) != 0 || status.st_size <= pos)
-        return 0;
-    return MIN(length, (size_t)(status.st_size - pos));
+    int64_t size = lseek(file, 0, SEEK_END); /* after an fstat, the next write would have to update the inode */
+    return size <= pos ? 0 : MIN(length, (size_t)(size - pos));
 }
 
 static enum presence page_cache_cachestat(io_file file, int64_t pos, size_t length)
@@ -106,12 +103,15 @@ static enum presence page_cache_check_exactly(io_file file, int64_t pos, size_t 
     return page_cache_mincore(file, pos, length);
 }
 
-bool page_cache_can_splice(struct loop *loop, io_file file, int64_t pos, size_t length)
+bool page_cache_can_splice(struct loop *loop, const struct io_piece *piece, int64_t pos, size_t length)
 {
     ASSERT(length > 0 && length <= LOOP_SENDFILE_MAX);
+    io_file file = piece->file;
+    bool has_missed = page_cache_has_missed(&loop->io, file, pos);
+    if (piece->hot) /* when memory is short, even new pages are evicted */
+        return !has_missed || page_cache_mincore(file, pos, length) != PAGES_MISSING;
     if (!loop_uses(loop, FEATURE_NOWAIT_READ))
         return false;
-    bool has_missed = page_cache_has_missed(&loop->io, file, pos);
     enum presence presence =
         has_missed ? page_cache_check_exactly(file, pos, length) : page_cache_check_quickly(loop, file, pos, length);
     if (presence == PAGES_PRESENT)
@@ -125,8 +125,9 @@ enum err page_cache_read(struct io *io, io_file file, void *buffer, size_t lengt
 {
     bool is_missing = page_cache_has_missed(io, file, pos) &&
                       page_cache_cachestat(file, pos, page_cache_clamp(file, pos, length)) == PAGES_MISSING;
+    errno = 0;
     enum err err = is_missing ? ERR_AGAIN : loop_read_now(io, file, buffer, length, pos, got);
-    if (err == ERR_AGAIN)
+    if (is_missing || errno == EAGAIN) /* and not a file system without RWF_NOWAIT */
         page_cache_note_miss(io, file, pos);
     return err;
 }

@@ -18,7 +18,7 @@
 #include "io/real/loop/loop.h"
 
 /* For 1 to LOOP_SENDFILE_MAX bytes. False: another thread has to read them. */
-bool page_cache_can_splice(struct loop *loop, io_file file, int64_t pos, size_t length);
+bool page_cache_can_splice(struct loop *loop, const struct io_piece *piece, int64_t pos, size_t length);
 /* As loop_read_now. Of a reader's consecutive misses, only the first starts a read from the event loop. */
 enum err page_cache_read(struct io *io, io_file file, void *buffer, size_t length, int64_t pos, size_t *got);
 
