@@ -11,7 +11,9 @@ enum {
     LOGS_PER_BLOCK = 4,    /* their write buffers delay about one block of the second copy */
     SATURATED_DEPTH = 2,   /* the mean number of the journal's writes that queue in the drive */
     SATURATED_WINDOWS = 3, /* a pause of the drive lengthens the writes of at most two */
+    IDLE_MAX_PERCENT = 10,
     JOURNALED_MIN_PERCENT = 25,
+    LEAVING_MIN_PERCENT = 60, /* of the earlier rate, while the logs also write their buffers */
     FASTER_PERCENT = 110,
     SAME_RATE_PERCENT = 90,
     OTHER_LOAD_PERCENT = 70,
@@ -29,12 +31,27 @@ void journal_saturation_add_block(struct journal_saturation *saturation, int64_t
     if (saturation->_fastest_ns == 0 || write_ns < saturation->_fastest_ns)
         saturation->_fastest_ns = write_ns;
     saturation->_window.queued_ns += write_ns - saturation->_fastest_ns;
+    saturation->_added_ns = write_ns;
 }
 
 void journal_saturation_add_fsync(struct journal_saturation *saturation, int64_t bypassed_bytes, int64_t wait_ns)
 {
     saturation->_window.bypassed_bytes += bypassed_bytes;
     saturation->_window.waited_byte_ns += (double)bypassed_bytes * (double)wait_ns;
+    saturation->_added_ns = wait_ns;
+}
+
+/* Operations are reported at their end, so a long one can cover time that has been counted as idle. */
+static void saturation_count_idle(struct journal_saturation *saturation, int64_t now_ns)
+{
+    if (saturation->_added_ns == 0)
+        return;
+    int64_t began_ns = now_ns - saturation->_added_ns;
+    int64_t idle_ns = saturation->_window.idle_ns + MAX(began_ns - saturation->_ended_ns, 0);
+    int64_t most_ns = MAX(began_ns - saturation->_window_began_ns, 0);
+    saturation->_window.idle_ns = MIN(idle_ns, most_ns);
+    saturation->_ended_ns = MAX(now_ns, saturation->_ended_ns);
+    saturation->_added_ns = 0;
 }
 
 static int64_t window_bytes(const struct journal_saturation_window *window)
@@ -88,13 +105,18 @@ static void saturation_judge_journal(struct journal_saturation *saturation, int6
     const struct journal_saturation_window *window = &saturation->_window;
     bool is_saturated = window->queued_ns >= SATURATED_DEPTH * window->elapsed_ns &&
                         window->journaled_bytes * 100 >= window_bytes(window) * JOURNALED_MIN_PERCENT;
-    /* A journal that overflows has a shorter queue in every other window. */
-    if (is_saturated)
+    if (window->idle_ns > window->elapsed_ns / 100 * IDLE_MAX_PERCENT)
+        saturation->_streak = 0;
+    else if (is_saturated)
         saturation->_streak = MIN(saturation->_streak + 1, SATURATED_WINDOWS);
-    else if (window->queued_ns < window->elapsed_ns)
+    else if (window->queued_ns < window->elapsed_ns) /* a journal that overflows has a short queue at times */
         saturation->_streak = MAX(saturation->_streak - 1, 0);
     saturation->_delay_windows = MAX(saturation->_delay_windows - 1, 0);
     if (!is_saturated || saturation->_streak < SATURATED_WINDOWS)
+        return;
+    /* A window with a pause of the drive would give the trial too low a rate to beat. */
+    if (!window_reaches(window, OTHER_LOAD_PERCENT, &saturation->_previous) ||
+        !window_reaches(&saturation->_previous, OTHER_LOAD_PERCENT, window))
         return;
     /* A failed trial says nothing about a drive that is saturated at a much lower rate. */
     struct journal_saturation_window recent = window_sum(saturation->_previous, window);
@@ -112,6 +134,14 @@ static void saturation_return(struct journal_saturation *saturation, bool has_fa
     saturation->_backoff = has_failed ? MIN(saturation->_backoff + step, BACKOFF_MAX) : 0;
     saturation->_delay_windows = has_failed ? SATURATED_WINDOWS << 2 * saturation->_backoff : 0;
     saturation_enter(saturation, SATURATION_NONE);
+}
+
+static void saturation_judge_leaving(struct journal_saturation *saturation)
+{
+    if (window_reaches(&saturation->_window, LEAVING_MIN_PERCENT, &saturation->_baseline))
+        saturation_enter(saturation, SATURATION_TRIAL);
+    else
+        saturation_return(saturation, true);
 }
 
 static void saturation_judge_trial(struct journal_saturation *saturation)
@@ -134,6 +164,7 @@ static void saturation_judge_kept(struct journal_saturation *saturation, int64_t
 void journal_saturation_update(struct journal_saturation *saturation, int64_t block_bytes, int log_count,
                                int64_t now_ns)
 {
+    saturation_count_idle(saturation, now_ns);
     saturation->_window.elapsed_ns = now_ns - saturation->_window_began_ns;
     if (!saturation_is_window_over(saturation, block_bytes, log_count))
         return;
@@ -142,7 +173,7 @@ void journal_saturation_update(struct journal_saturation *saturation, int64_t bl
         saturation_judge_journal(saturation, now_ns);
         break;
     case SATURATION_LEAVING:
-        saturation_enter(saturation, SATURATION_TRIAL);
+        saturation_judge_leaving(saturation);
         break;
     case SATURATION_TRIAL:
         saturation_judge_trial(saturation);

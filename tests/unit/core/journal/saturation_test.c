@@ -233,6 +233,54 @@ static void a_drive_that_large_appends_saturate_changes_nothing_for_the_small_on
     assert_int_equal(model.switch_count, 0);
 }
 
+static void idle_time_does_not_lower_the_rate_that_a_trial_must_beat(void **state)
+{
+    for (int idle_s = 1; idle_s <= 10000; idle_s *= 10)
+        for (int busy_s = 1; busy_s <= 16; busy_s++) {
+            model_open(550, 350);
+            model_run(2000, busy_s);
+            model.now_ns += idle_s * NS_PER_SECOND;
+            model.bypassing_ms = 0;
+            model_run(2000, 100);
+            assert_in_range(model.bypassing_ms, 0, 4000);
+        }
+}
+
+static void a_pause_of_the_drive_does_not_lower_the_rate_that_a_trial_must_beat(void **state)
+{
+    for (int pause_ms = 400; pause_ms <= 40000; pause_ms *= 10) {
+        model_open(550, 350);
+        model_run(2000, 5);
+        model_pause(2000, pause_ms);
+        model.bypassing_ms = 0;
+        model_run(2000, 100);
+        assert_in_range(model.bypassing_ms, 0, 4000);
+    }
+}
+
+/* Busy cores submit the writes of 40 ms at once, and the drive needs 32 ms for them. */
+static void bursts_that_leave_the_drive_idle_are_no_saturation(void **state)
+{
+    model_open(0, 0);
+    for (int burst = 0; burst < 1000; burst++) {
+        model.now_ns += 8 * NS_PER_MS;
+        for (int64_t ms = 4; ms <= 32; ms += 4) {
+            model.now_ns += 4 * NS_PER_MS;
+            journal_saturation_add_block(&model.saturation, BLOCK_BYTES, ms * NS_PER_MS, ms * NS_PER_MS);
+            model_update();
+        }
+    }
+    assert_int_equal(model.switch_count, 0);
+}
+
+static void a_trial_that_halves_the_rate_ends_after_two_windows(void **state)
+{
+    model_open(550, 270);
+    model_run(2000, 10);
+    assert_int_equal(model.switch_count, 1);
+    assert_int_equal(model.bypassing_ms, 500);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -251,6 +299,10 @@ int main(void)
         cmocka_unit_test(the_journal_is_used_again_when_the_load_falls),
         cmocka_unit_test(the_journal_is_used_again_after_another_program_has_slowed_the_drive),
         cmocka_unit_test(a_drive_that_large_appends_saturate_changes_nothing_for_the_small_ones),
+        cmocka_unit_test(idle_time_does_not_lower_the_rate_that_a_trial_must_beat),
+        cmocka_unit_test(a_pause_of_the_drive_does_not_lower_the_rate_that_a_trial_must_beat),
+        cmocka_unit_test(bursts_that_leave_the_drive_idle_are_no_saturation),
+        cmocka_unit_test(a_trial_that_halves_the_rate_ends_after_two_windows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
