@@ -169,7 +169,7 @@ struct journal {
     struct io_check check;
     bool has_used_ring; /* since the last check */
     struct io_hook begin_hook, send_hook, report_hook;
-    struct io_timer begin, lazy, pause, reclaim, trim;
+    struct io_timer begin, lazy, pause, reclaim, trim, bypass_review;
     int64_t report_delay_ns;
 
     struct list sources; /* by their oldest block */
@@ -272,6 +272,8 @@ void journal_note_entry(struct journal *journal, struct journal_source *source, 
 
 /* bypass.c */
 void ring_update_saturation(struct journal_ring *ring, int64_t now_ns);
+void journal_review_bypass_later(struct journal *journal);
+void journal_review_bypass(struct io_timer *timer);
 int journal_flush_slots(int shard_count);
 void journal_set_flushing(struct journal *journal, struct journal_source *source, bool is_flushing);
 void journal_run_flush_queue(struct io_hook *hook);

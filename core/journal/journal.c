@@ -397,7 +397,8 @@ static enum err journal_add_member(struct io *io, struct journal_ring *ring, str
                                 .lazy.fire = journal_send_lazy,
                                 .pause.fire = journal_send_after_pause,
                                 .reclaim.fire = journal_reclaim,
-                                .trim.fire = journal_trim_pool};
+                                .trim.fire = journal_trim_pool,
+                                .bypass_review.fire = journal_review_bypass};
     *journal->member = (struct journal_member){
         .journal = journal, .needed = JOURNAL_NO_PLACE, .shard = io_shard(io), .is_review_due = true};
     ring->flush_slots = journal_flush_slots(ring->member_count);
@@ -444,6 +445,7 @@ void journal_close(struct journal *journal)
     io_timer_stop(io, &journal->lazy);
     io_timer_stop(io, &journal->reclaim);
     io_timer_stop(io, &journal->trim);
+    io_timer_stop(io, &journal->bypass_review);
     journal->member->journal = NULL;
     mem_free(io_mem(io), journal->marks, journal->mark_capacity * sizeof(*journal->marks));
     MEM_DELETE(io_mem(io), journal);

@@ -313,6 +313,7 @@ static void journal_write_done(struct io_op *op)
     if (is_first_failure)
         DIAG(journal->io, DIAG_ERROR, "a write to the journal failed; the journal is disabled",
              "file=\"%s\" error=\"%s\"", journal->ring->path, err_text(err));
+    journal_review_bypass_later(journal);
     journal_catch_up(journal);
 }
 

@@ -208,6 +208,8 @@ static void own_directories(struct out *out, const struct metrics_view *view)
         ROW(GAUGE, COUNT, full_seconds, "full_seconds",
             "Time until only the reserve is left, at the rate of the last hour."),
         ROW(GAUGE, COUNT, is_stalled, "stalled", "1 while the drive hangs."),
+        ROW(GAUGE, COUNT, journal_bypass, "journal_bypass",
+            "0 while small appends use the journal, 1 while direct fsyncs are tried, 2 while they are kept."),
         ROW(COUNTER, BYTES, drive.written_bytes, "written_bytes_total", "Bytes that the block device has written."),
         ROW(GAUGE, PPM, drive.amplification_ppm, "write_amplification",
             "Bytes that the block device has written for each byte of log."),

@@ -56,6 +56,7 @@ struct metrics_directory {
     int64_t total_bytes, free_bytes, reserve_bytes;
     int64_t full_seconds; /* -1: it is not filling up */
     int64_t is_stalled;
+    int64_t journal_bypass; /* enum journal_bypass */
     struct drive_figures drive;
 };
 

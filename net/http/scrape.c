@@ -3,7 +3,9 @@
 #include "core/config/mirror_setting.h"
 #include "core/coordinator/groups.h"
 #include "core/dirs/log_dirs_watch.h"
+#include "core/journal/bypass.h"
 #include "core/log/log_scrub.h"
+#include "core/partition/context.h"
 #include "core/partition/leader/mirror_lag.h"
 #include "core/wire/api.h"
 #include "core/wire/error.h"
@@ -55,6 +57,7 @@ struct scrape {
     int32_t first;     /* place of the shard's first partition in the reading */
     int walks;
     uint64_t removals, stalled_dirs;
+    enum journal_bypass bypasses[LOG_DIRS_MAX];
     struct metrics_reading reading;
 
     /* Made from it. */
@@ -260,6 +263,8 @@ static void visit(struct io_msg *msg, struct io *io)
         io_post(io, shard->index, msg);
         return;
     }
+    for (int dir = 0; shard->index == 0 && dir < log_dirs_count(broker->dirs); dir++)
+        scrape->bypasses[dir] = journal_read_bypass(shard_data_context(shard->data)->journals[dir]);
     gauges_of_shard(shard);
     metrics_read(&shard->metrics, &scrape->reading, shard->index);
     if (shard->metrics.slow != NULL)
@@ -674,9 +679,10 @@ static void describe_node(struct scrape *scrape, const struct image *image)
         struct metrics_directory *directory = &scrape->directories[view->directory_count];
         view->directory_count += history_directory(scrape->sources.history, i, directory);
         directory->is_stalled = (scrape->stalled_dirs & log_dirs_bit(i)) != 0;
+        directory->journal_bypass = scrape->bypasses[i];
     }
     struct metrics_directory metadata = {
-        .reserve_bytes = -1, .full_seconds = -1, .is_stalled = -1, .drive = {-1, -1, -1, -1}};
+        .reserve_bytes = -1, .full_seconds = -1, .is_stalled = -1, .journal_bypass = -1, .drive = {-1, -1, -1, -1}};
     metadata.path =
         log_dirs_metadata_space(scrape->control->shard->broker->dirs, &metadata.total_bytes, &metadata.free_bytes);
     if (metadata.path != NULL)

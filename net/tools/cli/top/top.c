@@ -425,7 +425,8 @@ int top_command(int argc, char **argv)
                  "and fetched, CONN connections, SQE io_uring submissions, X-SHARD messages from other shards,\n"
                  "DIRTY bytes awaiting writeback, JOBS queued blocking I/O jobs, and MEMORY in use.\n"
                  "For the drive of each log directory, WRITTEN/BYTE is the bytes that it has written for each byte\n"
-                 "of log, and SATURATED says whether it is the limit. Both change every five seconds.\n"
+                 "of log, and SATURATED says whether requests queue in it. Both change every five seconds.\n"
+                 "JOURNAL says whether small appends use the journal, or bypass it because the drive is the limit.\n"
                  "The clients are those of the whole cluster.",
         .timeout_help = "Wait at most MS milliseconds for each response (default 2500).",
         .examples = "  ringmain top\n"

@@ -1,13 +1,15 @@
 #include "net/tools/cli/top/top_drives.h"
 
+#include "core/journal/bypass.h"
 #include "net/tools/cli/table.h"
 
 #include <stdio.h>
 
-enum { PATH_COLUMNS = 44 };
+enum { PATH_COLUMNS = 42 };
 
 static const char busy_name[] = "ringmain_directory_busy_fraction";
-static const struct cli_table drive_table = {.gap = 1, .widths = {-PATH_COLUMNS, 5, 12, 9}};
+static const char bypass_name[] = "ringmain_directory_journal_bypass";
+static const struct cli_table drive_table = {.gap = 1, .widths = {-PATH_COLUMNS, 5, 12, 9, 8}};
 
 /* A long path keeps its end, in which the directories of a broker differ. */
 static const char *top_drives_path(char text[CLI_CELL_SIZE], struct slice path)
@@ -22,25 +24,55 @@ static const char *top_drives_path(char text[CLI_CELL_SIZE], struct slice path)
     return text;
 }
 
-static void top_drives_print_row(const struct top_sample *sample, const struct top_line *busy)
+/* NULL: the directory lacks that metric. */
+static const struct top_line *top_drives_find(const struct top_sample *sample, const char *name, struct slice path)
 {
-    char path[CLI_CELL_SIZE];
-    struct slice labels = slice_of(busy->key.data + strlen(busy_name), busy->key.length - strlen(busy_name));
-    double amplification = top_value(sample, "ringmain_directory_write_amplification%.*s", SLICE_ARG(labels));
-    bool is_saturated = top_value(sample, "ringmain_directory_saturated%.*s", SLICE_ARG(labels)) > 0;
-    CLI_ROW(&drive_table, top_drives_path(path, top_label(labels, "directory")), CLI_CELL("%.1f", 100 * busy->value),
-            amplification > 0 ? CLI_CELL("%.2f", amplification) : "-", is_saturated ? "yes" : "no");
+    for (const struct top_line *line = sample->lines; line < sample->lines + sample->count; line++)
+        if (top_is_named(line->key, name) && slice_equal(top_label(line->key, "directory"), path))
+            return line;
+    return NULL;
+}
+
+static const char *top_drives_journal(const struct top_line *bypass)
+{
+    if (bypass == NULL)
+        return "-";
+    if (bypass->value == JOURNAL_BYPASS_OFF)
+        return "used";
+    return bypass->value == JOURNAL_BYPASS_TRIAL ? "trial" : "bypassed";
+}
+
+static void top_drives_print_row(const struct top_sample *sample, struct slice path)
+{
+    char text[CLI_CELL_SIZE];
+    const struct top_line *busy = top_drives_find(sample, busy_name, path);
+    const struct top_line *amplification = top_drives_find(sample, "ringmain_directory_write_amplification", path);
+    const struct top_line *saturated = top_drives_find(sample, "ringmain_directory_saturated", path);
+    const char *saturation = saturated != NULL && saturated->value > 0 ? "yes" : "no";
+    CLI_ROW(&drive_table, top_drives_path(text, path), busy != NULL ? CLI_CELL("%.1f", 100 * busy->value) : "-",
+            amplification != NULL ? CLI_CELL("%.2f", amplification->value) : "-", busy != NULL ? saturation : "-",
+            top_drives_journal(top_drives_find(sample, bypass_name, path)));
+}
+
+/* A directory may lack a journal, or a block device of its own. */
+static bool top_drives_begins_row(const struct top_sample *sample, struct slice key)
+{
+    struct slice path = top_label(key, "directory");
+    if (slice_is_null(path))
+        return false;
+    return top_is_named(key, busy_name) ||
+           (top_is_named(key, bypass_name) && top_drives_find(sample, busy_name, path) == NULL);
 }
 
 void top_drives_print(const struct top_sample *sample)
 {
     int count = 0;
     for (const struct top_line *line = sample->lines; line < sample->lines + sample->count; line++) {
-        if (!top_is_named(line->key, busy_name) || slice_is_null(top_label(line->key, "directory")))
+        if (!top_drives_begins_row(sample, line->key))
             continue;
         if (count++ == 0)
-            CLI_ROW(&drive_table, "DRIVE OF", "BUSY%", "WRITTEN/BYTE", "SATURATED");
-        top_drives_print_row(sample, line);
+            CLI_ROW(&drive_table, "DRIVE OF", "BUSY%", "WRITTEN/BYTE", "SATURATED", "JOURNAL");
+        top_drives_print_row(sample, top_label(line->key, "directory"));
     }
     if (count > 0)
         printf("\n");

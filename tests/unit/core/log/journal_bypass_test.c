@@ -1,5 +1,7 @@
 /* Goal: a log writes its bytes to the journal only while an fsync of them would be small, and they become durable
  * either way. */
+#include "core/journal/bypass.h"
+#include "core/journal/internal.h"
 #include "tests/unit/core/log/room.h"
 
 enum { SMALL = 4 << 10, LARGE = 120 << 10, MS = 1000000 };
@@ -127,6 +129,29 @@ static void a_quiet_log_that_nobody_waits_for_needs_no_fsync(void **state)
     assert_true(bypass_journal_bytes() >= (uint64_t)log_size_bytes(tested));
 }
 
+/* Reports a queue of writes, whose bytes wait less once the journal is bypassed. */
+static void bypass_saturate_until(enum journal_bypass wanted)
+{
+    struct journal_ring *ring = journal->ring;
+    for (int i = 0; journal_read_bypass(journal) != wanted; i++) {
+        assert_true(i < 1000);
+        sim_node_wake(node);
+        sim_run_for(sim, (int64_t)10 * MS);
+        journal_saturation_add_block(&ring->saturation, 1 << 20, (int64_t)80 * MS, ring->is_drive_bound ? 0 : MS);
+        ring_update_saturation(ring, io_now_ns(io));
+    }
+}
+
+static void the_journal_is_used_again_when_a_saturated_drive_becomes_idle(void **state)
+{
+    assert_true(bypass_produce(1, 16 << 10));
+    bypass_saturate_until(JOURNAL_BYPASS_TRIAL);
+    bypass_saturate_until(JOURNAL_BYPASS_ON);
+    assert_false(bypass_produce(1, 16 << 10));
+    sim_run_for(sim, (int64_t)4000 * MS);
+    assert_int_equal(journal_read_bypass(journal), JOURNAL_BYPASS_OFF);
+}
+
 int main(void)
 {
 #define BYPASS_TEST(name) cmocka_unit_test_setup_teardown(name, bypass_set_up, bypass_tear_down)
@@ -137,6 +162,7 @@ int main(void)
         BYPASS_TEST(a_log_returns_to_the_journal_after_one_small_fsync),
         BYPASS_TEST(a_busy_log_that_nobody_waits_for_is_written_once),
         BYPASS_TEST(a_quiet_log_that_nobody_waits_for_needs_no_fsync),
+        BYPASS_TEST(the_journal_is_used_again_when_a_saturated_drive_becomes_idle),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

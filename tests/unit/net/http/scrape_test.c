@@ -3,6 +3,8 @@
 #include "net/http/scrape.h"
 
 #include "core/dirs/log_dirs.h"
+#include "core/journal/internal.h"
+#include "core/partition/context.h"
 #include "core/wire/batch.h"
 #include "io/sim/sim_drive.h"
 #include "net/client/client.h"
@@ -256,6 +258,30 @@ static void a_stalled_directory_shows_until_its_deferred_work_is_done(void **sta
     close_monitor(monitor, plain);
 }
 
+static void a_directory_shows_the_state_that_steers_its_journal(void **state)
+{
+    static const char *const lines[] = {
+        [SATURATION_NONE] = "\nringmain_directory_journal_bypass{directory=\"/data\"} 0\n",
+        [SATURATION_LEAVING] = "\nringmain_directory_journal_bypass{directory=\"/data\"} 1\n",
+        [SATURATION_TRIAL] = "\nringmain_directory_journal_bypass{directory=\"/data\"} 1\n",
+        [SATURATION_KEPT] = "\nringmain_directory_journal_bypass{directory=\"/data\"} 2\n"};
+    struct start start;
+    struct asked asked;
+    struct scrape *plain = scrape;
+    struct monitor *monitor = open_monitor();
+    struct journal *journal = shard_data_context(host.broker->shards[0].data)->journals[0];
+    while (journal_is_opening(journal))
+        client_pause(&client, SECOND_MS);
+    for (int i = SATURATION_KEPT; i >= SATURATION_NONE; i--) {
+        journal->ring->saturation.state = (enum journal_saturation_state)i;
+        ask(&start, &asked, 1);
+        wait_for(&asked);
+        assert_true(says(&asked, lines[i]));
+        scrape_text_release(asked.request.text);
+    }
+    close_monitor(monitor, plain);
+}
+
 static void the_only_directory_shows_as_stalled_while_an_fsync_hangs(void **state)
 {
     struct start start;
@@ -380,6 +406,7 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(an_unread_record_ages_but_a_last_marker_or_a_deleted_record_does_not, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_stalled_directory_shows_until_its_deferred_work_is_done, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_directory_shows_the_state_that_steers_its_journal, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_only_directory_shows_as_stalled_while_an_fsync_hangs, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_asks_at_once_gets_one_text_and_who_asks_later_the_next, set_up, tear_down),
         cmocka_unit_test_setup_teardown(topics_may_go_while_they_are_looked_at, set_up, tear_down),

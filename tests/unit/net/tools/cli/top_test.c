@@ -1,7 +1,11 @@
 /* What `ringmain top` makes of two readings of a broker's metrics, and of answers that are none. */
 #include "net/tools/cli/top/top_health.h"
 #include "net/client/http.h"
+#include "net/tools/cli/top/top_drives.h"
 #include "tests/support/test.h"
+
+#include <stdio.h>
+#include <unistd.h>
 
 static const char before[] = "# HELP a text with {braces} and 1\n# TYPE a counter\n"
                              "a_total{shard=\"0\"} 100\n"
@@ -112,6 +116,38 @@ static void answers_over_http_are_whole_or_refused(void **state)
     assert_int_equal(http_parse(SLICE_LITERAL("SSH-2.0-OpenSSH\r\n\r\n"), &body), ERR_CORRUPT);
 }
 
+static void a_drive_shows_the_state_of_its_journal_whatever_the_kernel_counts(void **state)
+{
+    char text[1024] = "";
+    int ends[2], saved = dup(STDOUT_FILENO);
+    struct top_sample sample;
+    read_text(&sample, test_mem(),
+              "ringmain_directory_journal_bypass{directory=\"/zfs\"} 1\n"
+              "ringmain_directory_journal_bypass{directory=\"/a\"} 2\n"
+              "ringmain_directory_journal_bypass{directory=\"/b\"} 0\n"
+              "ringmain_directory_write_amplification{directory=\"/a\"} 1.1\n"
+              "ringmain_directory_busy_fraction{directory=\"/a\"} 0.8\n"
+              "ringmain_directory_busy_fraction{directory=\"/b\"} 1\n"
+              "ringmain_directory_busy_fraction{directory=\"/old\"} 0\n"
+              "ringmain_directory_saturated{directory=\"/b\"} 1\n");
+    assert_int_equal(pipe(ends), 0);
+    fflush(stdout);
+    dup2(ends[1], STDOUT_FILENO);
+    top_drives_print(&sample);
+    fflush(stdout);
+    dup2(saved, STDOUT_FILENO);
+    close(saved);
+    close(ends[1]);
+    assert_true(read(ends[0], text, sizeof text - 1) > 0);
+    close(ends[0]);
+    assert_string_equal(text, "DRIVE OF                                   BUSY% WRITTEN/BYTE SATURATED  JOURNAL\n"
+                              "/zfs                                           -            -         -    trial\n"
+                              "/a                                          80.0         1.10        no bypassed\n"
+                              "/b                                         100.0            -       yes     used\n"
+                              "/old                                         0.0            -        no        -\n\n");
+    top_sample_fini(&sample);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -121,6 +157,7 @@ int main(void)
         cmocka_unit_test(a_text_that_is_none_is_refused_and_leaks_nothing),
         cmocka_unit_test(a_node_that_is_starting_is_not_shown_as_idle_and_healthy),
         cmocka_unit_test(answers_over_http_are_whole_or_refused),
+        cmocka_unit_test(a_drive_shows_the_state_of_its_journal_whatever_the_kernel_counts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
