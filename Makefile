@@ -287,12 +287,12 @@ bench-programs: all $(addprefix $(BUILD)/bench/,limits/limit limits/http limits/
 .PHONY: bench-cluster bench-programs
 
 # What counting costs: a build without it against this one, in alternating runs. COMPARE: options of bench/run/compare.py.
-bench-metrics: all
+bench-metrics: bench-programs
 	$(MAKE) METRICS=off all
 	python3 bench/run/compare.py build-nometrics/ringmain $(BUILD)/ringmain $(COMPARE)
 
 # The same for the table of clients.
-bench-clients: all
+bench-clients: bench-programs
 	$(MAKE) CLIENTS=off all
 	python3 bench/run/compare.py build-noclients/ringmain $(BUILD)/ringmain --only write-path $(COMPARE)
 

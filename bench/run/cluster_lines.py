@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+import bare_loop
 import warm
 from page_cache import Cache
 from servers import RINGMAIN, ROOT
@@ -51,6 +52,7 @@ class Target:
         self.cache = Cache()
         self.prefix: list[str] = []  # of the clients' commands
         self.pids: list[int] = []  # of the brokers, if they run on this machine
+        self.disk: str | None = None  # a directory on their disk, likewise
 
     def cpu_seconds(self) -> float | None:
         """Of all brokers together."""
@@ -126,8 +128,6 @@ def measure_produce(topic: Topic, options: str, scale: Scale) -> dict[str, float
     target.sync()
     megabytes = group["all_bytes"] / 1e6
     found = {"rate": megabytes / (time.monotonic() - began)}
-    if group["latency"]["count"] > 0:
-        found |= {"p50": group["latency"]["p50_us"], "p99": group["latency"]["p99_us"]}
     if not scale.is_smoke:
         target.wait_for_segments(topic.name, segments + 0.97 * replicas * group["all_bytes"])
     if cpu is not None:
@@ -135,6 +135,20 @@ def measure_produce(topic: Topic, options: str, scale: Scale) -> dict[str, float
     if written is not None and megabytes > 0:
         found["written"] = ((target.written_bytes() or 0) - written) / (replicas * group["all_bytes"])
     return found
+
+
+def measure_latency(topic: Topic, options: str, scale: Scale) -> dict[str, float]:
+    """The next run inherits no deferred writes."""
+    target = topic.target
+    target.sync()
+    target.cache.top_up()
+    segments = target.segment_bytes(topic.name)
+    with bare_loop.running(target.disk) as loop:
+        group = topic.produce(options, scale.seconds)
+    if not scale.is_smoke:
+        target.wait_for_segments(topic.name, segments + 0.97 * topic.shape.replicas * group["all_bytes"])
+    latency = loop.beside_report(group["latency"])
+    return {"p50": latency["p50_us"], "p99": latency["p99_us"]} if latency["count"] > 0 else {}
 
 
 def run_tool(topic: Topic, tool: str, *words: str) -> str:
@@ -243,12 +257,12 @@ PERFORMANCE_TOOLS = Workload("replicated-tools", EVERYDAY, "--record-size 1024 -
 WORKLOADS = [
     Workload("replicated-16k-full", EVERYDAY, EVERYDAY.full_load),
     Workload("replicated-16k-40", EVERYDAY, AT_40_MB),
-    Workload("replicated-16k-10", EVERYDAY, f"{PACED} {BATCH_16K} --rate 643"),
+    Workload("replicated-16k-10", EVERYDAY, f"{PACED} {BATCH_16K} --rate 643", measure_latency),
     Workload("replicated-2k-8", EVERYDAY, f"{PACED} --records 2 --record-bytes 1024 --rate 3761"),
     Workload("replicated-large", LARGE, LARGE.full_load),
     Workload("replicated-os", replace(LARGE, ringmain_options="--config ringmain.durability=os"), LARGE.full_load),
     Workload("replicated-small", SMALL, SMALL.full_load),
-    Workload("replicated-paced", SMALL, f"{PACED} --batch-bytes 16384 --record-bytes 100 --rate 1000"),
+    Workload("replicated-paced", SMALL, f"{PACED} --batch-bytes 16384 --record-bytes 100 --rate 1000", measure_latency),
     Workload("replicated-keyed", KEYED, KEYED.full_load),
     PERFORMANCE_TOOLS,
 ]

@@ -16,6 +16,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import bare_loop
 import java_clients
 import lines as lines_of
 import replicated
@@ -90,7 +91,8 @@ def show(key, unit, rounds, goal=None):
         return
     ratios = [one["after"] / one["before"] for one in rounds]
     low, middle, high = statistics.quantiles(ratios, n=4) if len(ratios) > 2 else (min(ratios), statistics.median(ratios), max(ratios))
-    before, after = (table.short(statistics.median(one[name] for one in rounds)) for name in ("before", "after"))
+    before, after = (table.short(statistics.median(one[name] for one in rounds)) + table.bare_text(table.bare_median(rounds, name))
+                     for name in ("before", "after"))
     verdict = f"  goal against 0.5: {goal[0]} {goal[1]:g} {'met' if table.met(middle, goal) else 'MISSED'}" if goal else ""
     spread = f"({low:.3f} .. {high:.3f}; range {min(ratios):.2f} .. {max(ratios):.2f})"
     print(f"{key:32} {unit:34} {middle:6.3f}  {spread}  {before} -> {after}{verdict}", flush=True)
@@ -109,7 +111,7 @@ def main():
             if key in lines_of.BY_KEY:
                 pair.compare(lines_of.BY_KEY[key])
         pair.compare_clusters()
-        print("\n".join([pair.caches.describe(), *pair.notes]))
+        print("\n".join([pair.caches.describe(), bare_loop.describe(), *pair.notes]))
     finally:
         pair.close()
 

@@ -1,6 +1,9 @@
 """The plots of the HTML page, one run for each point: latency by rate, throughput by size, cost by partitions."""
 import time
 
+import bare_loop
+import table
+
 RATE = "latency by rate: produce of 16 KiB, acks=1"
 SIZE = "throughput by size: produce, acks=1"
 READ = "throughput by size: fetch, hot"
@@ -16,6 +19,8 @@ class Plot:
     def add(self, name, x, y):
         plot = self.found.curves.setdefault(self.title, {"x": self.x, "y": self.y, "lines": {}})
         plot["lines"].setdefault(name, []).append((x, y))
+        if isinstance(y, bare_loop.Latency):
+            self.add(table.bare_name(name), x, y.bare)
 
 
 def by_rate(bench, found, seconds):
@@ -26,10 +31,10 @@ def by_rate(bench, found, seconds):
     for share in (0.25, 0.5, 1.0, 1.5, 2.5):
         for server in bench.targets():
             rate = int(full * share)
-            report = bench.run(server, "produce", options + ["--rate", rate, "--topic", bench.topic("rate"),
-                                                             "--delete"], seconds, 0.3)
-            p99.add(server.name, rate, report["groups"][0]["latency"]["p99_us"])
-            p999.add(server.name, rate, report["groups"][0]["latency"]["p999_us"])
+            report = bench.latency(server, "produce", options + ["--rate", rate, "--topic", bench.topic("rate"),
+                                                                 "--delete"], seconds, 0.3)
+            p99.add(server.name, rate, report["latency"]["p99_us"])
+            p999.add(server.name, rate, report["latency"]["p999_us"])
             time.sleep(bench.options.pause / 2)
 
 

@@ -15,10 +15,6 @@ RATE = 50e6
 LEVELS = ("os", "flushed")
 
 
-def latency(report: dict[str, Any]) -> dict[str, float]:
-    return report["groups"][0]["latency"]
-
-
 def device(bench: Any, batch_bytes: int, rate: float, seconds: float) -> dict[str, float]:
     """The same bytes by one loop of direct, durable writes into blocks that were written before."""
     done = subprocess.run(Cores.pin(bench.cores.broker[:1]) + [LIMIT, "sync", bench.directory, str(batch_bytes),
@@ -33,10 +29,10 @@ def small(bench: Any, found: Any, number: int) -> None:
     results = {"limit": device(bench, 16384, rate, bench.options.seconds)}
     for server in bench.targets():
         config = ["--config", "flush.messages=1"] if server.name != "ringmain" else []
-        report = bench.run(server, "produce", ["--connections", 8, "--in-flight", 64, "--batch-bytes", 16384,
-                                               "--record-bytes", 100, "--acks", "all", "--rate", rate, "--partitions",
-                                               16, "--topic", bench.topic("small"), "--delete"] + config)
-        results[server.name] = latency(report)
+        report = bench.latency(server, "produce", ["--connections", 8, "--in-flight", 64, "--batch-bytes", 16384,
+                                                   "--record-bytes", 100, "--acks", "all", "--rate", rate, "--partitions",
+                                                   16, "--topic", bench.topic("small"), "--delete"] + config)
+        results[server.name] = report["latency"]
     for name, numbers in results.items():
         found.add(number, "durable-small-p50", name, numbers["p50_us"])
         found.add(number, "durable-small-p99", name, numbers["p99_us"])
@@ -55,9 +51,9 @@ def partition_cost(bench: Any, found: Any, _: int) -> None:
         try:
             broker.start()
             time.sleep(2 * bench.options.pause)  # its journal is created after the start
-            report = bench.run(broker, "produce", paced, seconds, 0)
-            found.add(number, f"{level}-{name}-p99", "ringmain", latency(report)["p99_us"])
-            found.add(number, f"{level}-{name}-cpu", "ringmain", 1e9 / report["groups"][0]["bytes_per_cpu_s"])
+            report = bench.latency(broker, "produce", paced, seconds, 0)
+            found.add(number, f"{level}-{name}-p99", "ringmain", report["latency"]["p99_us"])
+            found.add(number, f"{level}-{name}-cpu", "ringmain", 1e9 / report["bytes_per_cpu_s"])
         finally:
             broker.stop(signal.SIGKILL)
             give_back_space(broker.directory)

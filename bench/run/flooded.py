@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import bare_loop
 from servers import RINGMAIN
 
 from tests.harness import floods
@@ -20,10 +21,12 @@ ABSOLUTE = {row: 0 for row in ROWS if not row.endswith("longest")}
 
 
 def run(bench: Any, found: Any, _: int) -> None:
+    seconds = 0.5 if bench.options.smoke else 30
     for kind in ["connections"] if bench.options.smoke else floods.FLOODS:
-        with Cluster(RINGMAIN, Plan.read("Rbc,Rbc,Rbc")) as cluster:
-            outcome = floods.measure(cluster, kind, 0.5 if bench.options.smoke else 30)
+        with Cluster(RINGMAIN, Plan.read("Rbc,Rbc,Rbc")) as cluster, bare_loop.running(cluster.folder) as loop:
+            outcome = floods.measure(cluster, kind, seconds)
             bench.failures += [f"floods: {kind}: {problem}" for problem in (outcome.problems() + cluster.crashes())[:3]]
-        values = (len(outcome.errors), len(outcome.failed_commands), len(outcome.wrong_rows), outcome.longest_s * 1e3)
+        loop.keep_last(seconds)
+        values = (len(outcome.errors), len(outcome.failed_commands), len(outcome.wrong_rows), loop.beside(outcome.longest_s * 1e3, "max"))
         for key, value in zip(FIGURES, values, strict=True):
             found.add(0, f"floods-{kind}-{key}", "ringmain", value)

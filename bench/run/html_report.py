@@ -8,7 +8,8 @@ STYLE = """body{font:15px/1.5 system-ui,sans-serif;max-width:70rem;margin:2rem a
 table{border-collapse:collapse;width:100%}td,th{padding:.3rem .5rem;border-bottom:1px solid #d8dce4;text-align:left}
 td:nth-child(n+3){font-variant-numeric:tabular-nums}.met{color:#0a7a3d}.missed{color:#b3261e}svg{max-width:100%}
 text{font:12px system-ui,sans-serif;fill:#444c5c}h2{margin-top:2rem}"""
-COLORS = {"limit": "#9aa3b2", "ringmain": "#1f5fd0", "kafka": "#d9822b", "peer": "#d9822b"}
+COLORS = {"limit": "#9aa3b2", "ringmain": "#1f5fd0", "kafka": "#d9822b", "peer": "#d9822b",
+          "bare ringmain": "#b5ccf3", "bare kafka": "#f0cfa8", "bare peer": "#f0cfa8"}
 LEFT, RIGHT, TOP, BOTTOM = 60, 640, 20, 250
 
 
@@ -75,7 +76,7 @@ def curve(title, plot):
     return (f'<h3>{escape(title)}</h3><svg viewBox="0 0 700 {BOTTOM + 40}" width="700">{"".join(out)}</svg>')
 
 
-def page(document):
+def page(document, timelines=""):
     peer = document["peer"]
     head = "".join(f"<th>{escape(cell)}</th>" for cell in table.header(peer))
     body = []
@@ -91,5 +92,6 @@ def page(document):
             f"{document['cores']['load']}. Ratios are taken within each round. Both axes of the curves are "
             "logarithmic.</p>"
             f"<p>{'<br>'.join(map(escape, document['notes']))}</p>"
-            f"<table><tr>{head}</tr>{''.join(body)}</table><h2>Curves</h2>{plots}"
+            f"<table><tr>{head}</tr>{''.join(body)}</table>"
+            f"{timelines and '<h2>Latency during background work</h2>'}{timelines}<h2>Curves</h2>{plots}"
             f"<h2>Each line</h2>{''.join(bars(row) for row in document['rows'])}</html>")

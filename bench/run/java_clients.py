@@ -34,6 +34,7 @@ RETENTION_WAIT_S = 120
 JOURNAL_BLOCKS_S = 8  # until the unused ones are freed
 
 LZ4, KEYED = "compression.type=lz4", "keyed=true"
+NO_FSYNC, FSYNC = "ringmain.durability=os", "flush.messages=1"
 IDLE = "java-idle"
 AGAINST_BASELINE = {
     "java-full": Load("full load"),
@@ -48,6 +49,8 @@ AGAINST_BASELINE = {
 }
 BESIDE_KAFKA = {
     "kafka-plain": Load("producer and consumer", groups=1),
+    "kafka-os": Load("producer and consumer, neither broker waits for fsync", groups=1, ringmain_config=NO_FSYNC),
+    "kafka-flush": Load("producer and consumer, both brokers wait for fsync", groups=1, kafka_config=FSYNC),
     "kafka-small": Load("producer and consumer of 100 B records", "bytes=100", groups=1),
     "kafka-lz4": Load("producer and consumer with lz4", LZ4, groups=1),
     "kafka-zstd": Load("producer and consumer with zstd", "compression.type=zstd", groups=1),
@@ -59,6 +62,10 @@ BESIDE_KAFKA = {
 }
 ON_ONE_NODE = {
     "latency-light": Load("one node, 200 records per second", "linger.ms=0", (1,), rate=200, groups=1),
+    "latency-os": Load("one node, 200 records per second, neither broker waits for fsync", "linger.ms=0", (1,), rate=200, groups=1,
+                       ringmain_config=NO_FSYNC),
+    "latency-flush": Load("one node, 200 records per second, both brokers wait for fsync", "linger.ms=0", (1,), rate=200, groups=1,
+                          kafka_config=FSYNC),
     "latency-paced": Load("one node, 5 MB/s", shards=(1,), rate=5000, groups=1),
 }
 LOADS = AGAINST_BASELINE | BESIDE_KAFKA | ON_ONE_NODE
@@ -151,11 +158,11 @@ class Comparison:
 
     def renew_topics(self, sides: list[Side], load: Load) -> bool:
         """These sides all get new topics or none does, so that their logs have the same age."""
-        options = load.topic_options(self.seconds)
-        if all(side.topic_options == options for side in sides) and sum(side.disk_bytes() for side in sides) < DISK_BYTES:
+        options = [load.topic_options(self.seconds, side.target.is_peer) for side in sides]
+        if [side.topic_options for side in sides] == options and sum(side.disk_bytes() for side in sides) < DISK_BYTES:
             return False
-        for side in sides:
-            side.replace_topic(options)
+        for side, own in zip(sides, options, strict=True):
+            side.replace_topic(own)
         return True
 
     def exercise(self, side: Side, load: Load, seconds: float) -> dict[str, float]:

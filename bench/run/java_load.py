@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+import bare_loop
 import warm
 from replicated import LocalTarget
 from servers import ROOT, Cores, drop_cache
@@ -40,11 +41,14 @@ class Load:
     uses_tls: bool = False
     has_backlog: bool = False
     has_retention: bool = False
+    ringmain_config: str = ""  # of the topic, for equal durability
+    kafka_config: str = ""
 
-    def topic_options(self, seconds: float) -> str:
+    def topic_options(self, seconds: float, is_kafka: bool = False) -> str:
         """At the retention limit, each partition keeps the records of two runs, and deletes two segments in each."""
         if not self.has_retention:
-            return "--partitions 100"
+            config = self.kafka_config if is_kafka else self.ringmain_config
+            return "--partitions 100" + (f" --config {config}" if config else "")
         segment_bytes = max(1 << 20, int(self.rate * RECORD_BYTES * seconds / 12 / 2))
         return f"--partitions 12 --config segment.bytes={segment_bytes} --config retention.bytes={4 * segment_bytes}"
 
@@ -152,7 +156,9 @@ def measure(jvm: Jvm, side: Side, load: Load, seconds: float) -> dict[str, float
     before, shards_before, cpu_s = counters(target), shard_microseconds(target), target.cpu_seconds()
     written_bytes = target.written_bytes()
     idle_s, began, replicas = idle_seconds(), time.monotonic(), len(target.pids)
-    found, jit_share = warm.with_compiler_share(jvm.run, target.pids if target.is_peer else [])
+    with bare_loop.running(target.disk if load.rate else None) as loop:
+        found, jit_share = warm.with_compiler_share(jvm.run, target.pids if target.is_peer else [])
+    found |= {key: loop.beside(value, key.rpartition("-")[2]) for key, value in found.items() if key.endswith(("p50", "p99"))}
     found["idle"] = 100 * (idle_seconds() - idle_s) / (time.monotonic() - began)
     peer_cpu_s = (target.cpu_seconds() - cpu_s) * (1 - max(0, jit_share))  # Kafka defers no writes, and the kernel does its writeback
     if load.has_retention:

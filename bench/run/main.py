@@ -18,6 +18,7 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import bare_loop
 import chart
 import drive_bound
 import html_report
@@ -28,14 +29,20 @@ import page_cache
 import replicated
 import special
 import table
+import tail_lines
+import tail_measure
+import tail_plot
+import tail_report
 import warm
 from servers import RINGMAIN, ROOT, Cores, Kafka, Limit, Ringmain, Stranger, load, remove, rss_bytes
 
-SETS = replicated.SETS | java_clients.SETS | drive_bound.SETS
-JAVA_LOADS = {*java_clients.LOADS, *drive_bound.WORKLOADS, "mirror"}  # these start their own clusters
+SETS = replicated.SETS | java_clients.SETS | drive_bound.SETS | tail_lines.SETS
+JAVA_LOADS = {*java_clients.LOADS, *drive_bound.WORKLOADS, "mirror"}
+OWN_CLUSTERS = JAVA_LOADS | set(tail_lines.WORKLOADS)  # these need no single peer
 SETS["single"] = [*chart.SINGLE, "idle"]
+SETS["equal"] = ["kafka-os", "kafka-flush", "latency-os", "latency-flush"]  # at equal durability
 SETS["published"] = SETS["single"] + SETS["kafka"] + SETS["latency"]  # the figures of docs/performance.md
-LINE_OF = {key: line for line in ("replicated", "drive", *java_clients.SETS) for key in SETS[line]}  # workloads that share clusters
+LINE_OF = {key: line for line in ("replicated", "drive", "events", *java_clients.SETS) for key in SETS[line]}  # workloads that share clusters
 
 
 class Bench:
@@ -51,6 +58,7 @@ class Bench:
         self.rounds = {}    # (line key, metric index) -> [{target: value}]
         self.raw = []       # every report, for the JSON
         self.failures = []
+        self.tail = tail_measure.Results()
         self.special_brokers = {}   # settings -> Ringmain
         self.once_s = 0     # for lines of one round only
 
@@ -71,7 +79,7 @@ class Bench:
         self.ringmain = Ringmain(self.cores, f"{self.directory}/ringmain", cache=self.caches.of("ringmain"))
         self.peer = None
         self.ringmain.start()
-        if self.options.only and set(self.options.only) <= JAVA_LOADS:
+        if self.options.only and set(self.options.only) <= OWN_CLUSTERS:
             self.peer_name = "kafka"
             return
         if self.options.peer == "kafka":
@@ -119,6 +127,17 @@ class Bench:
         self.raw.append({"target": server.name, "workload": workload, "options": list(map(str, options)),
                          "report": report})
         return report
+
+    def latency(self, server, workload, options, seconds=None, warm_up=0.4, group=0):
+        """Like `run`, beside a bare loop. Returns one group of the report. The topic is deleted after the loop has ended."""
+        with bare_loop.running(self.directory) as loop:
+            report = self.run(server, workload, [option for option in options if option != "--delete"], seconds, warm_up)
+        loop.keep_last(seconds or self.options.seconds)
+        if "--delete" in options:
+            subprocess.run([RINGMAIN, "topic", "delete", options[options.index("--topic") + 1], "--bootstrap", server.address], check=True,
+                           stdout=subprocess.DEVNULL)
+        found = report["groups"][group]
+        return found | {"latency": loop.beside_report(found["latency"])}
 
     def targets(self):
         """The brokers that are measured."""
@@ -285,7 +304,7 @@ def parse():
     options = parser.parse_args()
     options.fill, options.pause = 256e6, 0.3
     options.restart_bytes = options.restart_gib * 2**30
-    complete_shared_options(parser, options, 5, [*special.LINES, *sorted(JAVA_LOADS - set(special.LINES))])
+    complete_shared_options(parser, options, 5, [*special.LINES, *sorted(OWN_CLUSTERS - set(special.LINES))])
     if options.baseline and not os.access(options.baseline, os.X_OK):
         parser.error(f"{options.baseline} is not an executable")
     if options.peer == "kafka" and not shutil.which("java"):
@@ -314,6 +333,7 @@ def download(options):
         subprocess.run([f"{ROOT}/tests/support/kafka_jars.sh"], check=options.peer == "kafka")
     if options.peer == "kafka" and has_java_clients and (not options.only or "mirror" in options.only):
         mirroring.mirror_maker_jars()
+    tail_lines.missing_store(options)
     for key, module in (("share", "share"), ("consumer-groups", "groups")):
         if shutil.which("go") and (not options.only or key in options.only):
             subprocess.run(["go", "list", "-deps", "./..."], cwd=f"{ROOT}/bench/{module}", stdout=subprocess.DEVNULL)
@@ -335,16 +355,22 @@ def show(bench, options, rows, seconds):
     print(table.text(rows, bench.peer_name))
     if options.smoke:
         bench.note("A smoke run fills the page cache only for the workloads on-disk, replicated-*, java-* and kafka-*, and warms up no cluster.")
-    notes = [bench.caches.describe(), *bench.notes]
+    notes = [bench.caches.describe(), bare_loop.describe(), *bench.notes]
     print("\n".join(notes))
     for failure in bench.failures:
         print(f"FAILED: {failure}")
     document = {"cores": vars(bench.cores), "rounds": options.rounds, "seconds": options.seconds,
                 "peer": bench.peer_name, "rows": rows, "curves": special.plots(bench), "runs": bench.raw, "notes": notes}
+    document |= tail_report.to_json(bench.tail)
+    timelines = tail_plot.draw(bench.tail.runs) if bench.tail.runs else ""
     with open(f"{options.out}/bench.json", "w") as f:
         json.dump(document, f, indent=1)
     with open(f"{options.out}/bench.html", "w") as f:
-        f.write(html_report.page(document))
+        f.write(html_report.page(document, timelines))
+    if timelines:
+        with open(f"{options.out}/tail-latency.svg", "w") as f:
+            f.write(timelines)
+        print(f"{options.out}/tail-latency.svg")
     if bench.peer_name == "kafka" and (svg := chart.draw(rows)):
         with open(f"{options.out}/bench.svg", "w") as f:
             f.write(svg)
@@ -371,7 +397,8 @@ def main():
             bench.say("io_uring is not available: Ringmain is measured on epoll, and the backends are not compared")
             chosen = [line for line in chosen if line.limit != "io_uring"]
         with_peer = [line for line in chosen if not line.config]
-        warming_their_own = {"replicated", "on-disk", "tls", "consumer-groups", "share", "drive", "mirror", *java_clients.SETS, *replicated.SETS["standard"]}
+        warming_their_own = {"replicated", "on-disk", "tls", "consumer-groups", "share", "drive", "events", "mirror", *java_clients.SETS,
+                             *replicated.SETS["standard"]}
         if bench.peer and not (wanted and set(wanted) <= warming_their_own) and not options.smoke:
             bench.warm(with_peer)
         number = 0

@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+import bare_loop
 import warm
 from java_load import RECORD_BYTES, Jvm
 from long_link import FAR, NEAR, LongLink
@@ -25,7 +26,7 @@ from tests.harness.secure import write_properties
 
 PARTITIONS, MANY_PARTITIONS = 16, 1000
 BACKLOG_RECORDS, SMOKE_RECORDS = 200_000, 10_000
-STEADY_RATE = 10_000
+STEADY_RATE, LAG_TURNS = 10_000, 2
 ROUND_TRIP_S, SLOW_START_S = 0.1, 3
 PATIENCE_S = 180
 CODECS = ("none", "lz4")
@@ -222,10 +223,10 @@ def measure_lag(sites: Sites, flow: Flow, seconds: float) -> dict[str, float]:
     """The consumer of the copy also compares a checksum."""
     sites.connect(flow.topic, f"rate={STEADY_RATE} seconds={seconds + 1} warm=1 groups=1 copy={sites.destination.address}/{flow.copy}")
     sites.wait_until_copied(flow)
-    with sites.counting(flow):
+    with bare_loop.running(sites.folder) as loop, sites.counting(flow):
         report = sites.jvm.run()
     sites.wait_until_copied(flow)
-    return take_figures(flow) | {key: report[f"end-to-end-{key}"] for key in ("p50", "p99")}
+    return take_figures(flow) | {key: loop.beside(report[f"end-to-end-{key}"], key) for key in ("p50", "p99")}
 
 
 def measure_long_link(sites: Sites, flow: Flow, seconds: float) -> dict[str, float]:
@@ -278,18 +279,20 @@ def warm_up(sites: Sites) -> None:
 
 
 def one_round(sites: Sites, found: Any, number: int) -> None:
-    def add(workload: str, flow: Flow, figures: dict[str, float]) -> None:
+    def add(workload: str, flow: Flow, figures: dict[str, float], index: int = number) -> None:
         sites.bench.say(f"  mirror-{workload}, {flow.target}: " + ", ".join(f"{key} {value:.4g}" for key, value in figures.items()))
         for key in WORKLOADS[workload][1]:
             if key in figures:
-                found.add(number, f"mirror-{workload}-{key}", flow.target, figures[key])
+                found.add(index, f"mirror-{workload}-{key}", flow.target, figures[key])
 
     seconds = sites.bench.options.published_seconds
     for codec in CODECS:
         for flow, figures in measure_backlogs(sites, codec, seconds):
             add(codec, flow, figures)
-    for flow in sites.flows["none"]:
-        add("steady", flow, measure_lag(sites, flow, seconds))
+    os.sync()
+    for turn in range(LAG_TURNS):  # The disk is slowest directly after the backlogs, so neither mirror is always the first.
+        for flow in sites.flows["none"][::-1 if (number + turn) % 2 else 1]:
+            add("steady", flow, measure_lag(sites, flow, seconds / LAG_TURNS), LAG_TURNS * number + turn)
     if sites.link is None:
         sites.bench.note("The mirror's long link was left out: it needs root and /dev/net/tun.")
         return

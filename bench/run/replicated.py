@@ -32,7 +32,7 @@ SEGMENT_WAIT_S = 2
 class LocalTarget(cluster_lines.Target):
     def __init__(self, bench: Any, name: str, bootstrap: str, cache: Cache, pids: list[int], directories: dict[int, Path]) -> None:
         super().__init__(name, bootstrap)
-        self.bench, self.cache, self.pids = bench, cache, pids
+        self.bench, self.cache, self.pids, self.disk = bench, cache, pids, bench.directory
         self.directories = directories  # by broker id
         self.cluster: nodes.Cluster | None = None
 

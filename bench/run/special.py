@@ -6,6 +6,7 @@ import signal
 import subprocess
 import time
 
+import bare_loop
 import consumer_groups
 import curves
 import drive_bound
@@ -23,6 +24,7 @@ import secure
 import share
 import standard_cluster
 import table
+import tail_lines
 import tiered
 import validation
 from page_cache import Cache
@@ -46,10 +48,8 @@ class Found:
         while len(self.rounds[row]) <= number:
             self.rounds[row].append({})
         self.rounds[row][number][target] = value
-
-
-def latency(report, group=0):
-    return report["groups"][group]["latency"]
+        if isinstance(value, bare_loop.Latency):
+            self.rounds[row][number][table.bare_name(target)] = value.bare
 
 
 OPEN = ["--connections", 8, "--in-flight", 64, "--batch-bytes", 16384, "--record-bytes", 100, "--partitions", 4]
@@ -66,13 +66,13 @@ def open_loop(bench, found, number):
             rate = int(closed["groups"][0]["requests_per_s"] / 2)
         bench.open_rate = max(rate, 100)
     options = OPEN + ["--rate", bench.open_rate]
-    results = {"limit": bench.run_on_limit(["append"], "produce", options)}
+    results = {"limit": bench.run_on_limit(["append"], "produce", options)["groups"][0]}
     for server in bench.targets():
-        results[server.name] = bench.run(server, "produce", options + ["--topic", bench.topic("open"), "--delete"])
+        results[server.name] = bench.latency(server, "produce", options + ["--topic", bench.topic("open"), "--delete"])
         time.sleep(bench.options.pause)
     for name, report in results.items():
-        found.add(number, "open-p99", name, latency(report)["p99_us"])
-        found.add(number, "open-p999", name, latency(report)["p999_us"])
+        found.add(number, "open-p99", name, report["latency"]["p99_us"])
+        found.add(number, "open-p999", name, report["latency"]["p999_us"])
 
 
 def durable(bench, found, number):
@@ -85,10 +85,10 @@ def durable(bench, found, number):
     results = {"limit": json.loads(done.stdout)}
     for server in bench.targets():
         config = ["--config", "flush.messages=1"] if server.name != "ringmain" else []
-        report = bench.run(server, "produce", ["--connections", 4, "--in-flight", 16, "--batch-bytes", 65536,
-                                               "--record-bytes", 1000, "--acks", "all", "--rate", rate, "--topic",
-                                               bench.topic("durable"), "--delete"] + config)
-        results[server.name] = latency(report)
+        report = bench.latency(server, "produce", ["--connections", 4, "--in-flight", 16, "--batch-bytes", 65536,
+                                                   "--record-bytes", 1000, "--acks", "all", "--rate", rate, "--topic",
+                                                   bench.topic("durable"), "--delete"] + config)
+        results[server.name] = report["latency"]
         time.sleep(bench.options.pause)
     for name, numbers in results.items():
         found.add(number, "durable-p50", name, numbers["p50_us"])
@@ -107,12 +107,12 @@ def partitions(bench, found, number):
     for server in bench.targets():
         for count in (16, many):
             topic = f"parts-{count}"
-            report = bench.run(server, "produce", ["--connections", 8, "--in-flight", 64, "--batch-bytes", 16384,
-                                                   "--record-bytes", 100, "--rate", bench.open_rate, "--partitions",
-                                                   count, "--topic", topic])
+            report = bench.latency(server, "produce", ["--connections", 8, "--in-flight", 64, "--batch-bytes", 16384,
+                                                       "--record-bytes", 100, "--rate", bench.open_rate, "--partitions",
+                                                       count, "--topic", topic])
             kind = "few" if count == 16 else "many"
-            found.add(number, f"parts-{kind}-rate", server.name, report["groups"][0]["bytes_per_s"] / 1e6)
-            found.add(number, f"parts-{kind}-p99", server.name, latency(report)["p99_us"])
+            found.add(number, f"parts-{kind}-rate", server.name, report["bytes_per_s"] / 1e6)
+            found.add(number, f"parts-{kind}-p99", server.name, report["latency"]["p99_us"])
 
 
 def tail(bench, found, number):
@@ -124,9 +124,9 @@ def tail(bench, found, number):
             more = [] if kind == "alone" else ["--backfill", filled, "--backfill-rate", 120]
             if kind == "cold":
                 drop_cache(server.data(filled))
-            report = bench.run(server, "tail", options + more + ["--topic", bench.topic("tail"), "--delete"],
-                               2 * bench.options.seconds)
-            found.add(number, f"tail-{kind}", server.name, latency(report, 1)["p999_us"])
+            report = bench.latency(server, "tail", options + more + ["--topic", bench.topic("tail"), "--delete"],
+                                   2 * bench.options.seconds, group=1)
+            found.add(number, f"tail-{kind}", server.name, report["latency"]["p999_us"])
 
 
 # Each connection has a partition of its own: bytes that two of them read are in the core's cache the second time, of one
@@ -193,11 +193,11 @@ LINES = {"many-shards": many_shards, "open": open_loop, "durable": durable, "par
          "consumer-groups": consumer_groups.run, "share": share.run, "large-server": large_server.run,
          "rest": gateway.run, "sql": queries.run, "tls": secure.run, "tiered": tiered.run, "replicated": replicated.run,
          "on-disk": replicated.run_on_disk, "registry": registry.run, "floods": flooded.run, **standard_cluster.LINES,
-         **java_clients.LINES, "drive": drive_bound.run, "mirror": mirroring.run}
+         **java_clients.LINES, "drive": drive_bound.run, "events": tail_lines.run, "mirror": mirroring.run}
 # The last round only: after so many bytes a shared disk is slow for minutes. Seconds that they take.
 LAST = {"partition-cost": 100, "curves": 80, "restart": 60, "consumer-groups": 450, "sql": 40, "tls": 120, "tiered": 200, "replicated": 900,
         "large-server": 300, "floods": 270, "on-disk": 120, "standard-1": 200, "standard-16": 500, "standard-52": 200,
-        "java": 500, "kafka": 2400, "latency": 450, "drive": 1800, "mirror": 750}
+        "java": 500, "kafka": 2900, "latency": 750, "drive": 1800, "events": 1800, "mirror": 750}
 
 # row: title, number, suffix, goal against the limit, goal against the peer
 ROWS = {
@@ -246,7 +246,7 @@ ROWS = {
 # Goals of ours alone: (row, most) and (row, other row, most ratio, or that much more is allowed)
 ABSOLUTE = {**durability.ABSOLUTE, **queries.ABSOLUTE, **replicated.ABSOLUTE, **gateway.ABSOLUTE, **tiered.ABSOLUTE,
             **large_server.ABSOLUTE, **registry.ABSOLUTE, **standard_cluster.ABSOLUTE, **flooded.ABSOLUTE, **java_clients.ABSOLUTE,
-            **drive_bound.ABSOLUTE, **mirroring.ABSOLUTE,
+            **drive_bound.ABSOLUTE, **mirroring.ABSOLUTE, **tail_lines.ABSOLUTE,
             "idle-connection": 4096, "idle-partition": 4096, "idle-used-partition": 4096, "idle-rss": 33.6,
             "idle-wakeups": 5, "idle-cores": 0.0005,
             "start-empty": 50, "start-clean": 100}

@@ -131,7 +131,7 @@ def _full_load(shards: int) -> Workload:
 
 
 WORKLOADS = {
-    1: [_full_load(1), Workload("standard-1-10", EVERYDAY, f"{PACED} {BATCH_16K} --rate 643"),
+    1: [_full_load(1), Workload("standard-1-10", EVERYDAY, f"{PACED} {BATCH_16K} --rate 643", cluster_lines.measure_latency),
         Workload("standard-1-large", LARGE, LARGE.full_load)],
     16: [_full_load(16), Workload("standard-16-live", EVERYDAY, f"{PACED} {BATCH_16K} --rate 514", measure_with_consumers),
          replace(cluster_lines.PERFORMANCE_TOOLS, key="standard-16-tools")],

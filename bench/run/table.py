@@ -13,6 +13,20 @@ def range_of(rounds, a, b):
     return (min(pairs), max(pairs)) if len(pairs) > 1 else None
 
 
+def bare_name(target):
+    """The key in a round for the bare loop that ran beside this target."""
+    return f"bare {target}"
+
+
+def bare_median(rounds, target):
+    values = [r[bare_name(target)] for r in rounds if bare_name(target) in r]
+    return median(values) if values else None
+
+
+def bare_text(value):
+    return "" if value is None else f" (bare loop {short(value)})"
+
+
 def met(ratio, goal):
     if ratio is None or goal is None:
         return None
@@ -36,6 +50,7 @@ def summarize(title, metric_name, suffix, rounds, peer, limit_goal=None, peer_go
         key = "peer" if name == peer else name
         row[key] = median(values) if values else None
         row[key + "_spread"] = (max(values) - min(values)) / row[key] if values and row[key] else None
+        row[key + "_bare"] = bare_median(rounds, name)
     row["to_limit"], row["to_peer"] = ratio_of(rounds, "ringmain", "limit"), ratio_of(rounds, "ringmain", peer)
     row["limit_range"], row["peer_range"] = range_of(rounds, "ringmain", "limit"), range_of(rounds, "ringmain", peer)
     row["limit_met"], row["peer_met"] = met(row["to_limit"], limit_goal), met(row["to_peer"], peer_goal)
@@ -55,7 +70,8 @@ def spread_text(row, key):
     value, spread = row.get(key), row.get(key + "_spread")
     if value is None:
         return "-"
-    return short(value) + (f" ±{spread * 50:.0f}%" if spread is not None and len(row["rounds"]) > 1 else "")
+    half = f" ±{spread * 50:.0f}%" if spread is not None and len(row["rounds"]) > 1 else ""
+    return short(value) + half + bare_text(row.get(key + "_bare"))
 
 
 def cells(row):

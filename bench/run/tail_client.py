@@ -8,7 +8,7 @@ import os
 import struct
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
 from servers import ROOT
@@ -63,10 +63,11 @@ def run(*words: object) -> None:
 
 
 @contextlib.contextmanager
-def sampling(*words: object, lead_s: float = 0) -> Iterator[Samples]:
+def sampling(*words: object, lead_s: float = 0, prefix: Sequence[str] = ()) -> Iterator[Samples]:
     """The block is the window, and the load begins `lead_s` before it. The samples are there after the block."""
+    command = [*prefix, PROGRAM, *map(str, words)]
     with (open(os.memfd_create("samples"), "rb") as output,
-          subprocess.Popen([PROGRAM, *map(str, words)], stdin=subprocess.PIPE, stdout=output, stderr=subprocess.PIPE, text=True) as client):
+          subprocess.Popen(command, stdin=subprocess.PIPE, stdout=output, stderr=subprocess.PIPE, text=True) as client):
         try:
             if not wait_for(lambda: os.fstat(output.fileno()).st_size > 0 or client.poll() is not None, PATIENCE_S, 0.01):
                 raise RuntimeError("the load did not begin")

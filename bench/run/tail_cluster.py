@@ -35,7 +35,8 @@ SETTINGS = {
 KAFKA_SETTINGS = {"log.initial.task.delay.ms": 1000, "log.cleaner.dedupe.buffer.size": 16 * MIB, "log.cleaner.backoff.ms": 500}
 TIER_SETTINGS = {"remote.log.manager.task.interval.ms": 100, "rlmm.config.remote.log.metadata.topic.num.partitions": 1,
                  "rlmm.config.remote.log.metadata.topic.replication.factor": 1, "rlmm.config.remote.log.metadata.topic.min.isr": 1}
-JAVA = ["java", "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+AlwaysPreTouch"]
+JAVA = ["java", "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+AlwaysPreTouch",
+        "-XX:-UseDynamicNumberOfCompilerThreads"]  # The CPU time of a compiler thread that ends could not be counted.
 
 
 @dataclass(frozen=True)

@@ -238,23 +238,31 @@ def repair(cluster: Cluster) -> Iterator[Event]:
     """`ringmain scrub` finds a changed byte in the first batch of each replica of the third node, which then fetches them again."""
     segments = [cluster.directories[-1] / f"{TOPIC}-{i}" / FIRST_SEGMENT for i in range(PARTITIONS)]
     pos = RECORD_BYTES // 2  # among the zeros of the first value
-    command = [cluster.harness.binary, "scrub", "--topic", TOPIC, "--broker", "3", "--bootstrap", cluster.first.address]
+    commands: list[subprocess.Popen[str]] = []
+    words = [cluster.harness.binary, "scrub", "--topic", TOPIC, "--broker", "3", "--bootstrap", cluster.first.address]
 
     def is_intact(segment: Path) -> bool:
-        with segment.open("rb") as file:
+        with contextlib.suppress(FileNotFoundError), segment.open("rb") as file:
             return os.pread(file.fileno(), 1, pos) == b"\0"
+        return False
+
+    def is_repaired() -> bool:
+        stored_bytes = sum(map(_size, cluster.directories[-1].glob(f"{TOPIC}-*/*.log")))
+        return stored_bytes > 0.9 * cluster.setup.mib * MIB and all(map(is_intact, segments)) and cluster.is_in_sync(TOPIC)
 
     def scrub() -> None:
-        done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S)
-        require(done.returncode == 0, f"scrubbing leaves no damage: {done.stdout} {done.stderr}")
-        cluster.wait_until(lambda: cluster.is_in_sync(TOPIC), "the repaired replicas are in sync")
+        """The command itself notices the end up to a second late."""
+        commands.append(stack.enter_context(subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)))
+        stack.callback(commands[0].kill)
+        cluster.wait_until(lambda: commands[0].poll() or is_repaired(), "the changed bytes are restored, and the replicas are in sync")
 
-    with _cold_topic(cluster, [[1, 2, 3], [2, 1, 3]] * (PARTITIONS // 2)):
+    with _cold_topic(cluster, [[1, 2, 3], [2, 1, 3]] * (PARTITIONS // 2)), contextlib.ExitStack() as stack:
         for segment in segments:
             with segment.open("r+b") as file:
                 os.pwrite(file.fileno(), b"\1", pos)
         yield Event(scrub, after_s=1, read_mib=cluster.setup.mib)
-        require(all(map(is_intact, segments)), "the changed bytes are restored")
+        output = commands[0].communicate(timeout=PATIENCE_S)[0]
+        require(commands[0].returncode == 0, f"scrubbing leaves no damage: {output}")
 
 
 def _commit_offsets(cluster: Cluster) -> None:
@@ -270,7 +278,7 @@ def _commit_offsets(cluster: Cluster) -> None:
 
 def coordinator(cluster: Cluster) -> Iterator[Event]:
     """Another node becomes the leader of the only partition of __consumer_offsets, and loads it from its drive."""
-    if not cluster.names(OFFSETS):
+    if not cluster.names(OFFSETS) or cluster.ends(OFFSETS)[0][1] < 0.9 * cluster.setup.mib * COMMITS_PER_MIB:
         _commit_offsets(cluster)
     old = cluster.harness.node(cluster.partitions(OFFSETS)[0].leader)
     offset = tail_requests.committed_offset(old, "group-0", LIVE)

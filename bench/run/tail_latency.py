@@ -19,6 +19,7 @@ from pathlib import Path
 import drive_model
 import tail_cluster
 import tail_measure
+import tail_plot
 import tail_report
 from servers import ROOT
 from tail_cluster import Cluster, Program, Setup
@@ -56,6 +57,7 @@ def parse() -> argparse.Namespace:
         parser.add_argument(f"--{name.replace('_', '-')}", type=type(default), metavar="N", help=f"{meaning} (default {default})")
     parser.add_argument("--warm-seconds", type=float, metavar="N", help="end Kafka's warm-up after this time, even if it still compiles")
     parser.add_argument("--json", type=Path, metavar="FILE", help="save the results")
+    parser.add_argument("--svg", type=Path, metavar="FILE", help="draw the latency over time")
     parser.add_argument("--markdown", action="store_true", help="print the table of docs/performance.md")
     parser.add_argument("--log", type=Path, default=os.devnull, metavar="FILE", help="append the output of the nodes")
     options = parser.parse_intermixed_args()
@@ -104,6 +106,11 @@ def main() -> int:
     if options.json:
         options.json.parent.mkdir(parents=True, exist_ok=True)
         options.json.write_text(json.dumps(tail_report.to_json(results)))
+    if options.svg:
+        if len(groups) != 1:
+            raise SystemExit(f"A plot needs runs with one setup, but there are {len(groups)} setups.")
+        options.svg.parent.mkdir(parents=True, exist_ok=True)
+        options.svg.write_text(tail_plot.draw(groups[0]))
     return 1 if results.failures else 0
 
 

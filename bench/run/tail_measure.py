@@ -12,14 +12,14 @@ from dataclasses import dataclass, field
 import tail_client
 import warm
 from tail_client import Kind
-from tail_cluster import LIVE, RECORD_BYTES, Cluster, Program, Setup
+from tail_cluster import LIVE, RECORD_BYTES, SMALL, Cluster, Program, Setup
 from tail_events import ROWS, Event
 
 from tests.harness.checks import require
 
 STEP_S = 0.1  # of a timeline
 TRANSFERRED_SHARE = 0.7  # A broker may still have the newest records in its own memory.
-WARMING_RATE, WARMING_RECORD_BYTES, WARMING_PASS_S = 4000, 100, 5
+WARMING_RATE, WARMING_RECORD_BYTES, WARMING_PASS_S, STEADY_PASSES = 4000, 100, 5, 4
 ERRORS = (RuntimeError, OSError, subprocess.SubprocessError)
 Hook = Callable[[], contextlib.AbstractContextManager[object]]
 
@@ -38,7 +38,8 @@ class Run:
     machine_max: float
     timeline: list[tuple[float, float]]
     unloaded_seconds: float | None = None  # that it took without the producer
-    is_warm: bool = True
+    is_warm: bool = True  # before the event
+    compiling_share: float = 0  # of the first node's CPU time during it
 
 
 @dataclass
@@ -84,10 +85,11 @@ def measure(cluster: Cluster, row: str, around: Hook = contextlib.nullcontext) -
     with _prepared(cluster, row) as event:
         words = ("live", event.topic, setup.rate, RECORD_BYTES, *cluster.positions(event.topic))
         with tail_client.sampling(*words, lead_s=setup.lead_seconds) as samples, around():
-            seconds = _time_event(cluster, event)
+            jvms = cluster.pids()[:1] if cluster.program.is_kafka else []
+            seconds, compiling_share = warm.with_compiler_share(lambda: _time_event(cluster, event), jvms)
     ack, end_to_end, ping, machine = map(samples.quantiles_ms, Kind)
     return Run(cluster.program.name, row, dataclasses.replace(setup, port=0), seconds, ack, end_to_end, ping["max"], machine["max"],
-               samples.timeline(STEP_S))
+               samples.timeline(STEP_S), compiling_share=compiling_share)
 
 
 def time_unloaded(cluster: Cluster, row: str) -> float:
@@ -96,22 +98,33 @@ def time_unloaded(cluster: Cluster, row: str) -> float:
         return _time_event(cluster, event)
 
 
-def _warm_up(cluster: Cluster, most_s: float, say: Callable[[str], None]) -> bool:
-    """Sends many small records until the JVMs hardly compile in two passes in a row. Returns whether they got there."""
+def _rehearse(cluster: Cluster, rows: Sequence[str]) -> None:
+    """A small event makes a JVM load its classes, and discard the compiled code that did not expect them."""
+    setup = cluster.setup
+    cluster.setup = dataclasses.replace(setup, mib=SMALL.mib, wide=SMALL.wide, seconds=SMALL.seconds, lead_seconds=SMALL.lead_seconds)
+    for row in rows:
+        measure(cluster, row)
+    cluster.setup = setup
+
+
+def _warm_up(cluster: Cluster, rows: Sequence[str], most_s: float, say: Callable[[str], None]) -> bool:
+    """Sends many small records until the JVMs hardly compile in several passes in a row. Returns whether they got there."""
+    if most_s > 0:
+        _rehearse(cluster, rows)
     began, steady = time.monotonic(), 0
-    while steady < 2 and time.monotonic() - began < most_s:
+    while steady < STEADY_PASSES and time.monotonic() - began < most_s:
         with tail_client.sampling("live", LIVE, WARMING_RATE, WARMING_RECORD_BYTES, *cluster.positions(LIVE)):
             share = warm.with_compiler_share(lambda: time.sleep(WARMING_PASS_S), cluster.pids())[1]
         say(f"warming {cluster.program.name}: compiling for {100 * share:.0f} % of its CPU time")
         steady = steady + 1 if share < warm.COMPILING_SHARE else 0
-    return steady == 2
+    return steady == STEADY_PASSES
 
 
 def _measure_on_one_cluster(plan: Plan, program: Program, rows: Sequence[str], say: Callable[[str], None]) -> Iterator[Run]:
     with contextlib.ExitStack() as stack:
         cluster = Cluster(stack, program, plan.setup, ROWS[rows[0]].shape)
         stack.callback(plan.keep_logs, cluster)
-        is_warm = not program.is_kafka or _warm_up(cluster, warm.WARMING_MAX_S if plan.warm_seconds is None else plan.warm_seconds, say)
+        is_warm = not program.is_kafka or _warm_up(cluster, rows, warm.WARMING_MAX_S if plan.warm_seconds is None else plan.warm_seconds, say)
         for row in rows:
             run = measure(cluster, row)
             run.is_warm = is_warm

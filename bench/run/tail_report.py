@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from statistics import median
 from typing import Any
 
+import warm
 from tail_client import QUANTILES
 from tail_cluster import Setup
 from tail_events import ROWS, quiet_row_of
@@ -50,9 +51,14 @@ def multiple(runs: Sequence[Run], chosen: Sequence[Run]) -> float | None:
 
 
 def notes(results: Results) -> list[str]:
-    cold = {program: dict.fromkeys(run.row for run in results.runs if run.program == program and not run.is_warm)
-            for program in programs_of(results.runs)}
-    return [*dict.fromkeys(results.notes), *(f"{program} was NOT warm in {', '.join(rows)}." for program, rows in cold.items() if rows)]
+    sentences = list(dict.fromkeys(results.notes))
+    for program in programs_of(results.runs):
+        runs = [run for run in results.runs if run.program == program]
+        if cold := dict.fromkeys(run.row for run in runs if not run.is_warm):
+            sentences.append(f"{program} was NOT warm in {', '.join(cold)}.")
+        if busy := [f"{run.row} {100 * run.compiling_share:.0f} %" for run in runs if run.is_warm and run.compiling_share > warm.COMPILING_SHARE]:
+            sentences.append(f"{program} was warm, but compiled again for this share of its CPU time: {', '.join(busy)}.")
+    return sentences
 
 
 def describe(setup: Setup) -> str:

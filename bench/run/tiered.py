@@ -102,7 +102,8 @@ class Rig:
 
     def tail_p99(self, *options: object, broker: Ringmain | None = None) -> float:
         options = (*TAIL, *options, "--topic", self.bench.topic("tail"), "--delete")
-        return float(self.bench.run(broker or self.broker, "tail", options, 2 * self.bench.options.seconds)["groups"][1]["latency"]["p99_us"])
+        p99: float = self.bench.latency(broker or self.broker, "tail", options, 2 * self.bench.options.seconds, group=1)["latency"]["p99_us"]
+        return p99
 
     def consume(self, topic: str, seconds: float) -> dict[str, Any]:
         group: dict[str, Any] = self.bench.run(self.broker, "fetch", ["--topic", topic], seconds * self.bench.options.seconds)["groups"][0]

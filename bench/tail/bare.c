@@ -3,16 +3,19 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
-enum { BLOCK_BYTES = 4096, FILE_BYTES = 4 << 20, GROUP_MAX = 256 };
+enum { BLOCK_BYTES = 4096, FILE_BYTES = 1 << 20, GROUP_MAX = 256 };
 
 static void tail_bare_write(int file, size_t length, size_t pos)
 {
     static _Alignas(BLOCK_BYTES) uint8_t data[FILE_BYTES];
     memset(data, 0x5a, length);
-    if (file < 0 || pwrite(file, data, length, (off_t)pos) != (ssize_t)length)
+    if (pwrite(file, data, length, (off_t)pos) != (ssize_t)length)
         load_fail("A synchronous direct write has failed: %s", strerror(errno));
 }
 
@@ -21,7 +24,11 @@ void tail_write_bare(const char *directory, const struct tail_load *load)
     struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
     struct prng prng;
     prng_seed(&prng, (uint64_t)load_now_ns());
-    int file = open(directory, O_TMPFILE | O_WRONLY | O_DIRECT | O_DSYNC, 0600);
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/bare-XXXXXX", directory);
+    int file = mkostemp(path, O_DIRECT | O_DSYNC);
+    if (file < 0 || unlink(path) != 0)
+        load_fail("Cannot create a file for direct writes in %s: %s", directory, strerror(errno));
     tail_bare_write(file, FILE_BYTES, 0);
     tail_samples_begin();
     size_t pos = 0, record_bytes = (size_t)load->record_bytes;

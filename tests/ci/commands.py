@@ -140,6 +140,9 @@ def in_rotation(build: str) -> Iterator[Case]:
     yield part.suite("benchmark smoke", 600, smoke, Mode.APART, HELPERS)
     yield part.suite("benchmark smoke on a model of a drive", 600, f"{smoke} --only drive-four", Mode.APART, HELPERS)
     yield part.suite("benchmark smoke of the mirror", 600, f"{smoke} --only mirror --peer kafka", Mode.APART, HELPERS)
+    yield part.suite("benchmark smoke of the tail latency", 600, f"{smoke} --only events", Mode.APART, HELPERS)
+    beside_kafka = f"{smoke} --only event-cold,latency-os,latency-flush --peer kafka"
+    yield part.suite("benchmark smoke at equal durability", 600, beside_kafka, Mode.APART, HELPERS)
 
     part = Part("fuzzers", Tier.ALL)
     yield part.background(FUZZERS, f"{MAKE} SAN=fuzzer fuzzers", function="step")
