@@ -20,7 +20,7 @@ enum {
     SHORTER_WAIT_PERCENT = 60,
     VERDICTS = 2,     /* one can be chance */
     KEPT_MAX_S = 600, /* the baseline may be from a time when something else was using the drive */
-    BACKOFF_MAX = 3,  /* each step makes the delay four times as long, and a trial that lowers the rate takes two */
+    BACKOFF_MAX = 3,  /* each step makes the delay four times as long */
 };
 
 void journal_saturation_add_block(struct journal_saturation *saturation, int64_t bytes, int64_t write_ns,
@@ -69,6 +69,11 @@ static struct journal_saturation_window window_sum(struct journal_saturation_win
     return first;
 }
 
+static bool window_was_idle(const struct journal_saturation_window *window)
+{
+    return window->idle_ns > window->elapsed_ns / 100 * IDLE_MAX_PERCENT;
+}
+
 static bool window_reaches(const struct journal_saturation_window *window, int percent,
                            const struct journal_saturation_window *baseline)
 {
@@ -105,7 +110,7 @@ static void saturation_judge_journal(struct journal_saturation *saturation, int6
     const struct journal_saturation_window *window = &saturation->_window;
     bool is_saturated = window->queued_ns >= SATURATED_DEPTH * window->elapsed_ns &&
                         window->journaled_bytes * 100 >= window_bytes(window) * JOURNALED_MIN_PERCENT;
-    if (window->idle_ns > window->elapsed_ns / 100 * IDLE_MAX_PERCENT)
+    if (window_was_idle(window))
         saturation->_streak = 0;
     else if (is_saturated)
         saturation->_streak = MIN(saturation->_streak + 1, SATURATED_WINDOWS);
@@ -128,9 +133,18 @@ static void saturation_judge_journal(struct journal_saturation *saturation, int6
     saturation_enter(saturation, SATURATION_LEAVING);
 }
 
+/* The more a trial has cost, the later the next one comes. With idle time, the load may only have ended. */
+static int saturation_backoff_step(const struct journal_saturation *saturation)
+{
+    const struct journal_saturation_window *window = &saturation->_window;
+    if (window_reaches(window, SAME_RATE_PERCENT, &saturation->_baseline))
+        return 1;
+    return window_was_idle(window) || window_reaches(window, LEAVING_MIN_PERCENT, &saturation->_baseline) ? 2 : 3;
+}
+
 static void saturation_return(struct journal_saturation *saturation, bool has_failed)
 {
-    int step = window_reaches(&saturation->_window, SAME_RATE_PERCENT, &saturation->_baseline) ? 1 : 2;
+    int step = saturation_backoff_step(saturation);
     saturation->_backoff = has_failed ? MIN(saturation->_backoff + step, BACKOFF_MAX) : 0;
     saturation->_delay_windows = has_failed ? SATURATED_WINDOWS << 2 * saturation->_backoff : 0;
     saturation_enter(saturation, SATURATION_NONE);

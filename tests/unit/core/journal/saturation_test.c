@@ -273,10 +273,10 @@ static void bursts_that_leave_the_drive_idle_are_no_saturation(void **state)
     assert_int_equal(model.switch_count, 0);
 }
 
-static void a_trial_that_halves_the_rate_ends_after_two_windows(void **state)
+static void a_trial_that_halves_the_rate_ends_early_and_is_not_repeated_soon(void **state)
 {
     model_open(550, 270);
-    model_run(2000, 10);
+    model_run(2000, 45);
     assert_int_equal(model.switch_count, 1);
     assert_int_equal(model.bypassing_ms, 500);
 }
@@ -302,7 +302,7 @@ int main(void)
         cmocka_unit_test(idle_time_does_not_lower_the_rate_that_a_trial_must_beat),
         cmocka_unit_test(a_pause_of_the_drive_does_not_lower_the_rate_that_a_trial_must_beat),
         cmocka_unit_test(bursts_that_leave_the_drive_idle_are_no_saturation),
-        cmocka_unit_test(a_trial_that_halves_the_rate_ends_after_two_windows),
+        cmocka_unit_test(a_trial_that_halves_the_rate_ends_early_and_is_not_repeated_soon),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
