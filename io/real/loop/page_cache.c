@@ -10,12 +10,28 @@ enum {
     CACHESTAT_CALL = 451, /* on x86-64 and arm64; the headers of Linux 6.1 lack it */
     PAGE_BYTES_MIN = 4096,
     READAHEAD_BYTES = 4 << 20, /* reading a cached page may start a read so far ahead */
+    SCATTERED_PAGES = 16,      /* memory reclaim takes single pages, and so few missing ones are no backlog */
     REGION_BYTES = 16 << 20,
     REGION_SLOTS = 4093,
     MISS_LIFETIME_MS = 2000,
+    SHORT_BYTES = 128 << 10,
+    SPAN_BYTES = LOOP_SENDFILE_MAX - SHORT_BYTES,
+    SPAN_SLOTS = 32,
+    SPAN_RANGES = 3, /* the short range with this number has the rest of its span checked */
+    SPAN_LIFETIME_MS = 10,
 };
 
 enum presence { PAGES_PRESENT, PAGES_MISSING, PAGES_UNKNOWN };
+
+/* What one event loop knows about SPAN_BYTES of a file. */
+struct span {
+    io_file file;
+    int range_count;
+    int64_t index, until_ns;
+    int64_t missed_ns;  /* its region's value in missed_until_ns */
+    int64_t cached_pos; /* short ranges that begin here or later are cached */
+    int64_t read_ns;    /* the iteration of the last successful read */
+};
 
 static _Atomic(int64_t) missed_until_ns[REGION_SLOTS];
 static _Atomic(bool) lacks_cachestat;
@@ -50,7 +66,7 @@ static size_t page_cache_clamp(io_file file, int64_t pos, size_t length)
     return size <= pos ? 0 : MIN(length, (size_t)(size - pos));
 }
 
-static enum presence page_cache_cachestat(io_file file, int64_t pos, size_t length)
+static enum presence page_cache_cachestat(io_file file, int64_t pos, size_t length, uint64_t ignored_count)
 {
     const uint64_t range[2] = {(uint64_t)pos, length};
     struct {
@@ -59,7 +75,7 @@ static enum presence page_cache_cachestat(io_file file, int64_t pos, size_t leng
     if (length == 0 || atomic_load_explicit(&lacks_cachestat, memory_order_relaxed))
         return PAGES_UNKNOWN;
     if (syscall(CACHESTAT_CALL, file, range, &pages, 0) == 0)
-        return pages.cached >= page_cache_page_count(pos, length) ? PAGES_PRESENT : PAGES_MISSING;
+        return pages.cached + ignored_count >= page_cache_page_count(pos, length) ? PAGES_PRESENT : PAGES_MISSING;
     if (errno == ENOSYS || errno == EPERM)
         atomic_store_explicit(&lacks_cachestat, true, memory_order_relaxed);
     return PAGES_UNKNOWN;
@@ -90,32 +106,73 @@ static enum presence page_cache_probe(struct loop *loop, io_file file, int64_t p
 
 static enum presence page_cache_check_quickly(struct loop *loop, io_file file, int64_t pos, size_t length)
 {
-    enum presence presence = page_cache_cachestat(file, pos, length);
+    enum presence presence = page_cache_cachestat(file, pos, length, 0);
     return presence == PAGES_UNKNOWN ? page_cache_probe(loop, file, pos) : presence;
 }
 
 /* It includes what follows the range, so that the readahead for a backlog is left to the thread that reads it. */
 static enum presence page_cache_check_exactly(io_file file, int64_t pos, size_t length)
 {
-    length = page_cache_clamp(file, pos, length + READAHEAD_BYTES);
-    if (page_cache_cachestat(file, pos, length) == PAGES_MISSING)
+    size_t with_readahead = page_cache_clamp(file, pos, length + READAHEAD_BYTES);
+    enum presence presence = page_cache_cachestat(file, pos, with_readahead, SCATTERED_PAGES);
+    if (presence == PAGES_MISSING)
         return PAGES_MISSING;
-    return page_cache_mincore(file, pos, length);
+    return page_cache_mincore(file, pos, presence == PAGES_PRESENT ? MIN(length, with_readahead) : with_readahead);
 }
+
+static enum presence page_cache_check(struct loop *loop, io_file file, int64_t pos, size_t length)
+{
+    enum presence presence = page_cache_has_missed(&loop->io, file, pos)
+                                 ? page_cache_check_exactly(file, pos, length)
+                                 : page_cache_check_quickly(loop, file, pos, length);
+    return presence == PAGES_PRESENT ? page_cache_probe(loop, file, pos + (int64_t)length - 1) : presence;
+}
+
+/* ---- short ranges that follow each other ------------------------------------------------------------------------- */
+
+/* A span is forgotten when it is old, and after any shard has missed the cache near it. */
+static struct span *page_cache_span(const struct io *io, io_file file, int64_t pos)
+{
+    static _Thread_local struct span spans[SPAN_SLOTS];
+    int64_t index = pos / SPAN_BYTES, now_ns = io_now_ns(io);
+    int64_t missed_ns = atomic_load_explicit(page_cache_slot(file, pos), memory_order_relaxed);
+    struct span *span = &spans[((uint64_t)file * 7 + (uint64_t)index) % SPAN_SLOTS];
+    if (span->file != file || span->index != index || span->missed_ns != missed_ns || now_ns >= span->until_ns)
+        *span = (struct span){.file = file,
+                              .index = index,
+                              .missed_ns = missed_ns,
+                              .until_ns = now_ns + SPAN_LIFETIME_MS * NS_PER_MS,
+                              .cached_pos = INT64_MAX};
+    return span;
+}
+
+/* XFS's inode lock still needs a read in this iteration. Usually that was the one of the first batch's header. */
+static enum presence page_cache_check_short(struct loop *loop, io_file file, int64_t pos, size_t length)
+{
+    struct span *span = page_cache_span(&loop->io, file, pos);
+    size_t rest = (size_t)(SPAN_BYTES - pos % SPAN_BYTES) + SHORT_BYTES;
+    if (++span->range_count == SPAN_RANGES && !atomic_load_explicit(&lacks_cachestat, memory_order_relaxed) &&
+        page_cache_check(loop, file, pos, rest) == PAGES_PRESENT)
+        span->cached_pos = pos;
+    if (pos < span->cached_pos)
+        return page_cache_check(loop, file, pos, length);
+    if (span->read_ns == io_now_ns(&loop->io))
+        return PAGES_PRESENT;
+    return page_cache_probe(loop, file, pos + (int64_t)length - 1);
+}
+
+/* ---- the interface ----------------------------------------------------------------------------------------------- */
 
 bool page_cache_can_splice(struct loop *loop, const struct io_piece *piece, int64_t pos, size_t length)
 {
     ASSERT(length > 0 && length <= LOOP_SENDFILE_MAX);
     io_file file = piece->file;
-    bool has_missed = page_cache_has_missed(&loop->io, file, pos);
     if (piece->hot) /* when memory is short, even new pages are evicted */
-        return !has_missed || page_cache_mincore(file, pos, length) != PAGES_MISSING;
+        return !page_cache_has_missed(&loop->io, file, pos) || page_cache_mincore(file, pos, length) != PAGES_MISSING;
     if (!loop_uses(loop, FEATURE_NOWAIT_READ))
         return false;
-    enum presence presence =
-        has_missed ? page_cache_check_exactly(file, pos, length) : page_cache_check_quickly(loop, file, pos, length);
-    if (presence == PAGES_PRESENT)
-        presence = page_cache_probe(loop, file, pos + (int64_t)length - 1);
+    enum presence presence = length <= SHORT_BYTES ? page_cache_check_short(loop, file, pos, length)
+                                                   : page_cache_check(loop, file, pos, length);
     if (presence == PAGES_MISSING)
         page_cache_note_miss(&loop->io, file, pos);
     return presence == PAGES_PRESENT;
@@ -124,10 +181,12 @@ bool page_cache_can_splice(struct loop *loop, const struct io_piece *piece, int6
 enum err page_cache_read(struct io *io, io_file file, void *buffer, size_t length, int64_t pos, size_t *got)
 {
     bool is_missing = page_cache_has_missed(io, file, pos) &&
-                      page_cache_cachestat(file, pos, page_cache_clamp(file, pos, length)) == PAGES_MISSING;
+                      page_cache_cachestat(file, pos, page_cache_clamp(file, pos, length), 0) == PAGES_MISSING;
     errno = 0;
     enum err err = is_missing ? ERR_AGAIN : loop_read_now(io, file, buffer, length, pos, got);
     if (is_missing || errno == EAGAIN) /* and not a file system without RWF_NOWAIT */
         page_cache_note_miss(io, file, pos);
+    else if (err == ERR_OK)
+        page_cache_span(io, file, pos)->read_ns = io_now_ns(io);
     return err;
 }

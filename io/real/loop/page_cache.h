@@ -10,6 +10,9 @@
  * So a range normally gets cachestat, and a read of its last byte. Pages are being read, or marked to trigger
  * readahead, where a reader has just missed the cache. Such places are remembered, and get mincore as well.
  *
+ * Those calls would add a tenth to the cost of a short range. When several follow each other quickly, up to 1 MiB is
+ * checked at once, and the result is trusted for 10 ms.
+ *
  * Any shard may call. The misses are shared by the process, like its descriptors. They are hints: a wrong one only
  * costs the exact check. docs/decisions/event-loop-waits.md has the limits. */
 #ifndef RINGMAIN_IO_REAL_LOOP_PAGE_CACHE_H

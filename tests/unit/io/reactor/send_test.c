@@ -1,6 +1,7 @@
 /* Goal: an answer of memory and file pieces arrives whole and in order, whatever the sizes, whether the file is in
  * memory, however slowly the peer reads, and however many sends want the few cold buffers. Method: random pieces over
  * a file with a known pattern; the other end of the connection is a plain socket that the test reads as it likes. */
+#include "io/real/loop/page_cache.h"
 #include "tests/unit/io/reactor/scarce.h"
 #include "tests/unit/io/reactor/scratch.h"
 #include "tests/unit/io/reactor/turning.h"
@@ -264,6 +265,34 @@ static void a_piece_whose_middle_is_not_cached_is_read_by_a_thread(void **state)
     assert_int_equal(cold_reads, 1);
 }
 
+static void short_ranges_in_a_row_are_spliced_only_while_they_are_cached(void **state)
+{
+    enum { LENGTH = 64 << 10, CACHED = 6 * LENGTH, ALL = 2 << 20 };
+    static uint8_t bytes[ALL];
+    struct env *env = *state;
+    struct loop *loop = loop_of(env->io);
+    const struct io_piece piece = {.file = env->file};
+    size_t got = 0;
+    forget_pages(env);
+    assert_int_equal(posix_fadvise(env->file, 0, 0, POSIX_FADV_RANDOM), 0);
+    assert_int_equal(pread(env->file, bytes, CACHED + 1, 0), CACHED + 1);
+    for (int64_t pos = 0; pos < CACHED; pos += LENGTH)
+        (void)page_cache_can_splice(loop, &piece, pos, LENGTH); /* that depends on the misses of earlier tests */
+    (void)io_read_now(env->io, env->file, bytes, 1, CACHED, &got);
+    assert_false(page_cache_can_splice(loop, &piece, CACHED, LENGTH));
+
+    for (int64_t pos = 0; pread(env->file, bytes, ALL, pos) > 0;)
+        pos += ALL;
+    machine_turn(env->machine, false);
+    for (int64_t pos = 0; pos < CACHED; pos += LENGTH)
+        assert_int_equal(page_cache_can_splice(loop, &piece, pos, LENGTH), turning_reads_now(env->file));
+    forget_pages(env);
+    assert_int_equal(pread(env->file, bytes, 1, CACHED + LENGTH - 1), 1);
+    usleep(20000);
+    machine_turn(env->machine, false);
+    assert_false(page_cache_can_splice(loop, &piece, CACHED, LENGTH));
+}
+
 static void more_cold_sends_than_buffers_wait_their_turn(void **state)
 {
     struct env *env = *state;
@@ -420,6 +449,7 @@ int main(void)
          setup_scarce, teardown_scarce, NULL},
         ON_EVERY_TRANSPORT(mixed_pieces_that_are_not_in_memory_arrive_whole),
         ON_EVERY_TRANSPORT(a_piece_whose_middle_is_not_cached_is_read_by_a_thread),
+        ON_EVERY_TRANSPORT(short_ranges_in_a_row_are_spliced_only_while_they_are_cached),
         ON_EVERY_TRANSPORT(more_cold_sends_than_buffers_wait_their_turn),
         ON_EVERY_TRANSPORT(a_peer_that_goes_away_fails_the_send),
         ON_EVERY_TRANSPORT(shutdown_fails_a_send_that_waits),
