@@ -28,17 +28,23 @@ struct span {
     io_file file;
     int range_count;
     int64_t index, until_ns;
-    int64_t missed_ns;  /* its region's value in missed_until_ns */
+    int64_t missed_ns;  /* page_cache_missed_until_ns at its creation */
     int64_t cached_pos; /* short ranges that begin here or later are cached */
     int64_t read_ns;    /* the iteration of the last successful read */
 };
 
 static _Atomic(int64_t) missed_until_ns[REGION_SLOTS];
+static _Atomic(int64_t) scattered_until_ns[REGION_SLOTS]; /* likewise for each LOOP_SENDFILE_MAX bytes */
 static _Atomic(bool) lacks_cachestat;
 
 static _Atomic(int64_t) *page_cache_slot(io_file file, int64_t pos)
 {
     return &missed_until_ns[((uint64_t)file * 67 + (uint64_t)pos / REGION_BYTES) % REGION_SLOTS];
+}
+
+static _Atomic(int64_t) *page_cache_scattered_slot(io_file file, int64_t pos)
+{
+    return &scattered_until_ns[((uint64_t)file * 1031 + (uint64_t)pos / LOOP_SENDFILE_MAX) % REGION_SLOTS];
 }
 
 static void page_cache_note_miss(const struct io *io, io_file file, int64_t pos)
@@ -48,9 +54,16 @@ static void page_cache_note_miss(const struct io *io, io_file file, int64_t pos)
     atomic_store_explicit(page_cache_slot(file, pos + READAHEAD_BYTES), until_ns, memory_order_relaxed);
 }
 
+static int64_t page_cache_missed_until_ns(io_file file, int64_t pos)
+{
+    int64_t region_ns = atomic_load_explicit(page_cache_slot(file, pos), memory_order_relaxed);
+    int64_t scattered_ns = atomic_load_explicit(page_cache_scattered_slot(file, pos), memory_order_relaxed);
+    return MAX(region_ns, scattered_ns);
+}
+
 static bool page_cache_has_missed(const struct io *io, io_file file, int64_t pos)
 {
-    return io_now_ns(io) < atomic_load_explicit(page_cache_slot(file, pos), memory_order_relaxed);
+    return io_now_ns(io) < page_cache_missed_until_ns(file, pos);
 }
 
 static size_t page_cache_page_count(int64_t pos, size_t length)
@@ -128,6 +141,19 @@ static enum presence page_cache_check(struct loop *loop, io_file file, int64_t p
     return presence == PAGES_PRESENT ? page_cache_probe(loop, file, pos + (int64_t)length - 1) : presence;
 }
 
+/* Reading a few scattered pages affects only the ranges that overlap this one, so the others keep the quick check. */
+static void page_cache_note_missing_range(const struct io *io, io_file file, int64_t pos, size_t length)
+{
+    int64_t now_ns = io_now_ns(io), until_ns = now_ns + MISS_LIFETIME_MS * NS_PER_MS;
+    if (now_ns < atomic_load_explicit(page_cache_slot(file, pos), memory_order_relaxed) ||
+        page_cache_cachestat(file, pos, length + READAHEAD_BYTES, SCATTERED_PAGES) != PAGES_PRESENT) {
+        page_cache_note_miss(io, file, pos);
+        return;
+    }
+    for (int64_t at = pos - LOOP_SENDFILE_MAX; at <= pos + LOOP_SENDFILE_MAX; at += LOOP_SENDFILE_MAX)
+        atomic_store_explicit(page_cache_scattered_slot(file, MAX(at, 0)), until_ns, memory_order_relaxed);
+}
+
 /* ---- short ranges that follow each other ------------------------------------------------------------------------- */
 
 /* A span is forgotten when it is old, and after any shard has missed the cache near it. */
@@ -135,7 +161,7 @@ static struct span *page_cache_span(const struct io *io, io_file file, int64_t p
 {
     static _Thread_local struct span spans[SPAN_SLOTS];
     int64_t index = pos / SPAN_BYTES, now_ns = io_now_ns(io);
-    int64_t missed_ns = atomic_load_explicit(page_cache_slot(file, pos), memory_order_relaxed);
+    int64_t missed_ns = page_cache_missed_until_ns(file, pos);
     struct span *span = &spans[((uint64_t)file * 7 + (uint64_t)index) % SPAN_SLOTS];
     if (span->file != file || span->index != index || span->missed_ns != missed_ns || now_ns >= span->until_ns)
         *span = (struct span){.file = file,
@@ -174,7 +200,7 @@ bool page_cache_can_splice(struct loop *loop, const struct io_piece *piece, int6
     enum presence presence = length <= SHORT_BYTES ? page_cache_check_short(loop, file, pos, length)
                                                    : page_cache_check(loop, file, pos, length);
     if (presence == PAGES_MISSING)
-        page_cache_note_miss(&loop->io, file, pos);
+        page_cache_note_missing_range(&loop->io, file, pos, length);
     return presence == PAGES_PRESENT;
 }
 
