@@ -10,6 +10,9 @@
 #include <jemalloc/jemalloc.h>
 #endif
 
+/* The sizes of the arenas and responses of requests with many partitions, in four classes for each doubling. */
+enum { SPARE_MIN_BYTES = 1 << 10, SPARE_MAX_BYTES = 64 << 10, SPARE_CLASSES = 25 };
+
 struct mem_real {
     struct mem mem;
     unsigned arena;
@@ -18,6 +21,7 @@ struct mem_real {
     size_t peak_bytes, unused_max_bytes; /* the peak is since the last trim */
 #ifndef RINGMAIN_SANITIZER
     extent_hooks_t hooks, *default_hooks; /* if it has a node */
+    void *spares[SPARE_CLASSES][2];       /* freed blocks, the newer one first */
 #endif
 };
 
@@ -48,17 +52,51 @@ void mem_real_keep_large_blocks(struct mem *mem)
 
 #else
 
+/* With an explicit arena and tcache, jemalloc never takes its fast path, which cost keyed records 3 % of their time.
+ * Rounds the size up to its class, as jemalloc does. NULL: blocks of that size are not kept. */
+static void **real_spares(struct mem_real *real, size_t *size)
+{
+    enum { UNIT_BYTES = SPARE_MIN_BYTES / 4 };
+    if (*size < SPARE_MIN_BYTES || *size > SPARE_MAX_BYTES)
+        return NULL;
+    size_t doublings = (size_t)(63 - __builtin_clzll(*size / SPARE_MIN_BYTES));
+    size_t steps = ((*size - 1) / UNIT_BYTES >> doublings) + 1; /* 4 to 8 */
+    *size = steps * UNIT_BYTES << doublings;
+    return real->spares[doublings * 4 + steps - 4];
+}
+
+static void real_free_spares(struct mem_real *real)
+{
+    for (int i = 0; i < SPARE_CLASSES; i++)
+        for (int k = 0; k < 2 && real->spares[i][k] != NULL; k++) {
+            dallocx(real->spares[i][k], MALLOCX_TCACHE(real->tcache));
+            real->spares[i][k] = NULL;
+        }
+}
+
 static void *real_alloc(struct mem *mem, size_t size, size_t align)
 {
     struct mem_real *real = CONTAINER_OF(mem, struct mem_real, mem);
     real->peak_bytes = MAX(real->peak_bytes, mem->used + size);
-    return mallocx(size, MALLOCX_ALIGN(align) | MALLOCX_ARENA(real->arena) | MALLOCX_TCACHE(real->tcache));
+    void **spares = real_spares(real, &size);
+    void *block = spares == NULL ? NULL : spares[0];
+    if (block == NULL || ((uintptr_t)block & (align - 1)) != 0)
+        return mallocx(size, MALLOCX_ALIGN(align) | MALLOCX_ARENA(real->arena) | MALLOCX_TCACHE(real->tcache));
+    spares[0] = spares[1];
+    spares[1] = NULL;
+    return block;
 }
 
 static void real_free(struct mem *mem, void *block, size_t size)
 {
     struct mem_real *real = CONTAINER_OF(mem, struct mem_real, mem);
-    dallocx(block, MALLOCX_TCACHE(real->tcache));
+    void **spares = real_spares(real, &size);
+    if (spares == NULL || spares[1] != NULL || sallocx(block, 0) != size) { /* its alignment may have enlarged it */
+        dallocx(block, MALLOCX_TCACHE(real->tcache));
+    } else {
+        spares[1] = spares[0];
+        spares[0] = block;
+    }
     if (UNLIKELY(real->peak_bytes - mem->used > real->unused_max_bytes))
         mem_real_trim(mem);
 }
@@ -106,6 +144,7 @@ static bool arena_open(struct mem_real *real)
 static void arena_close(struct mem_real *real)
 {
     char name[64];
+    real_free_spares(real);
     mallctl("tcache.destroy", NULL, NULL, &real->tcache, sizeof(real->tcache));
     snprintf(name, sizeof(name), "arena.%u.destroy", real->arena);
     mallctl(name, NULL, NULL, NULL, 0);
@@ -114,6 +153,7 @@ static void arena_close(struct mem_real *real)
 static void arena_trim(struct mem_real *real)
 {
     char name[64];
+    real_free_spares(real);
     mallctl("tcache.flush", NULL, NULL, &real->tcache, sizeof(real->tcache));
     snprintf(name, sizeof(name), "arena.%u.purge", real->arena);
     mallctl(name, NULL, NULL, NULL, 0);
