@@ -3,6 +3,7 @@
 #include "core/log/log_internal.h"
 #include "core/log/log_untimed.h"
 #include "core/log/recovery/log_verify.h"
+#include "io/reactor/background.h"
 
 enum {
     EXPORT_WINDOW_BYTES = 2 << 20,
@@ -57,7 +58,7 @@ enum err log_export_start(struct log *log, int64_t offset, struct log_export *ex
     struct log_export_scan *scan = MEM_NEW(log->mem, struct log_export_scan);
     if (scan == NULL)
         return ERR_NO_MEMORY;
-    scan->job = (struct io_job){.work = export_work, .done = export_work_done};
+    scan->job = (struct io_job){.kind = IO_JOB_BACKGROUND, .work = export_work, .done = export_work_done};
     scan->export = export;
     scan->shadow = (struct segment){
         .base_offset = segment->base_offset, .max_timestamp = -1, .first_timestamp = -1, .aborted_loaded = true};
@@ -65,6 +66,7 @@ enum err log_export_start(struct log *log, int64_t offset, struct log_export *ex
                                .size = segment->size,
                                .next_offset = segment->base_offset,
                                .below_offset = SEGMENT_OF(segment->link.next)->base_offset,
+                               .is_background = true,
                                .crc = true};
     if (!log_copy_epochs(log, segment, export->verification, &scan->walk.epochs)) {
         MEM_DELETE(log->mem, scan);

@@ -3,6 +3,7 @@
 #include "core/log/log_internal.h"
 #include "core/log/recovery/log_verify.h"
 #include "io/base/duration.h"
+#include "io/reactor/background.h"
 #include "io/reactor/diag.h"
 
 enum {
@@ -207,9 +208,10 @@ bool log_scrub(struct log *log, struct log_scrub *scrub)
                                  .epoch_match = segment->scrub.last_epoch_match,
                                  .crc = true,
                                  .is_direct = true,
+                                 .is_background = true,
                                  .bytes = scrub->buffer,
                                  .capacity = SCRUB_WINDOW_BYTES};
-    scrub->_job = (struct io_job){.work = log_scrub_work, .done = log_scrub_done};
+    scrub->_job = (struct io_job){.kind = IO_JOB_BACKGROUND, .work = log_scrub_work, .done = log_scrub_done};
     log_hold(segment);
     log->surveys++;
     io_job_start(log->io, &scrub->_job);

@@ -2,6 +2,7 @@
 
 #include "core/log/log_tiered.h"
 #include "core/log/log_versions.h"
+#include "io/reactor/background.h"
 
 enum { AT_MAGIC = 16 };
 
@@ -15,8 +16,10 @@ size_t walk_buffered_bytes(const struct walk *walk, int64_t pos)
 static enum err walk_read(struct walk *walk, int64_t pos, size_t length)
 {
     size_t block = walk->is_direct ? IO_DIRECT_BYTES : 1, before = (size_t)pos % block, got = 0;
-    enum err err = fs_read(walk->fs, walk->file, walk->bytes, (before + length + block - 1) / block * block,
-                           pos - (int64_t)before, &got);
+    size_t whole = (before + length + block - 1) / block * block;
+    enum err err = walk->is_background
+                       ? fs_background_read(walk->fs, walk->file, walk->bytes, whole, pos - (int64_t)before, &got)
+                       : fs_read(walk->fs, walk->file, walk->bytes, whole, pos - (int64_t)before, &got);
     if (err == ERR_OK && got > before) {
         walk->_at = pos - (int64_t)before;
         walk->_length = MIN(got, before + length);

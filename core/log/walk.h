@@ -40,6 +40,7 @@ struct walk {
     int64_t known_end;    /* the last batch ends here, unless it only goes on from there; 0: not known */
     bool crc;             /* verify it */
     bool is_direct;       /* reads whole blocks, for O_DIRECT: the window is aligned and one block above capacity */
+    bool is_background;   /* in a job; io/reactor/background.h */
     uint8_t epoch_match;  /* of the batch before pos; 0 at first, and kept by a walk that continues another */
     uint8_t *bytes;       /* the window */
     size_t capacity;      /* at least WALK_BYTES_MIN */

@@ -54,6 +54,9 @@ struct io_backend {
                           int64_t pos);
     void (*sync)(struct io *io, struct io_op *op, io_file file);
     void (*writeback)(struct io *io, struct io_op *op, io_file file, int64_t pos, int64_t length);
+    /* These two are NULL where background I/O has no limit. */
+    void (*background_writeback)(struct io *io, struct io_op *op, io_file file, int64_t pos, int64_t length);
+    void (*note_foreground)(struct io *io, io_file file, int64_t bytes, int64_t taken_ns);
 
     void (*watch)(struct io *io, struct io_op *op, int descriptor); /* NULL: not here */
     enum err (*resolve)(struct io *io, const char *host, uint16_t port, struct io_address *address);
@@ -201,6 +204,9 @@ struct fs_backend {
     enum err (*list)(struct fs *fs, const char *path, fs_visit visit, void *context);
     void (*read_ahead)(struct fs *fs, io_file file, int64_t pos, int64_t length); /* NULL: no hints are taken */
     void (*in_lanes)(struct fs *fs, fs_lane_work work, void *context);            /* NULL: one after the other */
+    /* These two are NULL where background I/O has no limit. */
+    enum err (*background_read)(struct fs *fs, io_file file, void *buffer, size_t length, int64_t pos, size_t *got);
+    enum err (*background_writeback)(struct fs *fs, io_file file, int64_t pos, int64_t length);
 };
 
 /* First member of the backend's own struct. */

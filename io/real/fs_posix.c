@@ -1,5 +1,8 @@
 #include "io/real/fs_posix.h"
 
+#include "io/real/drive/drive_io.h"
+#include "io/real/drive/drive_queue.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -355,6 +358,21 @@ static void posix_read_ahead(struct fs *fs, io_file file, int64_t pos, int64_t l
     (void)posix_fadvise(file, pos, length, POSIX_FADV_WILLNEED);
 }
 
+static enum err posix_background_read(struct fs *fs, io_file file, void *buffer, size_t length, int64_t pos,
+                                      size_t *got)
+{
+    ssize_t result = drive_io_read(file, buffer, length, pos);
+    *got = (size_t)MAX(result, 0);
+    return result < 0 ? err_from_errno((int)-result) : ERR_OK;
+}
+
+static enum err posix_background_writeback(struct fs *fs, io_file file, int64_t pos, int64_t length)
+{
+    if (drive_queue_is_idle(drive_queue_of(file))) /* the job computes while the drive writes */
+        return err_from_errno(-drive_io_start_writeback(file, pos, length));
+    return err_from_errno(-drive_io_writeback(file, pos, length));
+}
+
 struct lane {
     struct fs *fs;
     fs_lane_work work;
@@ -411,4 +429,6 @@ const struct fs_backend fs_posix_backend = {
     .list = posix_list,
     .read_ahead = posix_read_ahead,
     .in_lanes = posix_in_lanes,
+    .background_read = posix_background_read,
+    .background_writeback = posix_background_writeback,
 };

@@ -5,6 +5,7 @@
 #include "core/log/clean/log_clean_internal.h"
 #include "core/log/log_untimed.h"
 #include "core/log/recovery/log_verify.h"
+#include "io/reactor/background.h"
 
 #include <stdlib.h>
 
@@ -262,7 +263,7 @@ static void run(struct log_clean *clean, enum stage stage)
         [STAGE_RENAME] = log_clean_rename_work, [STAGE_DROP] = log_clean_drop_work,
     };
     clean->_stage = (uint8_t)stage;
-    clean->_job = (struct io_job){.work = works[stage], .done = step_done};
+    clean->_job = (struct io_job){.kind = IO_JOB_BACKGROUND, .work = works[stage], .done = step_done};
     clean->_step_bytes_done = 0;
     io_job_start(clean->_log->io, &clean->_job);
 }

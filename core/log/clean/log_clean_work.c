@@ -4,10 +4,11 @@
 #include "core/wire/batch_convert.h"
 #include "core/wire/batch_retain.h"
 #include "core/wire/old_messages.h"
+#include "io/reactor/background.h"
 
 #include <stdio.h>
 
-enum { SYNC_EVERY_BYTES = 32 << 20, INDEX_ENTRY = 8, TIME_ENTRY = 12 };
+enum { SYNC_EVERY_BYTES = 32 << 20, WRITEBACK_BYTES = 2 << 20, INDEX_ENTRY = 8, TIME_ENTRY = 12 };
 
 static struct log_clean *clean_of(struct io_job *job)
 {
@@ -71,7 +72,7 @@ static enum err read_stretch(struct log_clean *clean, struct fs *fs, struct stre
     stretch->data = mem_alloc(stretch->mem, stretch->capacity);
     if (stretch->data == NULL)
         return ERR_NO_MEMORY;
-    enum err err = fs_read(fs, source->file, stretch->data, most, clean->_pos, &stretch->length);
+    enum err err = fs_background_read(fs, source->file, stretch->data, most, clean->_pos, &stretch->length);
     return err == ERR_OK && stretch->length < most ? ERR_CORRUPT : err; /* the file is shorter than the log */
 }
 
@@ -372,11 +373,26 @@ static enum err append_file(struct fs *fs, io_file file, const struct compress_b
     return err;
 }
 
+static int64_t written_back_pos(const struct log_clean_output *output)
+{
+    return output->size - output->size % WRITEBACK_BYTES;
+}
+
+static enum err sync_output(const struct log_clean_output *output, struct fs *fs)
+{
+    int64_t pos = written_back_pos(output);
+    enum err err = fs_background_writeback(fs, output->log, pos, output->size - pos);
+    return err == ERR_OK ? fs_sync(fs, output->log) : err;
+}
+
 /* Flushed as it grows: no flush at the end that would find a gigabyte. */
 static enum err write_additions(struct log_clean *clean, struct fs *fs, const struct additions *more)
 {
     struct log_clean_output *output = &clean->_output;
+    int64_t pos = written_back_pos(output);
     enum err err = append_file(fs, output->log, &more->bytes, &output->size);
+    if (err == ERR_OK)
+        err = fs_background_writeback(fs, output->log, pos, written_back_pos(output) - pos);
     if (err == ERR_OK)
         err = append_file(fs, output->index, &more->index, &output->index_bytes);
     if (err == ERR_OK)
@@ -386,7 +402,7 @@ static enum err write_additions(struct log_clean *clean, struct fs *fs, const st
     clean->_step_bytes_done += (int64_t)more->bytes.length;
     if (err == ERR_OK && output->unsynced_bytes >= SYNC_EVERY_BYTES) {
         output->unsynced_bytes = 0;
-        err = fs_sync(fs, output->log);
+        err = sync_output(output, fs);
     }
     return err;
 }
@@ -525,7 +541,7 @@ void log_clean_seal_work(struct io_job *job, struct fs *fs)
     const char *directory = clean->_log->directory;
     enum err err = end_times(output, fs);
     if (err == ERR_OK)
-        err = fs_sync(fs, output->log);
+        err = sync_output(output, fs);
     if (err == ERR_OK)
         err = fs_sync(fs, output->index);
     if (err == ERR_OK)

@@ -4,6 +4,7 @@
 #include "core/log/recovery/log_verify.h"
 #include "core/log/walk.h"
 #include "io/base/array.h"
+#include "io/reactor/background.h"
 
 enum { DAMAGES_MAX = 256, SURVEY_FINDS = 16 };
 
@@ -225,6 +226,7 @@ static struct survey *survey_new(struct log *log, struct segment *segment, int64
                                  .size = segment->size,
                                  .next_offset = segment->base_offset,
                                  .known_end = segment->end_offset,
+                                 .is_background = true,
                                  .crc = true}; /* a wrong length hides the batches behind it */
     return survey;
 }
@@ -233,7 +235,10 @@ static void survey_start(struct survey *survey, void (*done)(struct io_job *job)
 {
     struct log *log = survey->segment->ref.log;
     log->surveys++;
-    survey->job = (struct io_job){.work = survey_work, .done = done};
+    /* The high watermark may wait for a follower that fetches the end of the log. */
+    bool is_at_end = survey->segment == log_active(log) && survey->met_pos + 1 >= survey->walk.size;
+    survey->job =
+        (struct io_job){.kind = is_at_end ? IO_JOB_GENERAL : IO_JOB_BACKGROUND, .work = survey_work, .done = done};
     io_job_start(log->io, &survey->job);
 }
 

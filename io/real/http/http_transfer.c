@@ -1,5 +1,6 @@
 #include "io/real/http/http_transfer.h"
 
+#include "io/real/drive/drive_io.h"
 #include "io/real/http/http_direct.h"
 #include "io/base/duration.h"
 #include "io/base/prefix.h"
@@ -129,10 +130,7 @@ static size_t http_transfer_read_body(struct http_transfer *transfer, char *data
     const struct io_http_request *request = &transfer->request;
     if (request->body != NULL)
         return http_transfer_copy(transfer, data, request->body + transfer->sent_bytes, length) ? length : 0;
-    ssize_t got;
-    do
-        got = pread(request->file, data, length, request->file_pos + transfer->sent_bytes);
-    while (got < 0 && errno == EINTR);
+    ssize_t got = drive_io_read(request->file, data, length, request->file_pos + transfer->sent_bytes);
     if (got > 0)
         return (size_t)got;
     http_transfer_fail(transfer, ERR_IO, got == 0 ? "the local file is too short" : "the local file cannot be read");

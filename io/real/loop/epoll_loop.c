@@ -48,22 +48,15 @@ static const uint8_t epoll_side_events[SIDES] = {EPOLLIN, EPOLLOUT};
 
 static ssize_t epoll_loop_file_call(const struct io_op *op)
 {
-    if (op->_kind == LOOP_SEND_READ) {
-        const struct io_send *send = CONTAINER_OF(op, struct io_send, _op);
-        const struct io_piece *piece = &send->pieces[send->_piece];
-        return pread(piece->file, send->_scratch, MIN(loop_send_left(send), LOOP_COLD_BYTES),
-                     piece->pos + (off_t)send->_sent);
-    }
-    int file = (int)(uint32_t)op->_private[0];
-    size_t length = MIN(op->_private[2], LOOP_OPERATION_BYTES);
-    off_t pos = (off_t)op->_private[3];
-    if (op->_kind == LOOP_READ)
-        return pread(file, (void *)(uintptr_t)op->_private[1], length, pos);
+    struct loop_range range = loop_range_of(op);
+    if (op->_kind == LOOP_READ || op->_kind == LOOP_SEND_READ)
+        return pread(range.file, range.buffer, range.length, range.pos);
     if (op->_kind == LOOP_SYNC)
-        return fdatasync(file);
+        return fdatasync(range.file);
     ASSERT(op->_kind == LOOP_WRITEBACK);
-    int result = sync_file_range(file, pos, (off_t)length, SYNC_FILE_RANGE_WRITE);
-    return result != 0 && errno == ENOSYS ? 0 : result; /* it promises nothing, so a sandbox may lack it */
+    int result = sync_file_range(range.file, range.pos, (off_t)range.length, SYNC_FILE_RANGE_WRITE);
+    /* It promises nothing, so a sandbox may lack it. */
+    return result != 0 && (errno == ENOSYS || errno == EPERM || errno == EINVAL) ? 0 : result;
 }
 
 /* On a thread of the file lane. */

@@ -7,6 +7,7 @@
 #include "io/real/fs_posix.h"
 #include "io/real/http/http_lane.h"
 #include "io/real/ktls.h"
+#include "io/real/loop/loop_background.h"
 #include "io/real/mem_real.h"
 #include "io/real/resolver.h"
 #include "io/real/host/systemd.h"
@@ -28,6 +29,7 @@ enum err loop_open(struct loop *loop, const struct uring_features *features, cha
     list_init(&loop->cold_waiters);
     atomic_init(&loop->sleeping, 0);
     write_lane_open(&loop->write_lane, &loop->io, loop_wake);
+    loop_background_open(loop);
     loop->buffers = mem_alloc_pages(loop->io.mem, (size_t)LOOP_BUFFERS * LOOP_BUFFER_BYTES);
     loop->scratch = mem_alloc_pages(loop->io.mem, LOOP_SCRATCH_BYTES);
     if (loop->buffers == NULL || loop->scratch == NULL) {
@@ -71,6 +73,7 @@ void loop_enable(struct loop *loop)
 void loop_drain(struct loop *loop)
 {
     write_lane_close(&loop->write_lane);
+    loop_background_close(loop);
     if (loop->epoll == NULL)
         uring_drain(loop);
     else
@@ -173,6 +176,8 @@ static void run_finished_jobs(struct loop *loop)
     write_lane_take(&loop->write_lane, &writes);
     LIST_POP_EACH (struct io_op, op, &writes, _link)
         op->done(op);
+    if (loop_background_has_completions(loop))
+        loop_background_reap(loop);
     slow_lane_take(loop->slow_lane, loop->io.shard, &jobs);
     LIST_POP_EACH (struct io_job, job, &jobs, _link)
         io_job_finish(&loop->io, job);
@@ -223,7 +228,7 @@ static void enter(struct loop *loop)
 static bool something_came(struct loop *loop)
 {
     return mailbox_waiting(loop->mailbox, loop->io.shard) || slow_lane_waiting(loop->slow_lane, loop->io.shard) ||
-           write_lane_waiting(&loop->write_lane) ||
+           write_lane_waiting(&loop->write_lane) || loop_background_has_completions(loop) ||
            (loop->epoll == NULL ? io_uring_cq_ready(&loop->uring.ring) > 0 : epoll_loop_has_completions(loop));
 }
 
@@ -357,6 +362,8 @@ const struct io_backend loop_backend = {
     .write_durable = loop_write_durable,
     .sync = loop_sync,
     .writeback = loop_writeback,
+    .background_writeback = loop_background_writeback,
+    .note_foreground = loop_note_foreground,
     .watch = watch,
     .resolve = loop_resolve,
     .lookup = resolver_lookup,

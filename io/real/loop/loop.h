@@ -77,8 +77,9 @@ struct loop {
     struct mailbox *mailbox;
     struct slow_lane *slow_lane;
     struct write_lane write_lane;
-    struct call_thread *call_thread; /* NULL until it is needed */
-    struct http_lanes *http_lanes;   /* NULL until the first HTTP request */
+    struct write_lane read_lane, writeback_lane; /* loop_background.h */
+    struct call_thread *call_thread;             /* NULL until it is needed */
+    struct http_lanes *http_lanes;               /* NULL until the first HTTP request */
 
     struct {                      /* loop_workers.c */
         unsigned limit, file_ops; /* of threads; in flight */
@@ -139,6 +140,15 @@ void loop_wake(struct io *io);                                              /* f
 void loop_submit(struct loop *loop, struct io_op *op, enum loop_kind kind); /* starts op with its _private */
 void loop_cancel(struct loop *loop, struct io_op *op); /* it ends with -ECANCELED, unless it has a result already */
 
+/* loop_file.c: what the next system call of a file operation or of LOOP_SEND_READ covers. */
+struct loop_range {
+    io_file file;
+    void *buffer;
+    size_t length;
+    int64_t pos;
+};
+struct loop_range loop_range_of(const struct io_op *op);
+
 /* loop_workers.c */
 void loop_workers_open(struct loop *loop);
 void loop_workers_begin(struct loop *loop); /* around each file operation that is submitted */
@@ -169,6 +179,7 @@ void loop_write(struct io *io, struct io_op *op, io_file file, const void *buffe
 void loop_write_durable(struct io *io, struct io_op *op, io_file file, const void *buffer, size_t length, int64_t pos);
 void loop_sync(struct io *io, struct io_op *op, io_file file);
 void loop_writeback(struct io *io, struct io_op *op, io_file file, int64_t pos, int64_t length);
+void loop_background_writeback(struct io *io, struct io_op *op, io_file file, int64_t pos, int64_t length);
 void loop_address_from(const struct sockaddr_storage *from, struct io_address *address);
 enum err loop_resolve(struct io *io, const char *host, uint16_t port, struct io_address *address);
 enum err loop_reserve_port(struct io *io, struct io_port *port, const struct io_address *address);

@@ -1,6 +1,7 @@
 /* Files: inline calls, and submitted operations that go on until they are whole. */
 #include "io/real/fs_posix.h"
-#include "io/real/loop/loop.h"
+#include "io/real/loop/loop_background.h"
+#include "io/real/loop/loop_send.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -128,6 +129,17 @@ static void describe(struct io_op *op, io_file file, const void *buffer, int64_t
     op->_private[4] = 0;
 }
 
+struct loop_range loop_range_of(const struct io_op *op)
+{
+    if (op->_kind != LOOP_SEND_READ)
+        return (struct loop_range){(io_file)(uint32_t)op->_private[0], (void *)(uintptr_t)op->_private[1],
+                                   MIN(op->_private[2], LOOP_OPERATION_BYTES), (int64_t)op->_private[3]};
+    const struct io_send *send = CONTAINER_OF(op, struct io_send, _op);
+    const struct io_piece *piece = &send->pieces[send->_piece];
+    return (struct loop_range){piece->file, send->_scratch, MIN(loop_send_left(send), LOOP_COLD_BYTES),
+                               piece->pos + (int64_t)send->_sent};
+}
+
 static void start(struct io *io, struct io_op *op, enum loop_kind kind, io_file file, const void *buffer,
                   int64_t length, int64_t pos)
 {
@@ -154,7 +166,9 @@ static void start_write(struct io *io, struct io_op *op, enum loop_kind kind, io
 
 void loop_read(struct io *io, struct io_op *op, io_file file, void *buffer, size_t length, int64_t pos)
 {
-    start(io, op, LOOP_READ, file, buffer, (int64_t)length, pos);
+    describe(op, file, buffer, (int64_t)length, pos);
+    loop_workers_begin(loop_of(io));
+    loop_background_submit(loop_of(io), op, LOOP_READ);
 }
 
 void loop_write(struct io *io, struct io_op *op, io_file file, const void *buffer, size_t length, int64_t pos)
@@ -175,6 +189,13 @@ void loop_sync(struct io *io, struct io_op *op, io_file file)
 void loop_writeback(struct io *io, struct io_op *op, io_file file, int64_t pos, int64_t length)
 {
     start(io, op, LOOP_WRITEBACK, file, NULL, length, pos);
+}
+
+void loop_background_writeback(struct io *io, struct io_op *op, io_file file, int64_t pos, int64_t length)
+{
+    describe(op, file, NULL, length, pos);
+    loop_workers_begin(loop_of(io));
+    loop_background_submit(loop_of(io), op, LOOP_WRITEBACK);
 }
 
 static void finish(struct loop *loop, struct io_op *op, enum err err)

@@ -10,6 +10,7 @@
  * so no buffer is held while a slow reader makes us wait. docs/decisions/io-paths.md says why.
  */
 #include "io/real/fs_posix.h"
+#include "io/real/loop/loop_background.h"
 #include "io/real/loop/loop_send.h"
 #include "io/real/loop/page_cache.h"
 
@@ -214,7 +215,7 @@ static void read_cold(struct loop *loop, struct io_send *send)
     loop->io.stats.cold_reads++;
     send->_scratch = buffer;
     loop_workers_begin(loop);
-    loop_submit(loop, &send->_op, LOOP_SEND_READ);
+    loop_background_submit(loop, &send->_op, LOOP_SEND_READ);
 }
 
 static void release_cold(struct loop *loop, struct io_send *send)

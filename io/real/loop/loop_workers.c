@@ -1,6 +1,7 @@
 /* The threads that fsync and read for a shard: the kernel's io-wq, or the file lane of the epoll backend. A hung
  * drive can occupy them all, so their limit is doubled whenever operations have waited and none has ended. */
 #include "io/real/loop/epoll_loop.h"
+#include "io/real/loop/loop_background.h"
 #include "io/real/loop/loop_send.h"
 
 enum { WORKERS_MAX = 512, WORKERS_CHECK_NS = 500000000 };
@@ -8,6 +9,7 @@ enum { WORKERS_MAX = 512, WORKERS_CHECK_NS = 500000000 };
 static void workers_set_limit(struct loop *loop, unsigned limit)
 {
     loop->workers.limit = limit;
+    loop_background_set_limit(loop, limit);
     if (loop->epoll == NULL)
         uring_limit_workers(loop, limit, limit > LOOP_WORKERS);
     else

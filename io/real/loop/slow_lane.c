@@ -1,5 +1,6 @@
 #include "io/real/loop/slow_lane.h"
 
+#include "io/reactor/background.h"
 #include "io/real/host/affinity.h"
 #include "io/real/mem_real.h"
 
@@ -26,6 +27,7 @@ enum lane_queue_kind {
     LANE_FSYNC,
     LANE_GENERAL,
     LANE_DELETE,
+    LANE_BACKGROUND,
     LANE_AUTHENTICATION,
     LANE_AUDIT,
     LANE_SCHEMA,
@@ -87,12 +89,16 @@ static void rest(struct slow_lane *lane, struct lane_thread *self, uint64_t *tri
     pthread_cond_wait(&lane->queues[self->kind].wake, &lane->mutex);
 }
 
+static bool is_pool(enum lane_queue_kind kind)
+{
+    return kind == LANE_GENERAL || kind == LANE_DELETE || kind == LANE_BACKGROUND;
+}
+
 /* Each blocked thread allows two more, so that hundreds of jobs that hang are passed within seconds. When they end, the
  * extra threads stay idle. */
 static int thread_limit(const struct slow_lane *lane, enum lane_queue_kind kind)
 {
-    bool is_pool = kind == LANE_GENERAL || kind == LANE_DELETE;
-    return is_pool ? lane->options.threads + 2 * lane->queues[kind].blocked_count : 1;
+    return is_pool(kind) ? lane->options.threads + 2 * lane->queues[kind].blocked_count : 1;
 }
 
 static struct list *next_job(struct slow_lane *lane, const struct lane_thread *self)
@@ -230,6 +236,7 @@ static void *monitor_run(void *argument)
         if (lane->closing)
             break;
         bool has_waiting = monitor_check(lane, LANE_GENERAL, BLOCKED_CHECKS);
+        has_waiting |= monitor_check(lane, LANE_BACKGROUND, BLOCKED_CHECKS);
         lane->monitor.is_checking = monitor_check(lane, LANE_DELETE, BLOCKED_DELETE_CHECKS) || has_waiting;
     }
     pthread_mutex_unlock(&lane->mutex);
@@ -255,7 +262,7 @@ enum err slow_lane_open(const struct slow_lane_options *options, struct slow_lan
     if (lane == NULL)
         return ERR_NO_MEMORY;
     lane->options = *options;
-    lane->thread_capacity = 2 * options->threads + 5 + options->serves_control + EXTRA_THREADS_MAX;
+    lane->thread_capacity = 3 * options->threads + 5 + options->serves_control + EXTRA_THREADS_MAX;
     pthread_mutex_init(&lane->mutex, NULL);
     pthread_condattr_t monotonic;
     pthread_condattr_init(&monotonic);
@@ -332,6 +339,8 @@ static enum lane_queue_kind queue_of(struct slow_lane *lane, const struct io_job
         return LANE_DELETE;
     if (lane->options.serves_control && job->_io->shard == lane->options.shards - 1)
         return LANE_CONTROL;
+    if (job->kind == IO_JOB_BACKGROUND && ensure_thread(lane, LANE_BACKGROUND))
+        return LANE_BACKGROUND;
     return job->kind == IO_JOB_FSYNC ? LANE_FSYNC : LANE_GENERAL;
 }
 
@@ -353,7 +362,7 @@ void slow_lane_submit(struct slow_lane *lane, struct io_job *job)
     enum lane_queue_kind kind = queue_of(lane, job);
     struct lane_queue *queue = &lane->queues[kind];
     bool needs_help = kind < LANE_GENERAL && (queue->busy_count > 0 || !list_empty(&queue->jobs));
-    if (needs_help || kind == LANE_GENERAL || kind == LANE_DELETE)
+    if (needs_help || is_pool(kind))
         add_thread_if_needed(lane, needs_help ? LANE_GENERAL : kind);
     list_push_back(&queue->jobs, &job->_link);
     pthread_cond_signal(needs_help ? &lane->queues[LANE_GENERAL].wake : &queue->wake);

@@ -7,7 +7,8 @@
  * seconds. Handshakes and password checks also have a thread of their own, which the first of them starts: a node must
  * accept connections while it recovers logs or a disk hangs. So does the audit log, which loses entries if it waits.
  * Schemas are parsed and compared on one more thread, so that an expensive one delays only other schemas. The
- * console's searches have the last one.
+ * console's searches have the last one. Background jobs wait for their drive's queue (io/reactor/background.h), so they
+ * have threads of their own, like deletions.
  *
  * Jobs that hang on one drive do not keep the others from running. When jobs wait and all general threads have been in
  * their jobs for a second (the deleting ones: ten), up to 512 more threads are started.

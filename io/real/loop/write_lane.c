@@ -1,5 +1,6 @@
 #include "io/real/loop/write_lane.h"
 
+#include "io/real/drive/drive_queue.h"
 #include "io/real/host/affinity.h"
 #include "io/real/fs_posix.h"
 #include "io/real/loop/loop.h"
@@ -56,8 +57,10 @@ void write_lane_write(struct io_op *op)
     op->err = write_whole(op);
     op->write_ns = loop_clock_ns(CLOCK_MONOTONIC) - began_ns;
     op->result = (int64_t)op->_private[4];
-    if (op->err == ERR_OK && op->_private[5] == RWF_DSYNC)
-        op->is_durable = true;
+    if (op->err != ERR_OK || op->_private[5] != RWF_DSYNC)
+        return;
+    drive_queue_note_write((int)(uint32_t)op->_private[0], DRIVE_JOURNAL_WRITE, op->result, op->write_ns);
+    op->is_durable = true;
 }
 
 static void *write_lane_run(void *argument)

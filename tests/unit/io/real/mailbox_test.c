@@ -2,6 +2,7 @@
  * peers sleep or are busy. Method: each shard sends numbered messages to every other, hands messages back to their
  * owners, and at times lets its peers fall asleep; under SAN=thread this is also the race check of mailbox and slow
  * lane. */
+#include "io/reactor/background.h"
 #include "io/real/machine.h"
 #include "tests/unit/io/reactor/turning.h"
 
@@ -327,6 +328,7 @@ static void an_fsync_waits_for_no_other_kind_of_job(void **state)
 static void slow_deletions_hold_up_no_other_job(void **state)
 {
     assert_overtakes((struct overtaking){.blockers = IO_JOB_DELETE, .overtaker = IO_JOB_GENERAL});
+    assert_overtakes((struct overtaking){.blockers = IO_JOB_BACKGROUND, .overtaker = IO_JOB_GENERAL});
 }
 
 static void authentication_and_other_jobs_do_not_wait_for_each_other(void **state)
