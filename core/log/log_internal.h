@@ -46,6 +46,9 @@ struct log_flush_job {
     struct io_hook hook;
     struct io_timer again; /* something was short */
     bool running, wanted;
+    bool is_background; /* log_background.h */
+    int written_back_count; /* of the segments */
+    int64_t began_ns;
     bool whole; /* it takes all that is not flushed */
     int64_t target; /* durable when done */
     struct segment *segments[LOG_FLUSH_FILES];

@@ -101,6 +101,8 @@ struct partition_context {
         /* Truncations that wait for the next checkpoint, and for the running one. */
         struct list next_checkpoint, running_checkpoint;
         struct follow_scratch *scratch; /* a spare scratch buffer; NULL: none */
+        uint64_t background_turn;       /* the last iteration of the event loop with background appends */
+        size_t background_bytes;        /* in it */
     } follows;
     struct { /* delete_records.c: the shard's writes of the checkpoint files, numbered from 1 */
         uint64_t begun, awaited;

@@ -313,6 +313,7 @@ static void piece_read(struct io_op *op)
                                              .leader_epoch = move->copy->leader_epoch,
                                              .offset = log_end_offset(move->copy->log),
                                              .records = slice_of(move->bytes, move->length),
+                                             .is_background = !move_is_paused(move),
                                              .high_watermark = partition->high_watermark,
                                              .log_start_offset = log_start_offset(partition->log)};
     partition_follow_append(move->copy, &move->follow);

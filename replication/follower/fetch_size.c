@@ -22,9 +22,9 @@ static int64_t fetch_size_room_bytes(const struct fetchers *fetchers)
     const struct broker_config *config = fetchers_image(fetchers)->config;
     int64_t room_bytes = (int64_t)config->replica_fetch_response_max_bytes - config->replica_fetch_max_bytes;
     int64_t fetcher_count = 0;
-    LIST_EACH (link, &fetchers->leaders)
-        fetcher_count += io_shard_count(fetchers->io) - 1;
-    int64_t share_bytes = (int64_t)(fetchers->mem->limit / MEMORY_SHARE) / fetcher_count;
+    LIST_EACH_ENTRY (const struct leader, leader, &fetchers->leaders, link)
+        fetcher_count += leader_has_partitions(leader) ? io_shard_count(fetchers->io) - 1 : 0;
+    int64_t share_bytes = (int64_t)(fetchers->mem->limit / MEMORY_SHARE) / MAX(fetcher_count, 1);
     return MIN(share_bytes, room_bytes);
 }
 

@@ -95,23 +95,24 @@ static void fetchers_free_departed(struct fetchers *fetchers)
 {
     const struct image *image = fetchers_image(fetchers);
     LIST_EACH_ENTRY (struct leader, leader, &fetchers->leaders, link) {
-        if (image != NULL && image_broker_by_id(image, leader->id) == NULL && list_empty(&leader->due) &&
-            list_empty(&leader->up_to_date) && leader_is_idle(leader))
+        if (image != NULL && image_broker_by_id(image, leader->id) == NULL && !leader_has_partitions(leader) &&
+            leader_is_idle(leader))
             leader_free(leader);
     }
 }
 
-static struct leader *leader_of(struct fetchers *fetchers, int32_t id)
+struct leader *leader_of(struct fetchers *fetchers, int32_t id, bool is_backlog)
 {
-    LIST_EACH (link, &fetchers->leaders)
-        if (CONTAINER_OF(link, struct leader, link)->id == id)
-            return CONTAINER_OF(link, struct leader, link);
+    LIST_EACH_ENTRY (struct leader, leader, &fetchers->leaders, link)
+        if (leader->id == id && leader->is_backlog == is_backlog)
+            return leader;
     fetchers_free_departed(fetchers);
     struct leader *leader = MEM_NEW(fetchers->mem, struct leader);
     if (leader == NULL)
         return NULL;
     leader->fetchers = fetchers;
     leader->id = id;
+    leader->is_backlog = is_backlog;
     leader->timer.fire = leader_backoff_done;
     leader->hook.run = leader_send_fetch;
     list_init(&leader->due);
@@ -138,10 +139,26 @@ static void following_schedule(struct following *following)
     leader_schedule(following->leader);
 }
 
+void following_assign(struct following *following, struct leader *leader)
+{
+    if (following->leader != NULL) {
+        offset_query_cancel(following);
+        following->leader->busy_count -= following->is_busy;
+        leader->busy_count += following->is_busy;
+        leader_schedule(following->leader);
+    }
+    following->leader = leader;
+    following->in_session = following->is_requested = false;
+    leader->has_new_partition = true;
+    following_schedule(following);
+}
+
 static void fetchers_follow(struct fetchers *fetchers, struct partition *partition, int32_t id)
 {
     struct following *following = following_find(fetchers, partition->topic_id, partition->index);
-    struct leader *leader = leader_of(fetchers, id);
+    bool keeps_leader = following != NULL && following->leader->id == id;
+    bool is_backlog = keeps_leader ? following->leader->is_backlog : backlog_is_possible(fetchers, partition);
+    struct leader *leader = leader_of(fetchers, id, is_backlog);
     if (leader == NULL) {
         partition->_context->must_retry = true;
         return;
@@ -167,18 +184,13 @@ static void fetchers_follow(struct fetchers *fetchers, struct partition *partiti
     }
     following->partition = partition;
     following->leader_epoch = partition->leader_epoch;
-    if (following->leader != leader) {
-        if (following->leader != NULL)
-            offset_query_cancel(following);
-        if (following->leader != NULL && following->is_busy) { /* the old leader still counts it */
-            following->leader->busy_count--;
-            leader_schedule(following->leader);
-            leader->busy_count++;
-        }
-        following->leader = leader;
-        following->in_session = following->is_requested = false;
+    if (following->leader == leader) {
+        following_schedule(following);
+        return;
     }
-    following_schedule(following);
+    following->is_behind = leader->has_unknown_lag = is_backlog;
+    following->joins_until_ns = 0;
+    following_assign(following, leader);
 }
 
 void fetchers_role(struct fetchers *fetchers, struct partition *partition)
@@ -255,6 +267,9 @@ static void following_append_done(struct partition_follow *follow)
     if (following->partition != NULL && follow->error == KAFKA_ERROR_NONE &&
         partition_log_end(following->partition) > following->sent.fetch_offset)
         slow_partitions_note_append(following);
+    if (following->partition != NULL && follow->error == KAFKA_ERROR_NONE)
+        following->is_behind = partition_log_end(following->partition) <
+                               MAX(follow->high_watermark, following->sent.fetch_offset); /* or it was truncated */
     /* FENCED_LEADER_EPOCH: the response was for an earlier epoch, so the next fetch needs no backoff. */
     following_done(following, follow->error != KAFKA_ERROR_NONE && follow->error != KAFKA_ERROR_FENCED_LEADER_EPOCH);
 }
@@ -318,14 +333,16 @@ static void following_shorten_empty_batch(const struct following *following, str
                      MAX(header.leader_epoch, following->sent.last_fetched_epoch), &header);
 }
 
-static void following_apply_response(struct following *following, const struct fetch_response_partition_data *data)
+static void following_apply_response(struct following *following, const struct fetch_response_partition_data *data,
+                                     int64_t response_bytes)
 {
     struct partition *partition = following->partition;
     following_note_error(following, data->error_code);
-    following->has_records = data->records.data.length > 0;
+    following->record_bytes = (int64_t)data->records.data.length;
     following_begin(following);
     following_schedule(following);
     if (following_check_response(following, data)) {
+        following->is_behind = true;
         bool is_intact = refetch_take_response(partition, &following->sent, data->error_code, data->records.data);
         following_done(following, !is_intact || data->error_code != KAFKA_ERROR_NONE);
         return;
@@ -352,6 +369,7 @@ static void following_apply_response(struct following *following, const struct f
     if (data->diverging_epoch.epoch < 0) {
         following->memory = following->leader->memory;
         following->memory->users++;
+        following->follow.is_background = backlog_is_background(following, response_bytes);
         following_shorten_empty_batch(following, data->records.data);
         partition_follow_append(partition, &following->follow);
         return;
@@ -394,11 +412,24 @@ static void leader_isolate_partitions(struct leader *leader)
     }
 }
 
+static int64_t response_record_bytes(const struct fetch_response *response, int64_t *largest_bytes)
+{
+    int64_t total_bytes = 0;
+    for (int32_t t = 0; t < response->responses.count; t++) {
+        const struct fetch_response_fetchable_topic_response *topic = &response->responses.items[t];
+        for (int32_t i = 0; i < topic->partitions.count; i++) {
+            int64_t bytes = (int64_t)topic->partitions.items[i].records.data.length;
+            total_bytes += bytes;
+            *largest_bytes = MAX(bytes, *largest_bytes);
+        }
+    }
+    return total_bytes;
+}
+
 static void leader_fetch_done(struct node_call *call)
 {
     struct leader *leader = CONTAINER_OF(call, struct leader, call);
     struct fetch_response response;
-    int64_t total_bytes = 0, largest_bytes = 0;
     leader->is_fetching = false;
     leader->response_ns = io_now_ns(leader->fetchers->io);
     leader->no_memory_count = call->err == ERR_NO_MEMORY ? leader->no_memory_count + 1 : 0;
@@ -415,21 +446,19 @@ static void leader_fetch_done(struct node_call *call)
     }
     if (leader->response_ns - leader->request_ns < leader->round_trip_ns)
         leader->round_trip_ns = leader->response_ns - leader->request_ns;
-    leader_update_session(leader, response.error_code, response.session_id);
+    leader_update_session(leader, response.error_code, leader->is_backlog ? 0 : response.session_id);
     if (response.error_code != KAFKA_ERROR_NONE && response.error_code != KAFKA_ERROR_FETCH_SESSION_ID_NOT_FOUND &&
         response.error_code != KAFKA_ERROR_INVALID_FETCH_SESSION_EPOCH)
         leader_pause_all(leader, INT32_MAX);
+    int64_t largest_bytes = 0, total_bytes = response_record_bytes(&response, &largest_bytes);
     for (int32_t t = 0; t < response.responses.count && !leader->fetchers->is_stopping; t++) {
         const struct fetch_response_fetchable_topic_response *topic = &response.responses.items[t];
         for (int32_t i = 0; i < topic->partitions.count; i++) {
             const struct fetch_response_partition_data *data = &topic->partitions.items[i];
             struct following *following = following_find(leader->fetchers, topic->topic_id, data->partition_index);
-            int64_t bytes = (int64_t)data->records.data.length;
-            total_bytes += bytes;
-            largest_bytes = MAX(bytes, largest_bytes);
             if (following != NULL && following->leader == leader && following->is_requested && !following->is_busy &&
                 following->partition != NULL)
-                following_apply_response(following, data);
+                following_apply_response(following, data, total_bytes);
             else /* its leader has changed, and its error would end every long poll of this session */
                 leader_reset_session(leader);
         }
@@ -505,6 +534,16 @@ static bool leader_prepare_memory(struct leader *leader)
     return true;
 }
 
+static void leader_disconnect(struct leader *leader)
+{
+    if (node_link_is_up(&leader->node)) /* a failed link needs its target to log its recovery */
+        node_link_cancel(&leader->node);
+    fetch_memory_release(leader->fetchers->mem, &leader->memory);
+    arena_reset(&leader->request_arena);
+    leader->round_trip_ns = 0;
+    leader->size_doublings = 0;
+}
+
 static void leader_send_fetch(struct io_hook *hook)
 {
     struct leader *leader = CONTAINER_OF(hook, struct leader, hook);
@@ -512,16 +551,23 @@ static void leader_send_fetch(struct io_hook *hook)
     int64_t pause_until_ns = INT64_MAX;
     if (fetchers->is_stopping || fetchers_image(fetchers) == NULL)
         return;
+    backlog_sort(leader);
+    if (leader->is_backlog && !leader_has_partitions(leader) && !leader->is_fetching) {
+        leader_disconnect(leader);
+        return;
+    }
     leader_set_target(leader);
     if (leader->is_fetching && leader->has_new_partition && !leader->is_interrupting)
         leader_interrupt_fetch(leader);
-    if (leader->is_fetching || slow_partitions_delay_fetch(leader))
+    if (leader->is_fetching || slow_partitions_delay_fetch(leader) || backlog_delay_fetch(leader))
         return;
     if (leader->wants_session)
         leader->session_epoch = 0;
     leader->has_new_partition = leader->wants_session = false;
     int ready = leader_prepare_memory(leader) ? plan_fetch(leader, &pause_until_ns) : -1;
     leader_free_removed(leader);
+    if (leader->is_backlog && !leader_has_partitions(leader))
+        leader_schedule(leader);
     if (ready < 0) {
         leader_update_session(leader, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, 0);
         pause_until_ns = io_now_ns(fetchers->io) + 100 * NS_PER_MS;
@@ -539,6 +585,7 @@ static void leader_send_fetch(struct io_hook *hook)
     if (leader->round_trip_ns == 0 && !leader->is_interrupting && node_link_is_up(&leader->node))
         leader_interrupt_fetch(leader);
     leader->is_fetching = true;
+    leader->has_unknown_lag = false;
     leader->request_ns = io_now_ns(fetchers->io);
     leader->call = (struct node_call){.done = leader_fetch_done,
                                       .api_key = API_FETCH,

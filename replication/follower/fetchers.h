@@ -7,7 +7,7 @@
  *                                                 are appended, and fsynced
  *
  * A partition that takes long for that is left out until it is done (slow_partitions.c), and one that has much to copy
- * gets more bytes in each fetch (fetch_size.c).
+ * gets more bytes in each fetch (fetch_size.c). Replicas that are catching up have a fetcher of their own (backlog.c).
  *
  * A partition that is backing off after an error is left out. With a fetch session (KIP-227), a request lists only the
  * partitions that have changed, so an idle partition costs nothing. If all are idle, the fetch waits longer

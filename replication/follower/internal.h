@@ -34,8 +34,10 @@ struct following {
     bool is_busy;                   /* `follow` or an offset query is in progress */
     bool is_overdue;                /* it is busy, and fetches do not wait for it */
     bool is_slow;                   /* its last append took longer than a fetch waits */
-    bool has_records;               /* in its last response; follow.records shrinks as they are appended */
+    bool is_behind;                 /* it is not known to have reached the high watermark of its last response */
     bool fetches_alone;             /* its next batch may be the one that does not fit into memory */
+    int64_t record_bytes;           /* in its last response; follow.records shrinks as they are appended */
+    int64_t joins_until_ns;         /* backlog.c: until then it does not return to the backlog fetcher */
     int64_t busy_ns;                /* when it became busy */
     struct fetch_memory *memory;    /* of the records in `follow`; NULL: none */
     struct partition_follow follow;
@@ -49,11 +51,13 @@ struct following {
     } remote;
 };
 
-/* A broker that leads partitions of this shard. */
+/* One fetcher: a connection to a broker that leads partitions of this shard. */
 struct leader {
     struct list link;
     struct fetchers *fetchers;
     int32_t id;
+    bool is_backlog;        /* backlog.c: the broker's second fetcher, for replicas that are catching up */
+    bool has_unknown_lag;   /* of a partition that it has not fetched yet */
     struct list due;        /* followings that the next fetch must examine */
     struct list up_to_date; /* followings whose position in the session is up to date */
     struct node_link node;
@@ -101,12 +105,19 @@ static inline const struct image *fetchers_image(const struct fetchers *fetchers
     return shard_data_newest_image(fetchers->options.data);
 }
 
+static inline bool leader_has_partitions(const struct leader *leader)
+{
+    return !list_empty(&leader->due) || !list_empty(&leader->up_to_date);
+}
+
 static inline uint64_t following_hash(struct uuid topic_id, int32_t index)
 {
     return hash_u64(get_u64(topic_id.bytes) ^ get_u64(topic_id.bytes + 8), (uint64_t)index);
 }
 void fetch_memory_release(struct mem *mem, struct fetch_memory **used);
 struct following *following_find(const struct fetchers *fetchers, struct uuid topic_id, int32_t index);
+struct leader *leader_of(struct fetchers *fetchers, int32_t id, bool is_backlog); /* NULL: no memory */
+void following_assign(struct following *following, struct leader *leader);
 void leader_schedule(struct leader *leader); /* sends a fetch at the end of this iteration, if one is due */
 bool leader_is_idle(const struct leader *leader);
 /* Ends the partition's operation. `pauses`: its next fetch backs off, for up to replica.fetch.backoff.ms. */
@@ -116,6 +127,13 @@ bool following_start_repair(struct following *following, const struct partition_
 
 /* plan.c: builds the next Fetch request. 0: there is nothing to fetch now; below 0: no memory. */
 int plan_fetch(struct leader *leader, int64_t *pause_until_ns);
+
+/* backlog.c */
+bool backlog_is_possible(const struct fetchers *fetchers, const struct partition *partition);
+void backlog_sort(struct leader *leader); /* moves partitions to the broker's other fetcher */
+bool backlog_is_background(const struct following *following, int64_t response_bytes);
+bool backlog_delay_fetch(struct leader *leader); /* true: it will be scheduled again */
+void backlog_adjust_request(struct leader *leader);
 
 /* fetch_size.c. The second takes the bytes of records in a response, and those of its largest partition. */
 int32_t fetch_size_of(const struct following *following);

@@ -128,7 +128,7 @@ static void plan_order_full_request(struct leader *leader)
     list_init(&served);
     list_splice(&leader->due, &leader->up_to_date);
     LIST_EACH (link, &leader->due) {
-        if (!CONTAINER_OF(link, struct following, link)->has_records)
+        if (CONTAINER_OF(link, struct following, link)->record_bytes == 0)
             continue;
         list_remove(link);
         list_push_back(&served, link);
@@ -186,6 +186,8 @@ int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
     request->max_bytes = config->replica_fetch_response_max_bytes;
     request->session_id = leader->session_id;
     request->session_epoch = leader->session_epoch;
+    if (leader->is_backlog)
+        backlog_adjust_request(leader);
     *pause_until_ns = plan.pause_until_ns;
     return plan.is_ready || !list_empty(&leader->up_to_date);
 }

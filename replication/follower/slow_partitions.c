@@ -35,7 +35,7 @@ static int64_t slow_partitions_deadline_ns(const struct following *following)
     if (following->memory != NULL && mem_available(fetchers->mem) < fetchers->mem->limit / 2)
         return has_one_dir ? INT64_MAX : following->busy_ns + WAIT_WITHOUT_MEMORY_MS * NS_PER_MS; /* it may hang */
     /* A partition that returns to the session gets a response without records, which must not leave it out again. */
-    bool is_slow = following->is_slow && following->has_records;
+    bool is_slow = following->is_slow && following->record_bytes > 0;
     return following->busy_ns + (is_slow ? 0 : slow_partitions_limit_ns(following->leader));
 }
 

@@ -52,7 +52,8 @@ void log_write_behind(struct log *log, struct segment *segment, bool is_time)
 {
     struct log_budget *budget = log->budget;
     int64_t now_ns = io_now_ns(log->io), end_pos = write_buffer_written_pos(segment);
-    if (budget == NULL || segment->settling || end_pos - segment->settled_pos < enough_to_send(log, is_time, now_ns))
+    if (budget == NULL || segment->settling || log->flush.is_background ||
+        end_pos - segment->settled_pos < enough_to_send(log, is_time, now_ns))
         return;
     for (int i = 0; i < LOG_WRITEBACKS; i++) {
         struct log_writeback *behind = &budget->_writebacks[i];

@@ -1,5 +1,8 @@
 /* Group commit: a log has one fsync in flight. What is appended meanwhile is covered by the next one. */
+#include "core/log/append/log_background.h"
 #include "core/log/log_internal.h"
+#include "io/base/duration.h"
+#include "io/reactor/background.h"
 #include "io/reactor/diag.h"
 
 #include <stdio.h>
@@ -34,11 +37,21 @@ static void flush_retry_later(struct log *log)
     flush->wanted = io_timer_start(log->io, &flush->again, io_now_ns(log->io) + RETRY_NS) == ERR_OK;
 }
 
+/* Producers wait for an fsync of bytes that have bypassed the journal. */
+static void flush_note_foreground(struct log *log)
+{
+    const struct log_flush_job *flush = &log->flush;
+    const struct log_bypassed *bypassed = &log->load.flushing;
+    if (flush->count > 0 && bypassed->bytes > 0 && bypassed->first_ns - log->load.awaited_ns < NS_PER_SECOND)
+        io_note_foreground(log->io, flush->segments[0]->file, bypassed->bytes, io_recent_ns(log->io) - flush->began_ns);
+}
+
 static void flush_finish(struct log *log)
 {
     struct log_flush_job *flush = &log->flush;
     bool must_retry = err_is_shortage(flush->err);
     flush->running = false;
+    flush_note_foreground(log);
     for (int i = 0; i < flush->count; i++) {
         if (flush->err == ERR_OK || flush->has_synced_segments) {
             log_settle(log, flush->segments[i], flush->sizes[i]);
@@ -139,6 +152,49 @@ static enum err flush_collect(struct log *log)
     return ERR_OK;
 }
 
+static void flush_sync(struct log *log)
+{
+    struct log_flush_job *flush = &log->flush;
+    bool has_names = flush->directory || flush->epochs != NULL;
+    flush->began_ns = io_recent_ns(log->io);
+    if (flush->err == ERR_OK && flush->count == 0 && !has_names) { /* the previous flush covered everything */
+        flush_finish(log);
+        return;
+    }
+    if (flush->err == ERR_OK && flush->count == 1 && !has_names && flush->buffered.buffer == NULL) {
+        flush->op = (struct io_op){.done = flush_op_done};
+        io_sync(log->io, &flush->op, flush->segments[0]->file);
+        return;
+    }
+    flush->job = (struct io_job){.kind = IO_JOB_FSYNC, .work = flush_work, .done = flush_work_done};
+    io_job_start(log->io, &flush->job);
+}
+
+static void flush_write_back_done(struct io_op *op);
+
+/* An fsync would put all bytes of a background flush into the drive's queue at once. */
+static void flush_write_back(struct log *log)
+{
+    struct log_flush_job *flush = &log->flush;
+    while (flush->is_background && flush->err == ERR_OK && flush->written_back_count < flush->count) {
+        const struct segment *segment = flush->segments[flush->written_back_count];
+        int64_t length = flush->sizes[flush->written_back_count++] - segment->settled_pos;
+        if (length <= 0)
+            continue;
+        flush->op = (struct io_op){.done = flush_write_back_done};
+        io_background_writeback(log->io, &flush->op, segment->file, segment->settled_pos, length);
+        return;
+    }
+    flush_sync(log);
+}
+
+static void flush_write_back_done(struct io_op *op)
+{
+    struct log *log = CONTAINER_OF(op, struct log, flush.op);
+    log->flush.err = op->err == ERR_OK ? ERR_OK : ERR_IO; /* as for an fsync */
+    flush_write_back(log);
+}
+
 void log_resume_flush(struct log *log)
 {
     struct log_flush_job *flush = &log->flush;
@@ -161,24 +217,14 @@ void log_resume_flush(struct log *log)
     flush->has_synced_segments = flush->has_synced_directory = false;
     flush->err = err;
     log->directory_dirty = false;
-    bool has_names = flush->directory || flush->epochs != NULL;
-    if (err == ERR_OK && flush->count == 0 && !has_names) { /* the previous flush covered everything */
-        flush_finish(log);
-        return;
-    }
-    if (err == ERR_OK && flush->count == 1 && !has_names && flush->buffered.buffer == NULL) {
-        flush->op = (struct io_op){.done = flush_op_done};
-        io_sync(log->io, &flush->op, flush->segments[0]->file);
-        return;
-    }
-    flush->job = (struct io_job){.kind = IO_JOB_FSYNC, .work = flush_work, .done = flush_work_done};
-    io_job_start(log->io, &flush->job);
+    flush->written_back_count = 0;
+    flush_write_back(log);
 }
 
 static void flush_start(struct io_hook *hook)
 {
     struct log *log = CONTAINER_OF(hook, struct log, flush.hook);
-    if (log->journal == NULL || !journal_queue_flush(log->journal, &log->journaled.source))
+    if (log->journal == NULL || log->flush.is_background || !journal_queue_flush(log->journal, &log->journaled.source))
         log_resume_flush(log);
 }
 
@@ -191,4 +237,15 @@ void log_flush(struct log *log)
     flush->hook.run = flush_start;
     if (!flush->running)
         io_at_turn_end(log->io, &flush->hook);
+}
+
+void log_set_background(struct log *log, bool is_background)
+{
+    log->flush.is_background = is_background;
+}
+
+void log_expect_foreground(struct log *log)
+{
+    if (log_active(log)->file != IO_NONE)
+        io_note_foreground(log->io, log_active(log)->file, 0, 0);
 }

@@ -145,7 +145,7 @@ void log_journal_add(struct log *log, const struct log_piece *pieces, int count,
         log->load.window_bytes = 0;
     }
     log->load.window_bytes += bytes;
-    if (log->journal == NULL)
+    if (log->journal == NULL || log->flush.is_background)
         return;
     if (log_journal_is_worth_it(log, bytes, now_ns) && log_journal_enter(log, pieces, count, from, pos))
         return;

@@ -10,6 +10,7 @@
 #include "core/partition/follower/follow.h"
 
 #include "core/dirs/log_dirs_watch.h"
+#include "core/log/append/log_background.h"
 #include "core/log/follower/log_take.h"
 #include "core/log/log_versions.h"
 #include "core/partition/follower/refetch.h"
@@ -88,10 +89,26 @@ bool partition_follow_awaits_fsync(const struct partition *partition, const stru
     return partition->_follower.operation == follow && follow->_state == FOLLOW_FSYNC;
 }
 
+/* Appending a whole response of a backlog in one iteration would delay the shard's requests by milliseconds. */
+static bool follow_must_yield(const struct partition_follow *follow)
+{
+    enum { TURN_BYTES = 256 << 10 };
+    struct partition_context *context = follow->_partition->_context;
+    if (context->follows.background_turn != io_stats(context->io)->turns)
+        context->follows.background_bytes = 0;
+    if (context->follows.background_bytes >= TURN_BYTES)
+        return follow->records.length > 0;
+    context->follows.background_turn = io_stats(context->io)->turns;
+    context->follows.background_bytes += follow->records.length;
+    return false;
+}
+
 static void follow_run(struct partition_follow *follow)
 {
     if (follow->_state == FOLLOW_WAITING)
         follow_wait_step(follow);
+    else if (follow->_state == FOLLOW_APPEND && follow->is_background && follow_must_yield(follow))
+        io_at_turn_end(partition_io(follow->_partition), &follow->_hook);
     else if (follow->_state == FOLLOW_APPEND)
         follow_append_step(follow);
     else if (follow->_state == FOLLOW_TRUNCATING)
@@ -189,6 +206,8 @@ static void follow_finish(struct partition_follow *follow, int16_t error)
     struct partition *partition = follow->_partition;
     struct partition_context *context = partition->_context;
     follow_release_scratch(follow);
+    if (follow->is_background)
+        log_set_background(partition->log, false);
     bool acknowledges = error == KAFKA_ERROR_NONE && follow->_task == FOLLOW_TASK_APPEND;
     ASSERT(!acknowledges || !partition_needs_flush(partition) ||
            log_durable_offset(partition->log) == log_end_offset(partition->log));
@@ -303,7 +322,9 @@ static void follow_append_end(struct partition_follow *follow)
     if (partition_needs_flush(partition) && log_durable_offset(partition->log) < log_end_offset(partition->log)) {
         permit_convert(&partition->permits, PERMIT_FOLLOWER_APPEND, PERMIT_FOLLOWER_FSYNC);
         follow_enter(follow, FOLLOW_FSYNC);
-        follow_release_scratch(follow); /* for the next partition of the response */
+        follow_release_scratch(follow);                   /* for the next partition of the response */
+        if (follow->is_background && partition->lag == 0) /* the drive's queue must be short before it joins the ISR */
+            log_expect_foreground(partition->log);
         partition_flush(partition);
         return;
     }
@@ -476,6 +497,8 @@ static void follow_append_step(struct partition_follow *follow)
         return;
     }
     follow_update_lag(follow); /* so that this response's next step does not count as a new catch-up */
+    if (follow->is_background && partition_needs_flush(partition))
+        log_set_background(partition->log, true);
     struct log_batches *batches = &follow->_scratch->batches;
     while (follow->records.length > 0 && !refetch_is_checking(partition)) {
         int appended = 0;

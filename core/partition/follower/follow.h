@@ -95,6 +95,7 @@ struct partition_follow {
     /* For partition_follow_append, from the response. The records may be empty, or end in an incomplete batch. */
     struct slice records;
     int64_t high_watermark, log_start_offset;
+    bool is_background; /* no producer waits for these records, so they yield the event loop and the drive */
     /* partition_follow_restart: of the records from `offset` on that stay in remote storage; NULL: none do. */
     const struct log_history *history;
 

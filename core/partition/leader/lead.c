@@ -58,6 +58,8 @@ static void lead_update_eligibility(const struct partition *partition)
         replica->may_join = broker != NULL && !broker->fenced && !broker->in_controlled_shutdown &&
                             (replica->broker_epoch == -1 || replica->broker_epoch == broker->epoch) &&
                             (replica->in_isr || !lead_is_replica_offline(partition, broker));
+        if (UNLIKELY(!replica->may_join && !replica->in_isr))
+            stalled_followers_note_absent(partition, replica);
     }
 }
 

@@ -99,6 +99,13 @@ static void stalled_followers_check(struct io_timer *timer)
         stalled_followers_check_partition(CONTAINER_OF(link, struct replicas, stall.link)->stall.partition);
 }
 
+void stalled_followers_note_absent(const struct partition *partition, struct replica *replica)
+{
+    const struct partition_context *context = partition->_context;
+    if (context->config->ringmain_replica_stall_time_max_ms > 0 && io_now_ns(context->io) >= replica->paces_until_ns)
+        replica->is_stalled = true;
+}
+
 void stalled_followers_before_change(struct partition *partition)
 {
     const struct slow_links *links = &partition->_context->limits->slow_links;

@@ -9,10 +9,15 @@
 #define RINGMAIN_CORE_PARTITION_LEADER_STALLED_FOLLOWERS_H
 
 #include "core/partition/context.h"
+#include "core/partition/leader/replicas.h"
 
 void stalled_followers_init(struct partition_context *context);
 /* An append with acks=all or a leadership check has begun to wait. The partition has followers. */
 void stalled_followers_watch(struct partition *partition);
+
+/* A follower outside the ISR that is fenced or has restarted counts as stalled. By Kafka's rule it would still be
+ * caught up when it returns, and the high watermark would wait for all that it has missed. */
+void stalled_followers_note_absent(const struct partition *partition, struct replica *replica);
 
 /* A follower that leaves the ISR while its link is full could never catch up if the producers then ran freely. So for
  * replica.lag.time.max.ms, or until it is back, acks=all gets half of that link's speed. Call the first before each

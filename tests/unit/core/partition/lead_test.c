@@ -310,6 +310,39 @@ static void a_consumer_is_sent_to_the_replica_of_its_rack_that_has_most(void **s
     assert_int_equal(partition_near_replica(first(), SLICE_LITERAL("b"), 1), -1);
 }
 
+static int64_t high_watermark_after_restart_of_follower(void)
+{
+    struct sent sent;
+    broker.replica_lag_time_max_ms = 30000;
+    led_by(1, 5, 3, 3);
+    fetched(3, 0);
+    replicas_find(first()->replicas, 3)->caught_up_ns -= 1000000000; /* it is away for a second */
+    led_by(1, 5, 3, 2);
+    brokers[2].fenced = true;
+    send_batch(&sent, 1, -1, -1, 2);
+    await(&sent);
+    until_durable();
+    brokers[2].fenced = false;
+    fetched(2, 2);
+    return first()->high_watermark;
+}
+
+static void the_high_watermark_does_not_wait_for_the_backlog_of_a_restarted_follower(void **state)
+{
+    broker.ringmain_replica_stall_time_max_ms = 2000;
+    assert_int_equal(high_watermark_after_restart_of_follower(), 2);
+    assert_false(partition_isr_propose(first(), false));
+    fetched(3, 2);
+    assert_true(partition_isr_propose(first(), false));
+    broker.ringmain_replica_stall_time_max_ms = 0;
+}
+
+static void without_early_removal_the_high_watermark_waits_for_it_as_in_kafka(void **state)
+{
+    broker.ringmain_replica_stall_time_max_ms = 0;
+    assert_int_equal(high_watermark_after_restart_of_follower(), 0);
+}
+
 /* The controller may have let him in, and may elect him. */
 static void who_is_asked_into_the_isr_counts_whatever_else_changes_in_the_topic(void **state)
 {
@@ -672,6 +705,8 @@ int main(void)
         ON_DISK(records_are_deleted_when_every_replica_has_done_it),
         ON_DISK(a_consumer_is_sent_to_the_replica_of_its_rack_that_has_most),
         ON_DISK(a_follower_that_waits_is_woken_by_an_append),
+        ON_DISK(the_high_watermark_does_not_wait_for_the_backlog_of_a_restarted_follower),
+        ON_DISK(without_early_removal_the_high_watermark_waits_for_it_as_in_kafka),
         ON_DISK(who_is_asked_into_the_isr_counts_whatever_else_changes_in_the_topic),
         ON_DISK(a_roll_call_is_answered_by_fetches_that_were_sent_after_it),
         ON_DISK(a_roll_call_fails_with_too_few_in_sync_and_under_another_leader),

@@ -14,7 +14,7 @@ static struct topic topic;
 
 /* What the leader has to say of a partition; once, unless it stays. */
 static struct saying {
-    bool is_due, stays;
+    bool is_due, stays, advances; /* advances: it goes on with the next record, up to the end */
     int16_t error;
     int64_t record_at; /* -1: none */
     int32_t diverging_epoch;
@@ -77,7 +77,7 @@ static bool far_gives(const struct sim_far_question *asked, struct fetch_respons
     for (int32_t i = 0; i < PARTITIONS; i++)
         if (sayings[i].is_due) {
             say(&sayings[i], i, &of->partitions.items[of->partitions.count++]);
-            sayings[i].is_due = sayings[i].stays;
+            sayings[i].is_due = sayings[i].stays || (sayings[i].advances && ++sayings[i].record_at < far_end);
         }
     response->session_id = far_session_id;
     response->responses.items = of;
@@ -702,6 +702,36 @@ static void fetches_do_not_wait_longer_at_apache_kafka(void **state)
     assert_int_equal(wait_after_empty_responses(), 500);
 }
 
+static void a_replica_outside_the_isr_has_its_own_connection_until_it_has_caught_up(void **state)
+{
+    static struct meta_record record;
+    static int32_t isr[] = {FAR};
+    lead(0, FAR);
+    pass(100);
+    int first = fetch_count;
+    far_end = 2;
+    due(1, KAFKA_ERROR_NONE, 0);
+    sayings[1].advances = true;
+    meta_record_init(&record, META_PARTITION_CHANGE);
+    record.partition_change.topic_id = topic.id;
+    record.partition_change.partition_id = 1;
+    record.partition_change.leader = FAR;
+    record.partition_change.isr = (typeof(record.partition_change.isr)){isr, 1};
+    handler_commit(&record);
+    pass(1000);
+    for (int offset = 0; offset < far_end; offset++) {
+        assert_int_equal(fetches[first + offset].session_epoch, -1);
+        assert_int_equal(fetches[first + offset].named, 1);
+        assert_int_equal(fetches[first + offset].offsets[1], offset);
+    }
+    assert_int_equal(fetches[first].max_wait_ms, 0);
+    assert_true(fetches[first + 2].session_epoch >= 0);
+    assert_int_equal(fetches[first + 2].offsets[1], 2);
+    struct fetchers *fetchers = handler.host.broker->shards[0].fetchers;
+    assert_true(node_link_is_up(&leader_of(fetchers, FAR, false)->node));
+    assert_true(leader_is_idle(leader_of(fetchers, FAR, true)));
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
@@ -730,6 +760,7 @@ int main(void)
         TEST(a_change_of_a_followed_partition_interrupts_an_idle_fetch),
         TEST(fetches_do_not_wait_longer_while_a_high_watermark_is_outstanding),
         TEST(fetches_do_not_wait_longer_at_apache_kafka),
+        TEST(a_replica_outside_the_isr_has_its_own_connection_until_it_has_caught_up),
         TEST(the_fetcher_of_an_unregistered_broker_is_freed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

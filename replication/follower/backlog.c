@@ -1,0 +1,85 @@
+/* Keeps replicas that are catching up away from those for which producers wait. They are fetched over a second
+ * connection to their leader, and written in the background (docs/decisions/replica-fetches.md).
+ *
+ *                         it is outside the ISR, and is behind or has a new leader
+ *   ordinary fetcher  ------------------------------------------------------------>  backlog fetcher
+ *                     <------------------------------------------------------------
+ *                           it has reached the high watermark, or is in the ISR
+ */
+#include "core/partition/context.h"
+#include "io/base/array.h"
+#include "io/base/duration.h"
+#include "replication/follower/internal.h"
+
+enum {
+    BACKLOG_JOIN_MS = 1000, /* a replica that is about to join may need several fetches for its last records */
+    BACKLOG_HUNG_MS = 500,
+    BACKLOG_SMALL_SHARE = 16, /* of replica.fetch.max.bytes */
+};
+
+bool backlog_is_possible(const struct fetchers *fetchers, const struct partition *partition)
+{
+    const struct image_partition *image = partition->image;
+    return image != NULL && !ids_contain(image->isr, image->isr_count, fetchers->options.node_id);
+}
+
+static bool backlog_may_take(const struct following *following)
+{
+    const struct fetchers *fetchers = following->leader->fetchers;
+    return backlog_is_possible(fetchers, following->partition) && io_now_ns(fetchers->io) >= following->joins_until_ns;
+}
+
+void backlog_sort(struct leader *leader)
+{
+    LIST_EACH_ENTRY (struct following, following, &leader->due, link) {
+        if (following->partition == NULL || following->is_busy || (leader->is_fetching && following->is_requested) ||
+            (following->is_behind && backlog_may_take(following)) == leader->is_backlog)
+            continue;
+        struct leader *other = leader_of(leader->fetchers, leader->id, !leader->is_backlog);
+        if (other == NULL) /* either fetcher can copy it */
+            return;
+        leader->wants_session |= following->in_session; /* or the session would report an old fetch offset */
+        following->is_slow = false;
+        if (leader->is_backlog)
+            following->joins_until_ns = io_now_ns(leader->fetchers->io) + BACKLOG_JOIN_MS * NS_PER_MS;
+        following_assign(following, other);
+    }
+}
+
+bool backlog_is_background(const struct following *following, int64_t response_bytes)
+{
+    const struct broker_config *config = fetchers_image(following->leader->fetchers)->config;
+    return response_bytes > config->replica_fetch_max_bytes / BACKLOG_SMALL_SHARE && backlog_may_take(following);
+}
+
+/* One response is fetched while the last one is written. Several log directories must not wait for one that hangs. */
+bool backlog_delay_fetch(struct leader *leader)
+{
+    struct fetchers *fetchers = leader->fetchers;
+    if (!leader->is_backlog)
+        return false;
+    bool has_one_dir = log_dirs_count(shard_data_context(fetchers->options.data)->dirs) == 1;
+    int64_t unwritten_bytes = 0, until_ns = INT64_MAX;
+    LIST_EACH_ENTRY (const struct following, following, &leader->due, link) {
+        int64_t hung_ns = has_one_dir ? INT64_MAX : following->busy_ns + BACKLOG_HUNG_MS * NS_PER_MS;
+        if (!following->is_busy || hung_ns <= io_now_ns(fetchers->io))
+            continue;
+        unwritten_bytes += following->record_bytes;
+        until_ns = MIN(until_ns, hung_ns);
+    }
+    if (unwritten_bytes <= fetchers_image(fetchers)->config->replica_fetch_response_max_bytes)
+        return false;
+    return until_ns == INT64_MAX || io_timer_start(fetchers->io, &leader->timer, until_ns) == ERR_OK;
+}
+
+/* Nearly all its partitions change with each fetch, so a session would save nothing. A replica that has missed nothing
+ * joins the ISR with its first fetch, and must not wait for a large response then. */
+void backlog_adjust_request(struct leader *leader)
+{
+    enum { NO_SESSION_EPOCH = -1 };
+    leader->request.session_epoch = NO_SESSION_EPOCH;
+    if (leader->has_unknown_lag) {
+        leader->request.max_bytes = 1;
+        leader->request.max_wait_ms = 0;
+    }
+}
