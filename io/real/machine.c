@@ -460,8 +460,10 @@ static void *run_shard(void *argument)
     char crash_stack[CRASH_STACK_BYTES];
     crash_register_thread(crash_stack);
     loop_enable(loop);
+    stall_watch_begin(&loop->stall_watch);
     while (!loop->io.stopping)
         loop_turn(loop, true);
+    stall_watch_end(&loop->stall_watch);
     loop_drain(loop);
     crash_unregister_thread();
     return NULL;
@@ -490,8 +492,12 @@ enum err machine_run(struct machine *machine)
         started++;
     machine->short_of_threads = started < machine->shards; /* without one of them the node is nothing */
     pthread_mutex_unlock(&machine->start);
-    for (int i = 0; i < started; i++)
-        pthread_join(machine->threads[i], NULL);
+    for (int i = 0; i < started; i++) {
+        if (i == 0 && machine->layout.data_shards > 0)
+            stall_watch_join(machine->threads[i], machine->shard, started);
+        else
+            pthread_join(machine->threads[i], NULL);
+    }
     return machine->short_of_threads ? ERR_LIMIT : ERR_OK;
 }
 

@@ -1,9 +1,11 @@
-"""Log directories on small file systems. Needs Need.NAMESPACES."""
+"""Log directories on small file systems, which need Need.NAMESPACES, and files that block."""
 
 from __future__ import annotations
 
 import contextlib
+import fcntl
 import shutil
+import signal
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -37,3 +39,13 @@ def use_of(path: Path) -> float:
 def fill_with_other_files(path: Path, use: float) -> None:
     with (path / "other").open("ab") as file:
         file.write(bytes(max(0, int((use - use_of(path)) * shutil.disk_usage(path).total))))
+
+
+@contextlib.contextmanager
+def blocked_open(file: Path) -> Iterator[None]:
+    """A lease makes the broker's open of the file wait."""
+    file.touch()
+    with file.open() as leased:
+        fcntl.fcntl(leased, fcntl.F_SETSIG, signal.SIGURG)  # which is ignored, unlike SIGIO
+        fcntl.fcntl(leased, fcntl.F_SETLEASE, fcntl.F_RDLCK)
+        yield

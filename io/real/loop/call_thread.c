@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <semaphore.h>
 #include <time.h>
+#include <unistd.h>
 
 /* The second is counted in several waits, so that a pause of the whole process does not use it up. */
 enum { WAITS = 10, WAIT_MS = 100, STACK_BYTES = 256 << 10 };
@@ -14,6 +15,7 @@ enum { WAITS = 10, WAIT_MS = 100, STACK_BYTES = 256 << 10 };
 struct call_thread {
     struct io *io;
     pthread_t id;
+    _Atomic(int) kernel_id;
     sem_t submitted, finished;
     struct io_job *job; /* NULL: the thread is to end */
     struct io_job overdue_wait;
@@ -30,6 +32,7 @@ static void *call_thread_main(void *argument)
 {
     struct call_thread *thread = argument;
     pthread_setname_np(pthread_self(), "file-calls");
+    thread->kernel_id = gettid();
     for (;;) {
         call_thread_wait(&thread->submitted);
         if (thread->job == NULL)
@@ -109,9 +112,12 @@ bool call_thread_run(struct io *io, struct io_job *job)
         until = (struct timespec){until.tv_sec + ns / NS_PER_SECOND, ns % NS_PER_SECOND};
         if (sem_clockwait(&thread->finished, CLOCK_MONOTONIC, &until) == 0) {
             ASSERT(thread->calls == calls + 1);
+            atomic_store_explicit(&loop->stall_watch.delegate_id, 0, memory_order_relaxed);
             return true;
         }
+        loop->stall_watch.delegate_id = thread->kernel_id;
     }
+    loop->stall_watch.delegate_id = 0;
     loop->call_thread = NULL;
     thread->overdue_wait = (struct io_job){.work = call_thread_overdue_work, .done = call_thread_overdue_done};
     io_job_start(io, &thread->overdue_wait);

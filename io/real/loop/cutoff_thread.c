@@ -67,6 +67,7 @@ enum err cutoff_add_listener(struct io *io, const struct io_listener *listener, 
     struct cutoff_table *table = &loop_of(io)->cutoff_table;
     pthread_mutex_lock(&table->mutex);
     bool is_added = cutoff_insert(io, listener->socket, is_controller ? CUTOFF_CONTROLLER_LISTENER : CUTOFF_LISTENER);
+    table->client_listener_count += is_added && !is_controller;
     pthread_mutex_unlock(&table->mutex);
     return is_added ? ERR_OK : ERR_NO_MEMORY;
 }
@@ -104,8 +105,10 @@ void cutoff_forget(struct io *io, io_socket socket)
 {
     struct cutoff_table *table = &loop_of(io)->cutoff_table;
     pthread_mutex_lock(&table->mutex);
-    if ((size_t)socket < table->size)
+    if ((size_t)socket < table->size) {
+        table->client_listener_count -= table->kinds[socket] == CUTOFF_LISTENER;
         table->kinds[socket] = CUTOFF_NONE;
+    }
     pthread_mutex_unlock(&table->mutex);
 }
 

@@ -22,6 +22,7 @@ struct cutoff_table {
     uint8_t *kinds;        /* enum cutoff_kind, by descriptor */
     size_t size;
     bool is_cut_off;
+    _Atomic(int) client_listener_count;
     _Atomic(uint32_t) writes; /* odd while the shard is in an inline write */
     uint32_t seen_writes;     /* this and the next belong to the thread */
     int64_t blocked_ms;

@@ -325,6 +325,7 @@ void loop_turn(struct loop *loop, bool wait)
     else
         enter(loop);
     io_turn_begin(&loop->io);
+    atomic_store_explicit(&loop->stall_watch.iterations, loop->io.stats.turns, memory_order_relaxed);
     if (loop->epoll == NULL)
         uring_reap(loop);
     else

@@ -23,6 +23,7 @@
 #include "io/real/machine.h"
 #include "io/real/loop/mailbox.h"
 #include "io/real/loop/slow_lane.h"
+#include "io/real/loop/stall_watch.h"
 #include "io/real/loop/uring.h"
 #include "io/real/loop/write_lane.h"
 
@@ -107,6 +108,7 @@ struct loop {
     uint64_t random[32];
     uint32_t random_left;
 
+    struct stall_watch stall_watch;
     struct cutoff_table cutoff_table;
     struct cutoff_thread cutoff_thread; /* used on the control shard only */
 };

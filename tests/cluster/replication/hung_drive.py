@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import os
 import signal
 import subprocess
@@ -11,6 +10,7 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+from tests.harness.drives import blocked_open
 from tests.harness.load import Load
 from tests.harness.nodes import LATE_FENCING, Cluster, Node, wait_for
 from tests.harness.programs import compiled
@@ -99,16 +99,6 @@ def blocked_appends_do_not_stop_the_other_drive(cluster: Cluster) -> list[str]:
         switch.unlink()
 
     return one_drive_hangs(cluster, bad, hang, {"ringmain.dirty.bytes": "0"})
-
-
-@contextlib.contextmanager
-def blocked_open(file: Path) -> Iterator[None]:
-    """A lease makes the broker's open of the file wait."""
-    file.touch()
-    with file.open() as leased:
-        fcntl.fcntl(leased, fcntl.F_SETSIG, signal.SIGURG)  # which is ignored, unlike SIGIO
-        fcntl.fcntl(leased, fcntl.F_SETLEASE, fcntl.F_RDLCK)
-        yield
 
 
 @scenario(Tier.CI, nodes="Rb,Rbc", settings=LATE_FENCING, start=False)

@@ -1,0 +1,115 @@
+#include "io/real/loop/stall_watch.h"
+
+#include "io/base/duration.h"
+#include "io/reactor/diag_change.h"
+#include "io/real/host/systemd.h"
+#include "io/real/loop/loop.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+enum {
+    SAMPLE_MS = 100,
+    STALL_MS = 300,
+    UNFINISHED_MS = 5000, /* a loop that hangs is reported without waiting for the end */
+};
+
+/* They are no warnings, because a busy machine causes them too. */
+static const struct diag_site ended_site = {.message = "an event loop has stalled", .level = DIAG_INFO};
+static const struct diag_site unfinished_site = {.message = "an event loop is still stalled", .level = DIAG_INFO};
+
+void stall_watch_begin(struct stall_watch *watch)
+{
+    if (pthread_getcpuclockid(pthread_self(), &watch->cpu_clock) == 0)
+        watch->thread_id = gettid();
+}
+
+void stall_watch_end(struct stall_watch *watch)
+{
+    watch->thread_id = 0;
+}
+
+static void stall_watch_describe(const struct stall_watch *watch, char text[DIAG_LINE_MAX])
+{
+    int64_t cpu_ms = watch->_cpu_ns / NS_PER_MS, runnable_ms = watch->_stalled_ms - watch->_blocked_ms - cpu_ms;
+    const struct thread_call *call = &watch->_call;
+    if (watch->_blocked_ms >= MAX(cpu_ms, runnable_ms))
+        snprintf(text, DIAG_LINE_MAX, "ms=%lld cause=blocked call=%s file=\"%s\" wchan=%s",
+                 (long long)watch->_stalled_ms, call->name, call->file, call->wchan);
+    else
+        snprintf(text, DIAG_LINE_MAX, "ms=%lld cause=%s cpu_ms=%lld", (long long)watch->_stalled_ms,
+                 cpu_ms >= runnable_ms ? "computing" : "waiting_for_cpu", (long long)cpu_ms);
+}
+
+/* Within DIAG_WINDOW_NS of a shard's last line, only a stall of twice that length gets another. */
+static void stall_watch_report(struct loop *loop, const struct diag_site *site)
+{
+    struct stall_watch *watch = &loop->stall_watch;
+    char text[DIAG_LINE_MAX], line[DIAG_LINE_MAX];
+    int64_t now_ns = loop_clock_ns(CLOCK_MONOTONIC);
+    if (site->level < diag_level(&loop->io))
+        return;
+    if (now_ns < watch->_quiet_until_ns && watch->_stalled_ms < MIN(2 * watch->_reported_ms, UNFINISHED_MS)) {
+        watch->_left_out++;
+        return;
+    }
+    stall_watch_describe(watch, text);
+    int64_t wall_ms = loop_clock_ns(CLOCK_REALTIME) / NS_PER_MS;
+    size_t length = diag_format(line, wall_ms, loop->io.shard, site, watch->_left_out, text);
+    line[length++] = '\n';
+    systemd_log(line, length);
+    watch->_quiet_until_ns = now_ns + DIAG_WINDOW_NS;
+    watch->_reported_ms = watch->_stalled_ms;
+    watch->_left_out = 0;
+}
+
+static void stall_watch_examine(struct stall_watch *watch)
+{
+    struct timespec used;
+    if (clock_gettime(watch->cpu_clock, &used) != 0) /* the thread has just ended */
+        return;
+    int64_t cpu_ns = used.tv_sec * NS_PER_SECOND + used.tv_nsec;
+    if (watch->_stalled_ms > 0)
+        watch->_cpu_ns += cpu_ns - watch->_seen_cpu_ns;
+    watch->_seen_cpu_ns = cpu_ns;
+    watch->_stalled_ms += SAMPLE_MS;
+    int delegate_id = watch->delegate_id;
+    if (thread_call_read(delegate_id != 0 ? delegate_id : watch->thread_id, &watch->_call))
+        watch->_blocked_ms += SAMPLE_MS;
+}
+
+static void stall_watch_sample(struct loop *loop, bool serves_clients)
+{
+    struct stall_watch *watch = &loop->stall_watch;
+    uint64_t iterations = watch->iterations;
+    if (serves_clients && watch->thread_id != 0 && iterations == watch->_seen_iterations && loop->sleeping == 0) {
+        stall_watch_examine(watch);
+        if (watch->_stalled_ms == UNFINISHED_MS)
+            stall_watch_report(loop, &unfinished_site);
+        return;
+    }
+    if (watch->_stalled_ms >= STALL_MS)
+        stall_watch_report(loop, &ended_site);
+    watch->_seen_iterations = iterations;
+    watch->_stalled_ms = watch->_blocked_ms = watch->_cpu_ns = 0;
+}
+
+/* ThreadSanitizer does not know pthread_clockjoin_np. A step of the wall clock only shifts a sample. */
+static bool stall_watch_try_join(pthread_t thread)
+{
+    int64_t until_ns = loop_clock_ns(CLOCK_REALTIME) + SAMPLE_MS * NS_PER_MS;
+    const struct timespec until = {until_ns / NS_PER_SECOND, until_ns % NS_PER_SECOND};
+    return pthread_timedjoin_np(thread, NULL, &until) != ETIMEDOUT;
+}
+
+void stall_watch_join(pthread_t thread, struct loop *const *loops, int count)
+{
+    while (!stall_watch_try_join(thread)) {
+        bool serves_clients = false;
+        for (int i = 0; i < count; i++)
+            serves_clients |= loops[i]->cutoff_table.client_listener_count > 0;
+        for (int i = 0; i < count; i++)
+            stall_watch_sample(loops[i], serves_clients);
+    }
+}

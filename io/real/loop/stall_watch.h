@@ -1,0 +1,40 @@
+/* io/real/loop/stall_watch.h -- logs why an event loop has not begun its next iteration for a long time.
+ *
+ * The main thread, which otherwise only waits for the shards to end, compares their counts of iterations ten times a
+ * second. Only while one stands still does it read that thread's system call from /proc, and its CPU time.
+ *
+ * Time is counted in samples, so a pause of the whole process is no stall. Recovery and the shutdown block on purpose,
+ * so nothing is reported unless the node has a listener for clients.
+ *
+ * Memory: embedded in the loop. Errors: what /proc does not show is reported as unknown. */
+#ifndef RINGMAIN_IO_REAL_LOOP_STALL_WATCH_H
+#define RINGMAIN_IO_REAL_LOOP_STALL_WATCH_H
+
+#include "io/real/host/thread_call.h"
+
+#include <pthread.h>
+#include <stdint.h>
+#include <time.h>
+
+struct loop;
+
+struct stall_watch {
+    /* Written by the shard: */
+    _Atomic(uint64_t) iterations;
+    _Atomic(int) thread_id;   /* 0: the loop is not running */
+    _Atomic(int) delegate_id; /* of the thread for whose call the shard waits (call_thread.h); 0: none */
+    clockid_t cpu_clock;
+    /* The main thread's: */
+    uint64_t _seen_iterations;
+    int64_t _stalled_ms, _blocked_ms, _cpu_ns, _seen_cpu_ns;
+    struct thread_call _call; /* the last one in which it slept */
+    int64_t _quiet_until_ns, _reported_ms;
+    uint32_t _left_out;
+};
+
+void stall_watch_begin(struct stall_watch *watch); /* both on the shard's thread */
+void stall_watch_end(struct stall_watch *watch);
+/* Joins the thread, and watches the loops until then. */
+void stall_watch_join(pthread_t thread, struct loop *const *loops, int count);
+
+#endif
