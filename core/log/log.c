@@ -61,7 +61,8 @@ void log_retire(struct log *log)
 bool log_writes_by_name(const struct log *log)
 {
     return log->flush.running || log->indexes.jobs > 0 || log->indexes.loads > 0 || log->truncation.running != NULL ||
-           log_has_overdue_call(log) || journal_is_invalidating(&log->journaled.invalidation);
+           log->deletion.trims > 0 || log_has_overdue_call(log) ||
+           journal_is_invalidating(&log->journaled.invalidation);
 }
 
 bool log_remains_in_journal(const struct log *log)

@@ -1,5 +1,6 @@
 /* Offsets by timestamp: one segment at a time, its batches read by a job so that the shard never waits. */
 #include "core/log/log_internal.h"
+#include "core/log/log_warm.h"
 #include "core/log/log_untimed.h"
 #include "core/wire/batch_convert.h"
 
@@ -210,7 +211,7 @@ static void find_index_ready(struct log_index_waiter *waiter, enum err err)
 /* True: the search goes on, or ends, when the index is there. */
 static bool find_waits(struct log *log, struct log_find *find, struct segment *segment)
 {
-    if (segment == NULL || segment->index_loaded)
+    if (segment == NULL || (segment->index_loaded && !log_segment_is_cold(segment)))
         return false;
     find->_index.ready = find_index_ready;
     enum err err = log_want_index(log, segment, &find->_index);

@@ -3,7 +3,9 @@
  * A load reads the files, notes the batches after their last valid entry, and writes what was missing. It works on a
  * copy of the segment, and hands only the last entries over to the shard. */
 #include "core/dirs/denied.h"
+#include "core/log/follower/log_follow.h"
 #include "core/log/log_internal.h"
+#include "core/log/log_warm.h"
 #include "core/log/walk.h"
 
 /* ---- from the files ---- */
@@ -127,6 +129,7 @@ struct log_index_load {
     struct index_entry index[LOAD_ENTRIES];
     struct time_entry times[LOAD_ENTRIES];
     struct list waiters;
+    char *cold_path; /* of the segment, while a job warms it first */
     int32_t interval_bytes;
     bool warms_aborted; /* an append or a truncation may load the transaction index next, on the event loop */
     enum err err; /* ERR_LIMIT: the files cannot be written, and the arrays are too small */
@@ -164,12 +167,30 @@ static void load_start(struct log_index_load *load)
     io_job_start(load->log->io, &load->job);
 }
 
+static void load_finish(struct log_index_load *load, enum err err)
+{
+    struct log *log = load->log;
+    struct segment *segment = load->segment;
+    struct list waiters;
+    if (segment == log_active(log))
+        log->indexes.warmed_ns = io_now_ns(log->io);
+    segment->index_load = NULL;
+    segment->used_ns = io_now_ns(log->io);
+    list_take(&waiters, &load->waiters);
+    log_ref_release(&segment->ref);
+    MEM_DELETE(log->mem, load);
+    log->indexes.loads--;
+    if (log->retired && log->listener != NULL)
+        log->listener->moved(log->listener);
+    LIST_POP_EACH (struct log_index_waiter, waiter, &waiters, link)
+        waiter->ready(waiter, err);
+}
+
 static void load_done(struct io_job *job)
 {
     struct log_index_load *load = CONTAINER_OF(job, struct log_index_load, job);
     struct log *log = load->log;
     struct segment *segment = load->segment;
-    struct list waiters;
     enum err err = load->err;
     if (segment->index_loaded) {
         err = ERR_OK;
@@ -187,27 +208,60 @@ static void load_done(struct io_job *job)
         err = load_report(log, segment, err);
     }
     discard_successor(log, segment);
-    segment->index_load = NULL;
-    segment->used_ns = io_now_ns(log->io);
-    list_take(&waiters, &load->waiters);
-    log_ref_release(&segment->ref);
-    MEM_DELETE(log->mem, load);
-    log->indexes.loads--;
-    if (log->retired && log->listener != NULL)
-        log->listener->moved(log->listener);
-    LIST_POP_EACH (struct log_index_waiter, waiter, &waiters, link)
-        waiter->ready(waiter, err);
+    load_finish(load, err);
+}
+
+/* A load may write the files, and a new topic may have the name of a retired log by then. */
+static enum err load_open(struct log *log, struct segment *segment)
+{
+    return log->retired ? ERR_NOT_FOUND : log_segment_file(log, segment);
+}
+
+static void load_warm_work(struct io_job *job, struct fs *fs)
+{
+    struct log_index_load *load = CONTAINER_OF(job, struct log_index_load, job);
+    log_warm_segment(fs, load->cold_path, load->shadow.size);
+}
+
+/* A removed segment cannot be opened by its name. Its waiters look for the one that has their offset now. */
+static void load_warm_done(struct io_job *job)
+{
+    struct log_index_load *load = CONTAINER_OF(job, struct log_index_load, job);
+    struct segment *segment = load->segment;
+    mem_free_string(load->log->mem, load->cold_path);
+    enum err err = segment->remove_ms != 0 ? ERR_OK : load_open(load->log, segment);
+    if (err != ERR_OK || segment->remove_ms != 0 || segment->index_loaded)
+        load_finish(load, err);
+    else
+        load_start(load);
+}
+
+static enum err load_begin(struct log_index_load *load)
+{
+    struct log *log = load->log;
+    struct segment *segment = load->segment;
+    char path[SEGMENT_PATH_MAX];
+    if (!segment->index_loaded && !log_segment_is_cold(segment)) {
+        enum err err = load_open(log, segment);
+        if (err == ERR_OK)
+            load_start(load);
+        return err;
+    }
+    if (!segment_path(log->directory, segment->base_offset, ".log", path))
+        return ERR_INVALID;
+    load->cold_path = mem_copy_string(log->mem, path, strlen(path));
+    if (load->cold_path == NULL)
+        return ERR_NO_MEMORY;
+    load->shadow.size = segment->size;
+    load->job = (struct io_job){.work = load_warm_work, .done = load_warm_done};
+    io_job_start(log->io, &load->job);
+    return ERR_OK;
 }
 
 enum err log_want_index(struct log *log, struct segment *segment, struct log_index_waiter *waiter)
 {
-    ASSERT(!segment->index_loaded);
     struct log_index_load *load = segment->index_load;
     if (load == NULL) {
-        /* A load may write the files, and a new topic may have the name of a retired log by then. */
-        enum err err = log->retired ? ERR_NOT_FOUND : log_segment_file(log, segment);
-        if (err != ERR_OK)
-            return err;
         load = MEM_NEW(log->mem, struct log_index_load);
         if (load == NULL)
             return ERR_NO_MEMORY;
@@ -215,19 +269,28 @@ enum err log_want_index(struct log *log, struct segment *segment, struct log_ind
         load->segment = segment;
         load->interval_bytes = log->config->index_interval_bytes;
         list_init(&load->waiters);
+        enum err err = load_begin(load);
+        if (err != ERR_OK) {
+            MEM_DELETE(log->mem, load);
+            return err;
+        }
         log_hold(segment); /* and so it counts as busy */
         segment->index_load = load;
         log->indexes.loads++;
-        load_start(load);
     }
     if (waiter != NULL)
         list_push_back(&load->waiters, &waiter->link);
     return ERR_OK;
 }
 
-bool log_can_append(const struct log *log)
+bool log_has_active_index(const struct log *log)
 {
     return log_active(log)->index_loaded;
+}
+
+bool log_can_append(const struct log *log)
+{
+    return log_has_active_index(log) && !log_end_is_cold(log);
 }
 
 enum err log_prepare_append(struct log *log, struct log_index_waiter *waiter)

@@ -3,7 +3,8 @@
  *   opening     log_open.c, log_manifest.c (after a clean shutdown), log_recover.c, log_decide.c, log_tail.c
  *   appending   log_append.c, log_dirty.c (writeback), log_flush.c (fsync), log_journal.c, log_stop.c,
  *               write_buffer.c, log_allocate.c (fallocate)
- *   reading     log_read.c, log_seek.c (by offset), log_find.c (by timestamp), log_aborted.c (transaction index)
+ *   reading     log_read.c, log_seek.c (by offset), log_find.c (by timestamp), log_aborted.c (transaction index),
+ *               log_warm.c (cold files)
  *   following   log_take.c (a leader's batches), log_truncate.c, log_replay.c, log_evict.c (page cache)
  *   corruption  log_damage.c, log_holes.c (missing offsets), log_corruption.c (or a torn write?), log_repair.c
  *   keeping     log_retain.c (retention), log_epochs.c, log_index.c, log_files.c (descriptors, deletion)
@@ -172,6 +173,7 @@ void log_allocate_ahead(struct log *log, size_t bytes); /* before an inline writ
 void log_preallocate(struct log *log, int64_t bytes, bool is_optional);
 void log_forget_blocks(struct segment *segment);        /* its file is about to be truncated */
 void log_give_back_blocks(struct log *log, struct segment *segment); /* what was allocated ahead of its end */
+void log_trim_blocks(struct log *log, struct segment *segment);      /* the same by a job, after a roll */
 /* log_evict.c: the segment is open, and has been written back up to clean_pos. */
 void log_evict(struct log *log, struct segment *segment, int64_t clean_pos);
 /* log_repair.c */
@@ -180,7 +182,8 @@ enum err log_mark_damaged(struct log *log, struct fs *fs, int64_t offset) MUST_C
 void log_unmark_behind(struct log *log, int64_t offset); /* nothing from there on is in the log any more */
 /* log_index.c. Blocks; for callers that have not waited for log_want_index. */
 enum err log_load_index(struct log *log, struct segment *segment);
-/* By a job; waiter, which may be NULL, is called when it is there. Not loaded yet. Errors: nothing was begun. */
+/* Jobs warm a cold segment (log_warm.h) and load its index. The waiter, which may be NULL, is called when the segment
+ * is open and has its index, or has been removed. Errors: nothing was begun. */
 enum err log_want_index(struct log *log, struct segment *segment, struct log_index_waiter *waiter) MUST_CHECK;
 void log_save_indexes(struct log *log); /* of sealed segments whose files say less, by jobs */
 void log_save_active_index(struct log *log); /* its new entries, by a job */

@@ -1,6 +1,7 @@
 /* Finding where an offset lies in the files. Nothing is copied: a reader gets a range of a file, and holds the segment.
  */
 #include "core/log/log_internal.h"
+#include "core/log/log_warm.h"
 #include "core/log/recovery/log_verify.h"
 
 enum { STAGE_BEGIN, STAGE_END }; /* which of the two places is being looked for */
@@ -521,10 +522,11 @@ bool log_read(struct log *log, struct log_read *read)
         segment = SEGMENT_OF(segment->link.next);
     read->_segment = segment;
     log->load.read_ns = io_now_ns(log->io);
-    read->err = log_open_segment(log, segment);
+    bool is_cold = log_segment_is_cold(segment);
+    read->err = is_cold ? ERR_OK : log_open_segment(log, segment);
     if (segment->index_is_corrupt && segment->index_loaded) /* it was in use when that was found */
         log_discard_index(log, segment);
-    if (read->err == ERR_OK && !segment->index_loaded) {
+    if (read->err == ERR_OK && (is_cold || !segment->index_loaded)) {
         read->_index.ready = index_ready;
         read->err = log_want_index(log, segment, &read->_index);
         if (read->err == ERR_OK) {

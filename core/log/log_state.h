@@ -32,6 +32,7 @@ struct log_epoch_cache { /* log_epochs.c */
 struct log_index_state {             /* log_index.c */
     struct log_index_blocks *blocks; /* log_seek.c; NULL: none are cached */
     int32_t jobs, loads;
+    int64_t warmed_ns; /* when a load of the active segment has ended (log_warm.h) */
     bool has_unsaved, is_active_due; /* of sealed segments, and of the active one */
 };
 
@@ -59,6 +60,7 @@ struct log_corruption {        /* log_damage.c */
 struct log_deletion_state { /* log_retain.c, log_files.c */
     struct list segments;   /* removed from the log, but their files still exist */
     int32_t jobs;
+    int32_t trims;          /* jobs that return preallocated blocks (log_allocate.c) */
     bool is_deferred;       /* a stalled directory has kept segments below the log start offset */
     bool retention_waits;   /* for an index to be loaded, or for a stalled directory */
     int64_t discarded_ms;   /* the time of the oldest *.discarded file (log_set_aside.c); 0: there is none */

@@ -1,6 +1,7 @@
 /* Allocates blocks beyond the end of the active segment, without changing its size. A large write into them costs a
  * third less than one that extends the file, and the write buffer relies on them. A failure is not an error. */
 #include "core/log/log_internal.h"
+#include "io/reactor/background.h"
 
 #include <stdio.h>
 
@@ -56,8 +57,8 @@ static void log_preallocate_done(struct io_job *job)
         segment->allocation_retry_pos = end_pos;
     else if (!blocks->is_outdated && end_pos > segment->reserved_pos)
         segment->reserved_pos = end_pos;
-    if (segment != log_active(log) && segment->remove_ms == 0 && !log_is_stalled(log)) /* it was rolled meanwhile */
-        log_give_back_blocks(log, segment);
+    if (segment != log_active(log) && segment->remove_ms == 0) /* it was rolled meanwhile */
+        log_trim_blocks(log, segment);
     MEM_DELETE(log->mem, blocks);
     log_ref_release(&segment->ref);
     log_close_removed(log);
@@ -108,11 +109,80 @@ void log_forget_blocks(struct segment *segment)
 }
 
 /* After an undelete, the file of a retired log belongs to a new one, which may have appended to it. */
+static bool log_has_spare_blocks(const struct log *log, const struct segment *segment)
+{
+    return segment->file != IO_NONE && segment->allocated_pos > segment->size && !segment->has_tail && !log->retired;
+}
+
 void log_give_back_blocks(struct log *log, struct segment *segment)
 {
-    if (segment->file == IO_NONE || segment->allocated_pos <= segment->size || segment->has_tail || log->retired)
+    if (!log_has_spare_blocks(log, segment))
         return;
     log_forget_blocks(segment);
     enum err ignored = fs_truncate(log_fs(log), segment->file, segment->size);
     MAYBE(ignored == ERR_OK); /* they stay until the segment is deleted */
+}
+
+struct trim {
+    struct io_job job;
+    struct segment *segment;
+    io_file file;
+    int64_t dirty_pos, size;
+    char path[SEGMENT_PATH_MAX];
+};
+
+/* XFS's ftruncate writes the dirty pages while it holds the inode lock, which readers need, so they are written first.
+ * Through the segment's own descriptor, that would consume a writeback error that its fsync has to report. */
+static void log_trim_write_back(const struct trim *trim, struct fs *fs)
+{
+    io_file file;
+    if (fs_open(fs, trim->path, FS_READ, &file) != ERR_OK)
+        return;
+    enum err ignored = fs_background_writeback(fs, file, trim->dirty_pos, trim->size - trim->dirty_pos);
+    if (ignored == ERR_OK)
+        ignored = fs_check_written(fs, file);
+    MAYBE(ignored == ERR_OK);
+    fs_close(fs, file);
+}
+
+static void log_trim_work(struct io_job *job, struct fs *fs)
+{
+    struct trim *trim = CONTAINER_OF(job, struct trim, job);
+    log_trim_write_back(trim, fs);
+    enum err ignored = fs_truncate(fs, trim->file, trim->size);
+    MAYBE(ignored == ERR_OK); /* they stay until the segment is deleted */
+}
+
+static void log_trim_done(struct io_job *job)
+{
+    struct trim *trim = CONTAINER_OF(job, struct trim, job);
+    struct log *log = trim->segment->ref.log;
+    log_ref_release(&trim->segment->ref);
+    MEM_DELETE(log->mem, trim);
+    log->deletion.trims--;
+    log_close_removed(log);
+    if (!log_is_writable(log) && log->listener != NULL)
+        log->listener->moved(log->listener);
+}
+
+/* The file's size must not change before the job has run. Only a truncation changes it, of this log or of the one that
+ * follows an undelete. So truncations, and the rename of a deleted log, wait for the job. */
+void log_trim_blocks(struct log *log, struct segment *segment)
+{
+    ASSERT(segment != log_active(log));
+    if (!log_has_spare_blocks(log, segment) || !log_may_change_segments(log) || log_is_stalled(log))
+        return;
+    struct trim *trim = MEM_NEW(log->mem, struct trim);
+    if (trim == NULL)
+        return;
+    *trim = (struct trim){.job = {.work = log_trim_work, .done = log_trim_done},
+                          .segment = segment,
+                          .file = segment->file,
+                          .dirty_pos = segment->settled_pos,
+                          .size = segment->size};
+    (void)segment_path(log->directory, segment->base_offset, ".log", trim->path); /* it was opened by that */
+    log_forget_blocks(segment);
+    log_hold(segment);
+    log->deletion.trims++;
+    io_job_start(log->io, &trim->job);
 }

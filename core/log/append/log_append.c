@@ -83,7 +83,7 @@ enum err log_add_segment(struct log *log, int64_t base_offset)
     log_draw_jitter(log);
     sealed->index_dirty |= sealed->size > 0;
     if (sealed->allocated_pos > sealed->size && log_open_segment(log, sealed) == ERR_OK)
-        log_give_back_blocks(log, sealed);
+        log_trim_blocks(log, sealed);
     log_save_indexes(log);
     return ERR_OK;
 }

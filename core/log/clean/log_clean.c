@@ -4,14 +4,16 @@
 
 #include "core/log/clean/log_clean_internal.h"
 #include "core/log/log_untimed.h"
+#include "core/log/log_warm.h"
 #include "core/log/recovery/log_verify.h"
 #include "io/reactor/background.h"
 
 #include <stdlib.h>
 
-/*  MAP --keys are known--> COPY --group is copied--> SEAL --on the device--> RENAME --next group--> COPY ... -> done
+/*  WARM, if the event loop would have to wait for its files --> MAP
+ *  MAP --keys are known--> COPY --group is copied--> SEAL --on the device--> RENAME --next group--> COPY ... -> done
  *   any --stopped or failed--> DROP -> done                                                                       */
-enum stage { STAGE_MAP, STAGE_COPY, STAGE_SEAL, STAGE_RENAME, STAGE_DROP, STAGE_COUNT };
+enum stage { STAGE_WARM, STAGE_MAP, STAGE_COPY, STAGE_SEAL, STAGE_RENAME, STAGE_DROP, STAGE_COUNT };
 
 static void step(struct log_clean *clean);
 static void step_done(struct io_job *job);
@@ -188,8 +190,6 @@ static void clean_take_aborted(void *to, int32_t number, const struct log_aborte
 static enum err collect_aborted(struct log *log, struct log_clean *clean)
 {
     int64_t count = 0;
-    clean->_aborted = NULL;
-    clean->_aborted_count = 0;
     LIST_EACH(link, &log->segments)
     {
         enum err err = log_load_aborted(log, log_fs(log), SEGMENT_OF(link));
@@ -256,11 +256,16 @@ static void finish(struct log_clean *clean, enum err err)
 
 /* ---- steps ------------------------------------------------------------------------------------------------------- */
 
+static void clean_warm_work(struct io_job *job, struct fs *fs)
+{
+    log_warm_directory(fs, CONTAINER_OF(job, struct log_clean, _job)->_log->directory);
+}
+
 static void run(struct log_clean *clean, enum stage stage)
 {
     static void (*const works[STAGE_COUNT])(struct io_job *, struct fs *) = {
         [STAGE_MAP] = log_clean_map_work,       [STAGE_COPY] = log_clean_copy_work, [STAGE_SEAL] = log_clean_seal_work,
-        [STAGE_RENAME] = log_clean_rename_work, [STAGE_DROP] = log_clean_drop_work,
+        [STAGE_RENAME] = log_clean_rename_work, [STAGE_DROP] = log_clean_drop_work, [STAGE_WARM] = clean_warm_work,
     };
     clean->_stage = (uint8_t)stage;
     clean->_job = (struct io_job){.kind = IO_JOB_BACKGROUND, .work = works[stage], .done = step_done};
@@ -506,6 +511,36 @@ static bool is_at_end_of_source(const struct log_clean *clean)
     return clean->_pos >= clean->_sources[clean->_source].size;
 }
 
+static bool clean_has_cold_files(const struct log *log)
+{
+    LIST_EACH_ENTRY (const struct segment, segment, &log->segments, link)
+        if (log_segment_is_cold(segment) || segment->aborted_first > 0 ||
+            (log->aborted.has_files && !segment->aborted_loaded))
+            return true;
+    return false;
+}
+
+static enum err clean_prepare_map(struct log_clean *clean)
+{
+    struct log *log = clean->_log;
+    enum err err = collect_aborted(log, clean);
+    if (err == ERR_OK && !clean_txns_init(&clean->_txns, log->mem, clean->_aborted, clean->_aborted_count))
+        err = ERR_NO_MEMORY;
+    clean->_next_offset = log_segment_of(log, clean->first_dirty_offset)->base_offset;
+    if (err == ERR_OK && !map_next(clean, &err))
+        err = ERR_CLOSED; /* retention has deleted the range */
+    return err;
+}
+
+static void clean_after_warm(struct log_clean *clean)
+{
+    enum err err = clean_prepare_map(clean);
+    if (err != ERR_OK)
+        fail(clean, err);
+    else
+        run(clean, STAGE_MAP);
+}
+
 static void after_map(struct log_clean *clean)
 {
     enum err err = ERR_OK;
@@ -542,6 +577,8 @@ static void step(struct log_clean *clean)
         err = ERR_CLOSED;
     if (err != ERR_OK)
         fail(clean, err);
+    else if (clean->_stage == STAGE_WARM)
+        clean_after_warm(clean);
     else if (clean->_stage == STAGE_MAP)
         after_map(clean);
     else if (clean->_stage == STAGE_COPY)
@@ -607,23 +644,20 @@ enum err log_clean(struct log *log, struct log_clean *clean)
     clean->_latest_offset = clean->end_offset = clean->first_dirty_offset - 1;
     clean->read_bytes = clean->written_bytes = 0;
     clean->err = ERR_OK;
-    enum err err = collect_aborted(log, clean);
-    if (err == ERR_OK && !clean_txns_init(&clean->_txns, log->mem, clean->_aborted, clean->_aborted_count))
-        err = ERR_NO_MEMORY;
-    if (err == ERR_OK)
-        err = clean_map_init(&clean->_map, log->mem, clean->below_offset - clean->first_dirty_offset, clean->map_bytes,
-                             clean->map_load, seeds);
-    struct segment *first = log_segment_of(log, clean->first_dirty_offset);
-    clean->_next_offset = first->base_offset;
-    if (err == ERR_OK && !map_next(clean, &err))
-        UNREACHABLE();
+    clean->_aborted = NULL;
+    clean->_aborted_count = 0;
+    bool is_cold = !log_is_stalled(log) && clean_has_cold_files(log);
+    enum err err = clean_map_init(&clean->_map, log->mem, clean->below_offset - clean->first_dirty_offset,
+                                  clean->map_bytes, clean->map_load, seeds);
+    if (err == ERR_OK && !is_cold)
+        err = clean_prepare_map(clean);
     if (err != ERR_OK) {
         release_sources(clean);
         free_all(log, clean);
         return err;
     }
     log->cleaning = clean;
-    run(clean, STAGE_MAP);
+    run(clean, is_cold ? STAGE_WARM : STAGE_MAP);
     return ERR_OK;
 }
 

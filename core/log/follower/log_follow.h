@@ -118,4 +118,6 @@ struct log_replay {
 };
 void log_replay(struct log *log, struct log_replay *replay);
 
+bool log_has_active_index(const struct log *log); /* all that a response without records needs of log_can_append */
+
 #endif

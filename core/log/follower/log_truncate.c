@@ -123,7 +123,7 @@ static void truncate_finish(struct log_truncation *truncation, enum err err)
 static bool truncate_is_drained(const struct log *log)
 {
     if (log->flush.running || log->flush.wanted || log->indexes.jobs > 0 || log->aborted.saves > 0 ||
-        log->surveys > 0 || log->cleaning != NULL)
+        log->surveys > 0 || log->deletion.trims > 0 || log->cleaning != NULL)
         return false;
     LIST_EACH (link, &log->segments)
         if (SEGMENT_OF(link)->settling || SEGMENT_OF(link)->is_evicting || SEGMENT_OF(link)->index_load != NULL)
@@ -375,6 +375,12 @@ static void truncate_clear_epochs_work(struct io_job *job, struct fs *fs)
     char path[FS_PATH_MAX];
     truncation->err =
         log_epochs_path(truncation->_log, "", path) ? fs_write_file(fs, path, none, sizeof(none) - 1) : ERR_INVALID;
+    /* For truncate_create_empty, which reports errors. The allocation of an inode may wait for the drive. */
+    io_file file;
+    if (truncation->err == ERR_OK &&
+        log_marked_path(truncation->_log->directory, truncation->offset, ".log", ".cleaned", path) &&
+        fs_open(fs, path, FS_WRITE | FS_CREATE, &file) == ERR_OK)
+        fs_close(fs, file);
 }
 
 static void truncate_clear_epochs_done(struct io_job *job)
