@@ -144,6 +144,10 @@ def in_rotation(build: str) -> Iterator[Case]:
     beside_kafka = f"{smoke} --only event-cold,latency-os,latency-flush --peer kafka"
     yield part.suite("benchmark smoke at equal durability", 600, beside_kafka, Mode.APART, HELPERS)
 
+    part = Part("slow-drive", Tier.ALL)
+    for mount in ("xfs", "ext4", "ext4,lazytime"):
+        yield part.suite(f"slow drive with {mount}", 1200, f"python3 tests/limits/slow_drive.py {binary} --mounts {mount}", Mode.ALONE, HELPERS)
+
     part = Part("fuzzers", Tier.ALL)
     yield part.background(FUZZERS, f"{MAKE} SAN=fuzzer fuzzers", function="step")
     yield part.suite("fuzzers", 900, "tests/fuzz/run.sh 5", after=FUZZERS)
