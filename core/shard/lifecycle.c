@@ -739,7 +739,8 @@ static void remove_done(struct io_job *job)
 
 void shard_sweep_deleted(struct shard_data *data)
 {
-    enum { AGAIN_NS = 100000000 };
+    enum { AGAIN_NS = 100000000, CLOSES_PER_ITERATION = 64 };
+    int closed_count = 0;
     if (shard_data_is_deleting(data)) /* a start needs the topic id for as long as the checkpoints have the name */
         return;
     LIST_EACH_ENTRY (struct partition, partition, &data->deleting, _shard.link) {
@@ -747,6 +748,9 @@ void shard_sweep_deleted(struct shard_data *data)
         if (!permit_is_available(&partition->permits, PERMIT_CLOSE) || log_is_busy(partition->log) ||
             !list_empty(&partition->_appends.queued) || log_is_stalled(partition->log))
             continue;
+        if (++closed_count > CLOSES_PER_ITERATION && data->stop == NULL &&
+            io_timer_start(data->io, &data->deleting_timer, io_now_ns(data->io) + 1) == ERR_OK)
+            return;
         checkpoint_forget(partition);
         list_remove(&partition->_shard.link);
         log_close(partition->log);

@@ -204,7 +204,8 @@ struct fs_backend {
     enum err (*list)(struct fs *fs, const char *path, fs_visit visit, void *context);
     void (*read_ahead)(struct fs *fs, io_file file, int64_t pos, int64_t length); /* NULL: no hints are taken */
     void (*in_lanes)(struct fs *fs, fs_lane_work work, void *context);            /* NULL: one after the other */
-    /* These two are NULL where background I/O has no limit. */
+    /* These are NULL where background I/O has no limit. */
+    bool (*has_foreground)(struct fs *fs, const char *directory);
     enum err (*background_read)(struct fs *fs, io_file file, void *buffer, size_t length, int64_t pos, size_t *got);
     enum err (*background_writeback)(struct fs *fs, io_file file, int64_t pos, int64_t length);
 };

@@ -30,3 +30,8 @@ void io_note_foreground(struct io *io, io_file file, int64_t bytes, int64_t take
     if (io->backend->note_foreground != NULL)
         io->backend->note_foreground(io, file, bytes, taken_ns);
 }
+
+bool fs_has_foreground(struct fs *fs, const char *directory)
+{
+    return fs->backend->has_foreground != NULL && fs->backend->has_foreground(fs, directory);
+}

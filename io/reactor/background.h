@@ -22,5 +22,7 @@ void io_background_writeback(struct io *io, struct io_op *op, io_file file, int6
 
 /* A producer has waited for an fsync of so many bytes of this file. With two zeros: one may soon wait for its drive. */
 void io_note_foreground(struct io *io, io_file file, int64_t bytes, int64_t taken_ns);
+/* Only in a job: whether the directory's drive limits background I/O now. */
+bool fs_has_foreground(struct fs *fs, const char *directory);
 
 #endif

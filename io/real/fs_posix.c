@@ -373,6 +373,16 @@ static enum err posix_background_writeback(struct fs *fs, io_file file, int64_t 
     return err_from_errno(-drive_io_writeback(file, pos, length));
 }
 
+static bool posix_has_foreground(struct fs *fs, const char *directory)
+{
+    int fd = open(directory, O_PATH | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool is_idle = drive_queue_is_idle(drive_queue_of(fd));
+    close(fd);
+    return !is_idle;
+}
+
 struct lane {
     struct fs *fs;
     fs_lane_work work;
@@ -429,6 +439,7 @@ const struct fs_backend fs_posix_backend = {
     .list = posix_list,
     .read_ahead = posix_read_ahead,
     .in_lanes = posix_in_lanes,
+    .has_foreground = posix_has_foreground,
     .background_read = posix_background_read,
     .background_writeback = posix_background_writeback,
 };

@@ -175,7 +175,7 @@ void log_trim_blocks(struct log *log, struct segment *segment)
     struct trim *trim = MEM_NEW(log->mem, struct trim);
     if (trim == NULL)
         return;
-    *trim = (struct trim){.job = {.work = log_trim_work, .done = log_trim_done},
+    *trim = (struct trim){.job = {.kind = IO_JOB_BACKGROUND, .work = log_trim_work, .done = log_trim_done},
                           .segment = segment,
                           .file = segment->file,
                           .dirty_pos = segment->settled_pos,

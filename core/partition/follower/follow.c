@@ -455,7 +455,8 @@ static bool follow_may_append(struct partition_follow *follow)
             !(partition->config->cleanup_policy & CONFIG_CLEANUP_COMPACT))
             follow_update_watermarks(follow);
     }
-    if (error == KAFKA_ERROR_NONE && !log_can_append(partition->log)) {
+    if (error == KAFKA_ERROR_NONE &&
+        !(follow->records.length > 0 ? log_can_append(partition->log) : log_has_active_index(partition->log))) {
         follow->_index.ready = follow_index_ready;
         if (log_prepare_append(partition->log, &follow->_index) == ERR_OK)
             return false;
