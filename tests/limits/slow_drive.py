@@ -29,6 +29,9 @@ from tests.harness.results import Results
 LEAST_MS = 15
 MOUNTS = ("xfs", "ext4", "ext4,lazytime")
 EXT4_JOURNAL = {"do_get_write_access", "wait_transaction_locked", "add_transaction_credits", "__ext4_find_entry"}
+# The lock of a page, file or directory, whose holder waits for that journal. The names are those of the innermost frames.
+EXT4_LOCKS = re.compile(r"folio_wait_bit_common \w*filemap_get_folio|ext4_buffered_write_iter|ext4_da_(get_block_prep|write_end)|ext4_fallocate|"
+                        r"lookup_open|open_last_lookups|path_openat|\w*(lock_rename|start_renaming|start_dirop)")
 METADATA_READS = {"xfs_buf_iowait", "ext4_read_inode_bitmap", "ext4_wait_block_bitmap", "__ext4_get_inode_loc"}
 
 
@@ -39,6 +42,8 @@ def is_expected(sleep: Sleep, mount: str, row: str) -> bool:
         return True
     if not sleep.call.startswith(("pwritev2", "fallocate", "openat", "rename", "unlink")):
         return False
+    if mount.startswith("ext4") and EXT4_LOCKS.match(" ".join(sleep.stack)):
+        return True
     if frames & EXT4_JOURNAL:
         return not ("lazytime" in mount and any("update_time" in frame for frame in frames))
     return bool(frames & METADATA_READS) and not frames & {"xfs_lookup", "ext4_lookup"}

@@ -31,6 +31,7 @@ struct span {
     int64_t missed_ns;  /* page_cache_missed_until_ns at its creation */
     int64_t cached_pos; /* short ranges that begin here or later are cached */
     int64_t read_ns;    /* the iteration of the last successful read */
+    bool has_new_pages; /* a hot range was found to be cached */
 };
 
 static _Atomic(int64_t) missed_until_ns[REGION_SLOTS];
@@ -187,14 +188,26 @@ static enum presence page_cache_check_short(struct loop *loop, io_file file, int
     return page_cache_probe(loop, file, pos + (int64_t)length - 1);
 }
 
+/* When memory is short, even new pages are evicted. mincore confirms that, because cachestat sees none on overlayfs. */
+static bool page_cache_has_hot_range(const struct io *io, io_file file, int64_t pos, size_t length)
+{
+    struct span *span = page_cache_span(io, file, pos);
+    bool is_doubtful = page_cache_has_missed(io, file, pos) ||
+                       (!span->has_new_pages && page_cache_cachestat(file, pos, length, 0) == PAGES_MISSING);
+    span->has_new_pages = !is_doubtful || page_cache_mincore(file, pos, length) != PAGES_MISSING;
+    if (!span->has_new_pages)
+        page_cache_note_miss(io, file, pos);
+    return span->has_new_pages;
+}
+
 /* ---- the interface ----------------------------------------------------------------------------------------------- */
 
 bool page_cache_can_splice(struct loop *loop, const struct io_piece *piece, int64_t pos, size_t length)
 {
     ASSERT(length > 0 && length <= LOOP_SENDFILE_MAX);
     io_file file = piece->file;
-    if (piece->hot) /* when memory is short, even new pages are evicted */
-        return !page_cache_has_missed(&loop->io, file, pos) || page_cache_mincore(file, pos, length) != PAGES_MISSING;
+    if (piece->hot)
+        return page_cache_has_hot_range(&loop->io, file, pos, length);
     if (!loop_uses(loop, FEATURE_NOWAIT_READ))
         return false;
     enum presence presence = length <= SHORT_BYTES ? page_cache_check_short(loop, file, pos, length)
