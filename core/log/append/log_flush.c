@@ -166,7 +166,8 @@ static void flush_sync(struct log *log)
         io_sync(log->io, &flush->op, flush->segments[0]->file);
         return;
     }
-    flush->job = (struct io_job){.kind = IO_JOB_FSYNC, .work = flush_work, .done = flush_work_done};
+    enum io_job_kind kind = flush->is_background ? IO_JOB_BACKGROUND : IO_JOB_FSYNC;
+    flush->job = (struct io_job){.kind = kind, .work = flush_work, .done = flush_work_done};
     io_job_start(log->io, &flush->job);
 }
 
