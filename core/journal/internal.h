@@ -108,7 +108,8 @@ struct journal_ring {
     struct journal_write *filling; /* the block that takes new entries; NULL: none */
     bool is_commit_due;            /* a request waits for that block */
     struct journal_linger linger;
-    enum err err; /* why it is disabled */
+    bool is_behind_background; /* the last write has waited for background I/O, and for longer than two pauses */
+    enum err err;              /* why it is disabled */
     bool is_cleared;
     int open_count, unfinished_count; /* members that have not called journal_close, and journal_clear */
     int source_count;                 /* of all members */

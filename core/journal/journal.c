@@ -553,6 +553,11 @@ bool journal_is_absent(const struct journal *journal)
     return journal->state == JOURNAL_NONE;
 }
 
+void journal_open_now(struct journal *journal)
+{
+    open_begin(&journal->begin);
+}
+
 void journal_cancel_open(struct journal *journal)
 {
     struct journal_ring *ring = journal->ring;

@@ -52,6 +52,7 @@ bool journal_is_ready(const struct journal *journal);
 bool journal_is_opening(const struct journal *journal); /* logs are fsynced until its file is ready */
 /* Its file could not be created, although the drive has not failed. A disabled journal is not absent. */
 bool journal_is_absent(const struct journal *journal);
+void journal_open_now(struct journal *journal);    /* ends the delay of its options; harmless afterwards */
 void journal_cancel_open(struct journal *journal); /* at shutdown: cancels an open that has not begun */
 /* It is disabled, every log has been fsynced since, and it is declared empty, so no start replays it. */
 bool journal_is_cleared(const struct journal *journal);

@@ -166,6 +166,8 @@ static enum commit_wait ring_commit_wait(const struct journal *journal)
         return COMMIT_AFTER_WRITE;
     if (!journal_linger_is_on(&ring->linger, now_ns) || ring->filling->length >= ring->block_bytes / 2)
         return COMMIT_NOW;
+    if (ring->is_behind_background) /* after the write in flight, it would wait for the drive's queue a second time */
+        return ring->unwritten_count > 1 ? COMMIT_AFTER_WRITE : COMMIT_NOW;
     if (ring->unwritten_count > 0)
         return COMMIT_AFTER_WRITE;
     return now_ns < ring->linger.until_ns ? COMMIT_AFTER_PAUSE : COMMIT_NOW;
@@ -288,6 +290,7 @@ static void ring_complete(struct journal *journal, struct journal_write *write)
     journal_saturation_add_block(&ring->saturation, (int64_t)write->length, write->op.write_ns,
                                  now_ns - write->began_ns);
     ring_update_saturation(ring, now_ns);
+    ring->is_behind_background = write->op.met_background && write->op.write_ns > 2 * ring->linger.max_ns;
     journal_linger_note_write(&ring->linger, write->sent_ns, now_ns, ring->is_commit_due || ring->unwritten_count > 0);
     ring_acknowledge(journal);
     ring_dispatch(journal);

@@ -3,7 +3,6 @@
 #include "core/log/log_internal.h"
 #include "core/log/log_untimed.h"
 #include "core/log/recovery/log_verify.h"
-#include "io/reactor/background.h"
 
 enum {
     EXPORT_WINDOW_BYTES = 2 << 20,

@@ -3,7 +3,6 @@
 #include "core/log/log_internal.h"
 #include "core/log/recovery/log_verify.h"
 #include "io/base/duration.h"
-#include "io/reactor/background.h"
 #include "io/reactor/diag.h"
 
 enum {

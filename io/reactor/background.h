@@ -9,8 +9,6 @@
 
 #include "io/reactor/fs.h"
 
-#define IO_JOB_BACKGROUND (IO_JOB_SEARCH + 1)
-
 /* Only in a job. It is short only at the end of the file. */
 enum err fs_background_read(struct fs *fs, io_file file, void *buffer, size_t length, int64_t pos,
                             size_t *got) MUST_CHECK;

@@ -38,6 +38,7 @@ struct io_op {
      * the user clears it. */
     _Atomic(bool) is_durable;
     uint8_t _kind;
+    bool met_background;  /* set before is_durable: the drive had background I/O meanwhile (background.h) */
     int64_t write_ns;     /* set before is_durable: the time of the system call alone, without any wait for a thread */
     uint64_t _private[6]; /* the backend's */
 };
@@ -117,6 +118,7 @@ struct io_job {
         IO_JOB_AUDIT,
         IO_JOB_SCHEMA,
         IO_JOB_SEARCH,
+        IO_JOB_BACKGROUND, /* it may wait for the limit of background.h, and so holds up no other kind */
     } kind;
     void (*work)(struct io_job *job, struct fs *fs);
     void (*done)(struct io_job *job);
@@ -287,31 +289,24 @@ void io_stop(struct io *io);
 /* A call that may wait for a disk belongs in a job. Apart from startup and shutdown, these are the exceptions. A new
  * one must be added here. On a broker with several log directories they have a time limit (core/log/log_stall.h),
  * except for those marked with !. Without one, a disk that hangs blocks the shard (replication/cluster/watchdog.h).
+ * Closing a file is not listed, nor using one that a job has just created or read (core/log/log_warm.h).
  *
- *   on the data path, served from the page cache (the inline calls)
- *     append        pwritev2, and fallocate ahead of large writes, unless a thread writes
- *                   (core/partition/write_queue.h)
- *     write buffer  pwritev2 before a roll, and for readers other than Fetch (core/log/append/write_buffer.h)
- *     segment roll  open of the new file; ftruncate of the old one's preallocated blocks, also when a thread writes
- *     read          open of a closed segment or index; read of a .txnindex for tiering, or for the first abort
- *   on metadata of the file system, where a job would let the log and its files disagree in between
- *     new replica   ! log_open of the empty directory that a job has just created (core/shard/lifecycle.c, also for a
- *                   move between log directories)
- *     retention     rename of a segment to .deleted (core/log/log_files.c); stat of one without timestamps, or of a
- *                   tiered one with timestamps in the future
- *     compaction    read of a segment's first header and transaction index; open of the cleaned segment
- *     close         of an idle segment; ! of a removed one, and of a deleted log with a write of its buffer
- *     catch-up      stat of a compacted follower's newest segment (core/partition/follower/refetch.c)
+ *   changes that wait only for ext4's journal, or for evicted metadata (docs/decisions/event-loop-waits.md)
+ *     append        pwritev2, also of the write buffer, and fallocate ahead of large writes
+ *     segment roll  creation of the new file
+ *     retention     rename of a segment to .deleted (core/log/log_files.c)
+ *   reads that wait only if the inode or page has been evicted
+ *     open          of an index; of a closed segment for an upload, a replay, a flush, or a fetch that passes a gap
+ *     age           stat or first header of a segment, for retention, compaction's lags, tiering and a catch-up
+ *     .txnindex     for tiering, or for the first abort
  *   rare, after a failure or a change of leader
- *     truncation    renames, a new empty segment, a read of the .txnindex (core/log/follower/log_truncate.c)
- *     failed write  ftruncate of the partial batch
- *     corruption    creation and removal of the .damaged marker
- *     index         ! a rebuild of one that its job could not load
+ *     truncation    renames, a new empty segment, a read of the .txnindex; also when a move or a repair begins
+ *     failed write  ftruncate of the partial batch; ! the write buffer of a deleted log, if its job has failed
+ *     corruption    creation, fsync and removal of the .damaged marker; ! a rebuild of an index, if its job failed
  *     offset gap    one fsync when a leader's log skips more than 2^31 offsets (core/log/append/log_append.c)
- *     metadata log  ! log_open of the empty log that replaces a failed one (replication/quorum/quorum.c)
- *     upload        a read of the local producer snapshot if the remote one is lost or a transaction index is corrupt
- *                   (core/partition/local_start.h)
- *     late recovery ! log_open of an existing log that could not be opened at startup for lack of memory or descriptors
+ *     upload        a read of the local producer snapshot in place of the remote one (core/partition/local_start.h)
+ *     late recovery ! log_open after an undelete, of a log that could not be opened at startup, and of the empty log
+ *                   that replaces a failed metadata log
  */
 
 #endif

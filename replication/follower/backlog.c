@@ -52,12 +52,34 @@ bool backlog_is_background(const struct following *following, int64_t response_b
     return response_bytes > config->replica_fetch_max_bytes / BACKLOG_SMALL_SHARE && backlog_may_take(following);
 }
 
+/* Right after a start. A replica that joined the ISR now would need an fsync for each append, and the backlog would
+ * delay the opening. */
+static bool backlog_awaits_journals(struct leader *leader)
+{
+    struct fetchers *fetchers = leader->fetchers;
+    const struct partition_context *context = shard_data_context(fetchers->options.data);
+    int64_t now_ns = io_now_ns(fetchers->io);
+    bool is_opening = false;
+    for (int dir = 0; dir < log_dirs_count(context->dirs); dir++) {
+        if (context->journals[dir] == NULL || !journal_is_opening(context->journals[dir]))
+            continue;
+        journal_open_now(context->journals[dir]);
+        is_opening = true;
+    }
+    if (fetchers->awaits_journals_until_ns == 0)
+        fetchers->awaits_journals_until_ns = now_ns + BACKLOG_HUNG_MS * NS_PER_MS;
+    return is_opening && now_ns < fetchers->awaits_journals_until_ns &&
+           io_timer_start(fetchers->io, &leader->timer, now_ns + NS_PER_MS) == ERR_OK;
+}
+
 /* One response is fetched while the last one is written. Several log directories must not wait for one that hangs. */
 bool backlog_delay_fetch(struct leader *leader)
 {
     struct fetchers *fetchers = leader->fetchers;
     if (!leader->is_backlog)
         return false;
+    if (backlog_awaits_journals(leader))
+        return true;
     bool has_one_dir = log_dirs_count(shard_data_context(fetchers->options.data)->dirs) == 1;
     int64_t unwritten_bytes = 0, until_ns = INT64_MAX;
     LIST_EACH_ENTRY (const struct following, following, &leader->due, link) {

@@ -89,7 +89,8 @@ struct fetchers {
     struct mem *mem;
     struct fetchers_options options;
     struct list leaders;
-    struct map followings; /* by topic id and index */
+    struct map followings;            /* by topic id and index */
+    int64_t awaits_journals_until_ns; /* backlog.c */
     bool is_stopping;
     void (*stopped)(void *context);
     void *context;

@@ -6,7 +6,6 @@
 #include "core/log/log_untimed.h"
 #include "core/log/log_warm.h"
 #include "core/log/recovery/log_verify.h"
-#include "io/reactor/background.h"
 
 #include <stdlib.h>
 

@@ -4,7 +4,6 @@
 #include "core/log/recovery/log_verify.h"
 #include "core/log/walk.h"
 #include "io/base/array.h"
-#include "io/reactor/background.h"
 
 enum { DAMAGES_MAX = 256, SURVEY_FINDS = 16 };
 

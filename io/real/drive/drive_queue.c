@@ -73,14 +73,15 @@ struct drive_queue *drive_queue_of(int file)
     return queue != NULL ? queue : drive_queue_add(device);
 }
 
-void drive_queue_note_write(int file, enum drive_write_kind kind, int64_t bytes, int64_t taken_ns)
+bool drive_queue_note_write(int file, enum drive_write_kind kind, int64_t bytes, int64_t taken_ns)
 {
     struct drive_queue *queue = drive_queue_of(file);
     if (queue == NULL)
-        return;
+        return false;
     pthread_mutex_lock(&queue->mutex);
-    drive_window_note_write(&queue->window, kind, bytes, taken_ns, loop_clock_ns(CLOCK_MONOTONIC));
+    bool has_met = drive_window_note_write(&queue->window, kind, bytes, taken_ns, loop_clock_ns(CLOCK_MONOTONIC));
     pthread_mutex_unlock(&queue->mutex);
+    return has_met;
 }
 
 bool drive_queue_is_idle(struct drive_queue *queue)

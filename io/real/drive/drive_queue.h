@@ -11,7 +11,7 @@
 
 struct drive_queue;
 
-void drive_queue_note_write(int file, enum drive_write_kind kind, int64_t bytes, int64_t taken_ns);
+bool drive_queue_note_write(int file, enum drive_write_kind kind, int64_t bytes, int64_t taken_ns);
 struct drive_queue *drive_queue_of(int file);        /* NULL: its drive is not known */
 bool drive_queue_is_idle(struct drive_queue *queue); /* also for NULL */
 /* For a thread that has a request in flight, and so must not wait. */

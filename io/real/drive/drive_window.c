@@ -28,13 +28,13 @@ static void drive_window_adjust(struct drive_window *window, bool is_late)
         window->_bytes = MIN(window->_bytes + window->_bytes / 128, DRIVE_WINDOW_MAX_BYTES);
 }
 
-void drive_window_note_write(struct drive_window *window, enum drive_write_kind kind, int64_t bytes, int64_t taken_ns,
+bool drive_window_note_write(struct drive_window *window, enum drive_write_kind kind, int64_t bytes, int64_t taken_ns,
                              int64_t now_ns)
 {
     window->_idle_from_ns = now_ns + NS_PER_SECOND;
     window->_foreground_bytes += kind == DRIVE_JOURNAL_WRITE ? 2 * bytes : bytes; /* the segments get them too */
     if (taken_ns == 0)
-        return;
+        return false;
     int64_t *usual_ns = &window->_usual_ns[kind];
     if (*usual_ns == 0 || (!window->_was_alone[kind] && taken_ns < *usual_ns))
         *usual_ns = taken_ns;
@@ -46,6 +46,7 @@ void drive_window_note_write(struct drive_window *window, enum drive_write_kind 
     /* Background I/O must not raise the usual time, and one pause of the drive only a little. */
     if (was_alone || taken_ns < *usual_ns)
         *usual_ns += (MIN(taken_ns, late_ns) - *usual_ns) / WINDOW_AVERAGED_WRITES;
+    return !was_alone;
 }
 
 static int64_t drive_window_cost(int64_t bytes)

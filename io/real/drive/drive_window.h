@@ -34,8 +34,8 @@ struct drive_request {
 
 void drive_window_init(struct drive_window *window);
 bool drive_window_is_idle(const struct drive_window *window, int64_t now_ns);
-/* taken_ns is 0 for a write that is only expected. */
-void drive_window_note_write(struct drive_window *window, enum drive_write_kind kind, int64_t bytes, int64_t taken_ns,
+/* taken_ns is 0 for a write that is only expected. True: it has met background I/O. */
+bool drive_window_note_write(struct drive_window *window, enum drive_write_kind kind, int64_t bytes, int64_t taken_ns,
                              int64_t now_ns);
 /* False: it must wait until another request has ended. */
 bool drive_window_admit(struct drive_window *window, struct drive_request *request, int64_t now_ns);

@@ -1,6 +1,5 @@
 #include "io/real/loop/slow_lane.h"
 
-#include "io/reactor/background.h"
 #include "io/real/host/affinity.h"
 #include "io/real/mem_real.h"
 

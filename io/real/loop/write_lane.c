@@ -59,7 +59,8 @@ void write_lane_write(struct io_op *op)
     op->result = (int64_t)op->_private[4];
     if (op->err != ERR_OK || op->_private[5] != RWF_DSYNC)
         return;
-    drive_queue_note_write((int)(uint32_t)op->_private[0], DRIVE_JOURNAL_WRITE, op->result, op->write_ns);
+    op->met_background =
+        drive_queue_note_write((int)(uint32_t)op->_private[0], DRIVE_JOURNAL_WRITE, op->result, op->write_ns);
     op->is_durable = true;
 }
 

@@ -2,7 +2,6 @@
  * peers sleep or are busy. Method: each shard sends numbered messages to every other, hands messages back to their
  * owners, and at times lets its peers fall asleep; under SAN=thread this is also the race check of mailbox and slow
  * lane. */
-#include "io/reactor/background.h"
 #include "io/real/machine.h"
 #include "tests/unit/io/reactor/turning.h"
 
