@@ -36,6 +36,7 @@ KAFKA_SETTINGS = {"log.initial.task.delay.ms": 1000, "log.cleaner.dedupe.buffer.
 TIER_SETTINGS = {"remote.log.manager.task.interval.ms": 100, "rlmm.config.remote.log.metadata.topic.num.partitions": 1,
                  "rlmm.config.remote.log.metadata.topic.replication.factor": 1, "rlmm.config.remote.log.metadata.topic.min.isr": 1}
 JAVA = ["java", "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+AlwaysPreTouch",
+        "-Xmn640m",  # On few cores G1 misses its pause goal, shrinks the young generation, and then pauses twice a second.
         "-XX:-UseDynamicNumberOfCompilerThreads"]  # The CPU time of a compiler thread that ends could not be counted.
 
 
