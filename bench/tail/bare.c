@@ -6,7 +6,6 @@
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 enum { BLOCK_BYTES = 4096, FILE_BYTES = 1 << 20, GROUP_MAX = 256 };
@@ -25,8 +24,8 @@ void tail_write_bare(const char *directory, const struct tail_load *load)
     struct prng prng;
     prng_seed(&prng, (uint64_t)load_now_ns());
     char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s/bare-XXXXXX", directory);
-    int file = mkostemp(path, O_DIRECT | O_DSYNC);
+    snprintf(path, sizeof path, "%s/bare-%d", directory, getpid());
+    int file = open(path, O_CREAT | O_EXCL | O_WRONLY | O_DIRECT | O_DSYNC, 0600);
     if (file < 0 || unlink(path) != 0)
         load_fail("Cannot create a file for direct writes in %s: %s", directory, strerror(errno));
     tail_bare_write(file, FILE_BYTES, 0);
