@@ -282,12 +282,12 @@ static void run_day(int day)
     values[WRITTEN_BYTES] = sim_disk_written_bytes(sim_node_disk(node)) - written_bytes;
 }
 
-static int64_t mean_from(int first_day, enum measure measure)
+static double mean_from(int first_day, enum measure measure)
 {
     int64_t sum = 0;
     for (int day = first_day; day < first_day + WINDOW_DAYS; day++)
         sum += measured[day][measure];
-    return sum / WINDOW_DAYS;
+    return (double)sum / WINDOW_DAYS;
 }
 
 static void expect_old_counters(void)
@@ -324,9 +324,9 @@ static void resources_level_off_in_a_year(void **state)
     expect_old_counters();
     int grown_count = 0;
     for (enum measure measure = 0; measure < MEASURES; measure++) {
-        int64_t early = mean_from(WINDOW_DAYS, measure), late = mean_from(DAYS - WINDOW_DAYS, measure);
-        print_message("%s: %lld, and later %lld\n", measure_names[measure], (long long)early, (long long)late);
-        grown_count += late > early + early / 50;
+        double early = mean_from(WINDOW_DAYS, measure), late = mean_from(DAYS - WINDOW_DAYS, measure);
+        print_message("%s: %.1f, and later %.1f\n", measure_names[measure], early, late);
+        grown_count += late > early + MAX(early / 50, 0.5); /* the few open files vary from day to day */
     }
     assert_int_equal(grown_count, 0);
     handler_close(state);
