@@ -1,6 +1,7 @@
 #include "core/log/log_stall.h"
 
 #include "core/log/log_internal.h"
+#include "io/reactor/background.h"
 
 static void log_drive_overdue(struct timed_fs_listener *listener, io_file file)
 {
@@ -100,6 +101,8 @@ void log_close_idle_segment(struct log *log, struct segment *segment)
 enum err log_write_inline(struct log *log, const struct slice *pieces, int count, int64_t pos, int64_t *written)
 {
     io_file file = log_active(log)->file;
+    if (log->flush.is_background)
+        fs_background_will_write(io_fs(log->io), file);
     return log->drive == NULL ? io_write_now(log->io, file, pieces, count, pos, written)
                               : timed_fs_write(log_timed_fs(log), file, pieces, count, pos, written);
 }

@@ -54,7 +54,7 @@ struct io_backend {
                           int64_t pos);
     void (*sync)(struct io *io, struct io_op *op, io_file file);
     void (*writeback)(struct io *io, struct io_op *op, io_file file, int64_t pos, int64_t length);
-    /* These two are NULL where background I/O has no limit. */
+    /* These are NULL where background I/O has no limit. */
     void (*background_writeback)(struct io *io, struct io_op *op, io_file file, int64_t pos, int64_t length);
     void (*note_foreground)(struct io *io, io_file file, int64_t bytes, int64_t taken_ns);
 
@@ -207,6 +207,7 @@ struct fs_backend {
     /* These are NULL where background I/O has no limit. */
     bool (*has_foreground)(struct fs *fs, const char *directory);
     enum err (*background_read)(struct fs *fs, io_file file, void *buffer, size_t length, int64_t pos, size_t *got);
+    void (*will_write)(io_file file);
     enum err (*background_writeback)(struct fs *fs, io_file file, int64_t pos, int64_t length);
 };
 

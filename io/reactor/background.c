@@ -9,6 +9,12 @@ enum err fs_background_read(struct fs *fs, io_file file, void *buffer, size_t le
     return fs->backend->background_read(fs, file, buffer, length, pos, got);
 }
 
+void fs_background_will_write(struct fs *fs, io_file file)
+{
+    if (fs->backend->will_write != NULL)
+        fs->backend->will_write(file);
+}
+
 enum err fs_background_writeback(struct fs *fs, io_file file, int64_t pos, int64_t length)
 {
     if (length == 0 || fs->backend->background_writeback == NULL)

@@ -13,6 +13,9 @@
 enum err fs_background_read(struct fs *fs, io_file file, void *buffer, size_t length, int64_t pos,
                             size_t *got) MUST_CHECK;
 
+/* A hint before each write whose pages will get background writeback. It does not block. */
+void fs_background_will_write(struct fs *fs, io_file file);
+
 /* Both send the dirty pages of the range to the drive, so that the next fsync adds little to its queue. They make
  * nothing durable. An error must be treated like a failed fsync, because the next fsync no longer reports it. */
 enum err fs_background_writeback(struct fs *fs, io_file file, int64_t pos, int64_t length) MUST_CHECK;

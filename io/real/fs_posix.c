@@ -2,6 +2,7 @@
 
 #include "io/real/drive/drive_io.h"
 #include "io/real/drive/drive_queue.h"
+#include "io/real/drive/small_folios.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -164,7 +165,8 @@ static enum err posix_read(struct fs *fs, io_file file, void *buffer, size_t len
 static enum err posix_write(struct fs *fs, io_file file, const void *buffer, size_t length, int64_t pos)
 {
     for (size_t done = 0; done < length;) {
-        ssize_t n = pwrite(file, (const uint8_t *)buffer + done, length - done, pos + (int64_t)done);
+        size_t most = small_folios_write_bytes(file, pos + (int64_t)done);
+        ssize_t n = pwrite(file, (const uint8_t *)buffer + done, MIN(length - done, most), pos + (int64_t)done);
         if (n < 0 && errno != EINTR)
             return last_error();
         if (n == 0)
@@ -441,5 +443,6 @@ const struct fs_backend fs_posix_backend = {
     .in_lanes = posix_in_lanes,
     .has_foreground = posix_has_foreground,
     .background_read = posix_background_read,
+    .will_write = small_folios_request,
     .background_writeback = posix_background_writeback,
 };

@@ -2,6 +2,7 @@
 #include "core/log/log_internal.h"
 #include "core/log/log_phase.h"
 #include "core/wire/batch_time.h"
+#include "io/reactor/background.h"
 #include "io/reactor/diag.h"
 
 /* A compacted topic's records must come out of the growing segment before they are overdue (KIP-354). */
@@ -410,6 +411,8 @@ static enum err write_next(struct log_write *write)
     log_allocate_ahead(log, 0); /* only by a job */
     log_hold(segment);
     write->_op.done = write_done;
+    if (log->flush.is_background)
+        fs_background_will_write(io_fs(log->io), segment->file);
     io_write(log->io, &write->_op, segment->file, data, bytes, segment->size);
     return ERR_OK;
 }

@@ -390,6 +390,7 @@ static enum err write_additions(struct log_clean *clean, struct fs *fs, const st
 {
     struct log_clean_output *output = &clean->_output;
     int64_t pos = written_back_pos(output);
+    fs_background_will_write(fs, output->log);
     enum err err = append_file(fs, output->log, &more->bytes, &output->size);
     if (err == ERR_OK)
         err = fs_background_writeback(fs, output->log, pos, written_back_pos(output) - pos);

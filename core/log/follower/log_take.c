@@ -34,10 +34,12 @@ static enum err take_one(const struct slice *records, int64_t next_offset, struc
     return take_is_raised(records, next_offset, header) ? ERR_CORRUPT : ERR_OK;
 }
 
-enum err log_take_batches(struct slice *records, int64_t next_offset, int32_t max_epoch, struct log_batches *batches)
+enum err log_take_some_batches(struct slice *records, int64_t next_offset, int32_t max_epoch, size_t enough_bytes,
+                               struct log_batches *batches)
 {
+    size_t rest_bytes = records->length - MIN(enough_bytes, records->length);
     batches->count = 0;
-    while (batches->count < LOG_TAKE_MAX && records->length > 0) {
+    while (batches->count < LOG_TAKE_MAX && records->length > rest_bytes) {
         struct batch_header *header = &batches->headers[batches->count];
         enum err err = take_one(records, next_offset, header);
         if (err == ERR_AGAIN || (err == ERR_OK && header->leader_epoch > max_epoch))
@@ -50,6 +52,11 @@ enum err log_take_batches(struct slice *records, int64_t next_offset, int32_t ma
         next_offset = batch_last_offset(header) + 1;
     }
     return ERR_OK;
+}
+
+enum err log_take_batches(struct slice *records, int64_t next_offset, int32_t max_epoch, struct log_batches *batches)
+{
+    return log_take_some_batches(records, next_offset, max_epoch, SIZE_MAX, batches);
 }
 
 bool log_take_has_later_epoch(struct slice records, int32_t max_epoch)

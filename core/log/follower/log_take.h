@@ -10,4 +10,9 @@
  * fetch gets the same batch again. */
 bool log_take_has_later_epoch(struct slice records, int32_t max_epoch);
 
+struct log_batches;
+/* Like log_take_batches, but it ends with the batch that reaches enough_bytes. */
+enum err log_take_some_batches(struct slice *records, int64_t next_offset, int32_t max_epoch, size_t enough_bytes,
+                               struct log_batches *batches) MUST_CHECK;
+
 #endif

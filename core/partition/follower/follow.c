@@ -21,6 +21,7 @@
 #include "io/reactor/diag.h"
 
 enum { RETRY_NS = 100000000, REPLAY_RETRY_NS = 1000000000, REPLAY_RETRIES_MAX = 60 };
+enum { BACKGROUND_TURN_BYTES = 256 << 10 };
 
 struct follow_scratch {
     struct log_batches batches;
@@ -92,11 +93,10 @@ bool partition_follow_awaits_fsync(const struct partition *partition, const stru
 /* Appending a whole response of a backlog in one iteration would delay the shard's requests by milliseconds. */
 static bool follow_must_yield(const struct partition_follow *follow)
 {
-    enum { TURN_BYTES = 256 << 10 };
     struct partition_context *context = follow->_partition->_context;
     if (context->follows.background_turn != io_stats(context->io)->turns)
         context->follows.background_bytes = 0;
-    if (context->follows.background_bytes >= TURN_BYTES)
+    if (context->follows.background_bytes >= BACKGROUND_TURN_BYTES)
         return follow->records.length > 0;
     context->follows.background_turn = io_stats(context->io)->turns;
     context->follows.background_bytes += follow->records.length;
@@ -512,8 +512,8 @@ static void follow_append_step(struct partition_follow *follow)
             follow->error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
             break;
         }
-        enum err err =
-            log_take_batches(&follow->records, log_end_offset(partition->log), follow->leader_epoch, batches);
+        enum err err = log_take_some_batches(&follow->records, log_end_offset(partition->log), follow->leader_epoch,
+                                             follow->is_background ? BACKGROUND_TURN_BYTES : SIZE_MAX, batches);
         if (err == ERR_INVALID && follow_begins_below(follow)) {
             follow_restart_instead(follow, FOLLOW_TASK_RESTART_BELOW, batches->headers[0].base_offset);
             return;
@@ -542,6 +542,10 @@ static void follow_append_step(struct partition_follow *follow)
         }
         if (!follow_written(follow, count, appended, err))
             break;
+        if (follow->is_background && follow->records.length > 0) {
+            follow_schedule(follow, 0);
+            return;
+        }
     }
     follow_append_end(follow);
 }

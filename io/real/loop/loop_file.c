@@ -1,4 +1,5 @@
 /* Files: inline calls, and submitted operations that go on until they are whole. */
+#include "io/real/drive/small_folios.h"
 #include "io/real/fs_posix.h"
 #include "io/real/loop/loop_background.h"
 #include "io/real/loop/loop_send.h"
@@ -15,11 +16,14 @@ enum {
 };
 
 /* Fills vectors from pieces[*piece] on, of which `skip` bytes are written already. */
-static int gather(const struct slice *pieces, int count, int piece, size_t skip, struct iovec vectors[PIECES_PER_CALL])
+static int gather(const struct slice *pieces, int count, int piece, size_t skip, size_t most,
+                  struct iovec vectors[PIECES_PER_CALL])
 {
     int n = 0;
-    for (int i = piece; i < count && n < PIECES_PER_CALL; i++, skip = 0)
-        vectors[n++] = (struct iovec){(void *)(uintptr_t)(pieces[i].data + skip), pieces[i].length - skip};
+    for (int i = piece; i < count && n < PIECES_PER_CALL && most > 0; i++, skip = 0) {
+        vectors[n] = (struct iovec){(void *)(uintptr_t)(pieces[i].data + skip), MIN(pieces[i].length - skip, most)};
+        most -= vectors[n++].iov_len;
+    }
     return n;
 }
 
@@ -36,7 +40,7 @@ enum err loop_write_in_job(struct io *io, io_file file, const struct slice *piec
         }
         if (piece == count)
             return ERR_OK;
-        int n = gather(pieces, count, piece, skip, vectors);
+        int n = gather(pieces, count, piece, skip, small_folios_write_bytes(file, pos + *written), vectors);
         ssize_t result = pwritev2(file, vectors, n, pos + *written, 0);
         if (result < 0 && errno == EINTR)
             continue;

@@ -1,6 +1,7 @@
 #include "io/real/loop/write_lane.h"
 
 #include "io/real/drive/drive_queue.h"
+#include "io/real/drive/small_folios.h"
 #include "io/real/host/affinity.h"
 #include "io/real/fs_posix.h"
 #include "io/real/loop/loop.h"
@@ -38,8 +39,10 @@ static enum err write_whole(struct io_op *op)
 {
     uint64_t *left = &op->_private[2], *pos = &op->_private[3], *written = &op->_private[4];
     while (*left > 0) {
-        struct iovec piece = {.iov_base = (uint8_t *)(uintptr_t)op->_private[1] + *written, .iov_len = *left};
-        ssize_t result = write_some((int)(uint32_t)op->_private[0], &piece, (off_t)*pos, (int)op->_private[5]);
+        int file = (int)(uint32_t)op->_private[0];
+        size_t most = op->_private[5] == RWF_DSYNC ? SIZE_MAX : small_folios_write_bytes(file, (int64_t)*pos);
+        struct iovec piece = {(uint8_t *)(uintptr_t)op->_private[1] + *written, MIN(*left, most)};
+        ssize_t result = write_some(file, &piece, (off_t)*pos, (int)op->_private[5]);
         if (result < 0 && errno == EINTR)
             continue;
         if (result <= 0)
