@@ -242,7 +242,7 @@ void io_receive_into(struct io *io, struct io_op *op, io_socket socket, void *bu
 struct io_piece {
     const uint8_t *data; /* memory piece; NULL: a file piece */
     io_file file;
-    bool hot; /* file piece: written or read a moment ago; skip the residency probe */
+    bool hot; /* file piece: appended in the last seconds, so the page cache is checked less often */
     int64_t pos;
     size_t length;
 };

@@ -7,6 +7,7 @@
  *                           it has reached the high watermark, or is in the ISR
  */
 #include "core/partition/context.h"
+#include "core/partition/repair.h"
 #include "io/base/array.h"
 #include "io/base/duration.h"
 #include "replication/follower/internal.h"
@@ -29,11 +30,16 @@ static bool backlog_may_take(const struct following *following)
     return backlog_is_possible(fetchers, following->partition) && io_now_ns(fetchers->io) >= following->joins_until_ns;
 }
 
+static bool backlog_is_wanted(const struct following *following)
+{
+    return (following->is_behind || repair_is_withdrawn(following->partition)) && backlog_may_take(following);
+}
+
 void backlog_sort(struct leader *leader)
 {
     LIST_EACH_ENTRY (struct following, following, &leader->due, link) {
         if (following->partition == NULL || following->is_busy || (leader->is_fetching && following->is_requested) ||
-            (following->is_behind && backlog_may_take(following)) == leader->is_backlog)
+            backlog_is_wanted(following) == leader->is_backlog)
             continue;
         struct leader *other = leader_of(leader->fetchers, leader->id, !leader->is_backlog);
         if (other == NULL) /* either fetcher can copy it */
@@ -94,12 +100,25 @@ bool backlog_delay_fetch(struct leader *leader)
     return until_ns == INT64_MAX || io_timer_start(fetchers->io, &leader->timer, until_ns) == ERR_OK;
 }
 
+/* Both brokers compute for a response at once, so it is only as large as the round trip and the request's length need. */
+static int32_t backlog_response_bytes(const struct leader *leader)
+{
+    enum { BYTES_PER_PARTITION = 8 << 10, BYTES_PER_NS = 1 };
+    const struct broker_config *config = fetchers_image(leader->fetchers)->config;
+    int64_t bytes = MAX((int64_t)config->replica_fetch_max_bytes << leader->size_doublings,
+                        config->replica_fetch_response_max_bytes / 5);
+    for (int32_t i = 0; i < leader->request.topics.count; i++)
+        bytes += (int64_t)leader->request.topics.items[i].partitions.count * BYTES_PER_PARTITION;
+    return (int32_t)MIN(bytes + leader->round_trip_ns * BYTES_PER_NS, config->replica_fetch_response_max_bytes);
+}
+
 /* Nearly all its partitions change with each fetch, so a session would save nothing. A replica that has missed nothing
  * joins the ISR with its first fetch, and must not wait for a large response then. */
 void backlog_adjust_request(struct leader *leader)
 {
     enum { NO_SESSION_EPOCH = -1 };
     leader->request.session_epoch = NO_SESSION_EPOCH;
+    leader->request.max_bytes = backlog_response_bytes(leader);
     if (leader->has_unknown_lag) {
         leader->request.max_bytes = 1;
         leader->request.max_wait_ms = 0;

@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <time.h>
+#include <unistd.h>
 
 struct shard_jobs {
     struct list done;          /* guarded by the lane's mutex */
@@ -19,6 +20,9 @@ enum { LANE_MEMORY_BYTES = 256 << 20 };
 /* Threads count as blocked when all those of a queue have been in their jobs for so many checks. Deletions take seconds
  * on a healthy drive too. */
 enum { CHECK_NS = 250000000, BLOCKED_CHECKS = 4, BLOCKED_DELETE_CHECKS = 40, EXTRA_THREADS_MAX = 512 };
+
+/* A background thread gets a quarter of a core that it shares with a busy shard. */
+enum { BACKGROUND_NICE = 5 };
 
 /* The general threads serve the first three queues, in this order. The other queues also have threads of their own. */
 enum lane_queue_kind {
@@ -115,6 +119,8 @@ static void *run(void *argument)
     struct lane_thread *self = argument;
     struct slow_lane *lane = self->lane;
     uint64_t trimmed_allocs = 0;
+    if (self->kind == LANE_BACKGROUND)
+        (void)!nice(BACKGROUND_NICE); /* on Linux this affects only the thread */
     pthread_setname_np(pthread_self(), "slow-lane");
     pthread_mutex_lock(&lane->mutex);
     while (!lane->closing) {
