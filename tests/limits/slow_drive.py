@@ -17,9 +17,10 @@ from pathlib import Path
 
 sys.path[:1] = [str(Path(__file__).resolve().parents[2] / folder) for folder in ("", "bench/run")]
 
+import tail_client
 import tail_cluster
 import tail_measure
-from tail_events import ROWS
+from tail_events import ROWS, TOPIC, Event, Row
 
 from tests.harness import nodes
 from tests.harness.loop_sleeps import Sampler, Sleep
@@ -33,6 +34,23 @@ EXT4_JOURNAL = {"do_get_write_access", "wait_transaction_locked", "add_transacti
 EXT4_LOCKS = re.compile(r"folio_wait_bit_common \w*filemap_get_folio|ext4_buffered_write_iter|ext4_da_(get_block_prep|write_end)|ext4_fallocate|"
                         r"lookup_open|open_last_lookups|path_openat|\w*(lock_rename|start_renaming|start_dirop)")
 METADATA_READS = {"xfs_buf_iowait", "ext4_read_inode_bitmap", "ext4_wait_block_bitmap", "__ext4_get_inode_loc"}
+
+
+def cold_active_segment(cluster: tail_cluster.Cluster) -> Iterator[Event]:
+    """The reader and the producer need the same inode lock."""
+    cluster.create(TOPIC, cluster.spread(1))
+    cluster.fill(TOPIC, 64)
+    cluster.evict(TOPIC)
+
+    def read() -> None:
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            subprocess.run([tail_client.PROGRAM, "read", TOPIC, "1000000", f"{cluster.first.address}:0"], timeout=5, check=True)
+
+    yield Event(read, read_mib=8, topic=TOPIC)
+    cluster.delete(TOPIC)
+
+
+ROWS["coldactive"] = Row("a consumer reads the segment that is being written", cold_active_segment)
 
 
 def is_expected(sleep: Sleep, mount: str, row: str) -> bool:

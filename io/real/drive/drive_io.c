@@ -74,9 +74,25 @@ static int drive_io_start_read(int file, int64_t pos, int64_t length)
     return 0;
 }
 
+/* On XFS, a read holds the inode lock while it waits, and an append would block its event loop. A page fault does not
+ * take that lock. MADV_POPULATE_READ needs Linux 5.14, and returns an error where an access would raise SIGBUS. */
+static bool drive_io_fault_in(int file, int64_t pos, int64_t length)
+{
+    int64_t before = pos % sysconf(_SC_PAGESIZE);
+    size_t mapped = (size_t)(before + length);
+    void *map = mmap(NULL, mapped, PROT_READ, MAP_SHARED, file, pos - before);
+    if (map == MAP_FAILED)
+        return false;
+    bool is_read = madvise(map, mapped, MADV_RANDOM) == 0 && madvise(map, mapped, MADV_POPULATE_READ) == 0;
+    munmap(map, mapped);
+    return is_read;
+}
+
 static int drive_io_await_read(int file, int64_t pos, int64_t length)
 {
     uint8_t last;
+    if (drive_io_fault_in(file, pos + length - 1, 1))
+        return 0;
     return (int)MIN(drive_io_pread(file, &last, 1, pos + length - 1), 0);
 }
 
