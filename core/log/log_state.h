@@ -32,7 +32,7 @@ struct log_epoch_cache { /* log_epochs.c */
 struct log_index_state {             /* log_index.c */
     struct log_index_blocks *blocks; /* log_seek.c; NULL: none are cached */
     int32_t jobs, loads;
-    int64_t warmed_ns; /* when a load of the active segment has ended (log_warm.h) */
+    int64_t warmed_ns;               /* when a load of the active segment has ended (log_warm.h) */
     bool has_unsaved, is_active_due; /* of sealed segments, and of the active one */
 };
 
