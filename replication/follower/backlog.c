@@ -100,7 +100,8 @@ bool backlog_delay_fetch(struct leader *leader)
     return until_ns == INT64_MAX || io_timer_start(fetchers->io, &leader->timer, until_ns) == ERR_OK;
 }
 
-/* Both brokers compute for a response at once, so it is only as large as the round trip and the request's length need. */
+/* Both brokers compute for a response at once, so it is only as large as the round trip and the request's length need.
+ * */
 static int32_t backlog_response_bytes(const struct leader *leader)
 {
     enum { BYTES_PER_PARTITION = 8 << 10, BYTES_PER_NS = 1 };
