@@ -201,13 +201,21 @@ static void follow_release_scratch(struct partition_follow *follow)
     follow->_scratch = NULL;
 }
 
+/* An append that has ended between two steps has not flushed its records yet. */
+static void follow_end_background(struct partition *partition)
+{
+    log_set_background(partition->log, false);
+    if (partition->state == PARTITION_ONLINE && partition_needs_flush(partition))
+        log_commit(partition->log);
+}
+
 static void follow_finish(struct partition_follow *follow, int16_t error)
 {
     struct partition *partition = follow->_partition;
     struct partition_context *context = partition->_context;
     follow_release_scratch(follow);
     if (follow->is_background)
-        log_set_background(partition->log, false);
+        follow_end_background(partition);
     bool acknowledges = error == KAFKA_ERROR_NONE && follow->_task == FOLLOW_TASK_APPEND;
     ASSERT(!acknowledges || !partition_needs_flush(partition) ||
            log_durable_offset(partition->log) == log_end_offset(partition->log));

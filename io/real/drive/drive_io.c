@@ -151,7 +151,9 @@ static int drive_io_sync_range(int file, int64_t pos, int64_t length, unsigned f
 {
     if (TEMP_FAILURE_RETRY(sync_file_range(file, pos, length, flags)) == 0)
         return 0;
-    return errno == ENOSYS || errno == EPERM || errno == EINVAL ? 0 : -errno;
+    if (errno != ENOSYS && errno != EPERM && errno != EINVAL)
+        return -errno;
+    return sync_file_range(file, 0, 0, 0) == 0 ? -EIO : 0; /* a failed write can have those codes too */
 }
 
 int drive_io_start_writeback(int file, int64_t pos, int64_t length)

@@ -57,12 +57,14 @@ void loop_background_reap(struct loop *loop)
     list_init(&ops);
     write_lane_take(&loop->read_lane, &ops);
     write_lane_take(&loop->writeback_lane, &ops);
+    loop->workers.is_reaping_lanes = true;
     LIST_POP_EACH (struct io_op, op, &ops, _link) {
         if (op->_kind == LOOP_SEND_READ)
             loop_send_done(loop, op, (int)op->result);
         else
             loop_file_done(loop, op, (int)op->result);
     }
+    loop->workers.is_reaping_lanes = false;
 }
 
 void loop_note_foreground(struct io *io, io_file file, int64_t bytes, int64_t taken_ns)

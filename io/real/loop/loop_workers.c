@@ -1,5 +1,6 @@
 /* The threads that fsync and read for a shard: the kernel's io-wq, or the file lane of the epoll backend. A hung
- * drive can occupy them all, so their limit is doubled whenever operations have waited and none has ended. */
+ * drive can occupy them all, so their limit is doubled whenever operations have waited and none has ended.
+ * The lanes of loop_background.h share that limit, but their progress counts separately. */
 #include "io/real/loop/epoll_loop.h"
 #include "io/real/loop/loop_background.h"
 #include "io/real/loop/loop_send.h"
@@ -28,7 +29,11 @@ static void workers_watch(struct loop *loop)
 static void workers_check(struct io_timer *timer)
 {
     struct loop *loop = CONTAINER_OF(timer, struct loop, workers.timer);
-    if (!loop->workers.has_progress && loop->workers.limit < WORKERS_MAX)
+    int in_lanes = write_lane_count(&loop->read_lane) + write_lane_count(&loop->writeback_lane);
+    bool is_stuck = !loop->workers.has_progress && loop->workers.file_ops > (unsigned)in_lanes;
+    is_stuck |= write_lane_is_stuck(&loop->read_lane);
+    is_stuck |= write_lane_is_stuck(&loop->writeback_lane);
+    if (is_stuck && loop->workers.limit < WORKERS_MAX)
         workers_set_limit(loop, loop->workers.limit * 2);
     loop_send_resume_cold(loop);
     workers_watch(loop);
@@ -49,7 +54,7 @@ void loop_workers_begin(struct loop *loop)
 
 void loop_workers_end(struct loop *loop)
 {
-    loop->workers.has_progress = true;
+    loop->workers.has_progress |= !loop->workers.is_reaping_lanes;
     if (--loop->workers.file_ops == 0 && loop->workers.limit > LOOP_WORKERS)
         workers_set_limit(loop, LOOP_WORKERS);
 }

@@ -135,6 +135,21 @@ void write_lane_set_limit(struct write_lane *lane, int limit)
     write_lane_dispatch(lane);
 }
 
+bool write_lane_is_stuck(struct write_lane *lane)
+{
+    bool is_stuck = !lane->has_progress && lane->busy >= lane->limit;
+    lane->has_progress = false;
+    return is_stuck;
+}
+
+int write_lane_count(const struct write_lane *lane)
+{
+    int count = lane->busy;
+    LIST_EACH (link, &lane->queue)
+        count++;
+    return count;
+}
+
 bool write_lane_waiting(const struct write_lane *lane)
 {
     return atomic_load(&lane->done) != NULL;
@@ -149,6 +164,7 @@ void write_lane_take(struct write_lane *lane, struct list *ops)
         next = thread->next;
         list_insert(last, &thread->op->_link);
         lane->busy--;
+        lane->has_progress = true;
         thread->next = lane->idle;
         lane->idle = thread;
     }

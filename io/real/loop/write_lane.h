@@ -46,6 +46,7 @@ struct write_lane {
     _Atomic(struct write_lane_thread *) done;
     _Atomic(bool) closing;
     int started, busy, limit;
+    bool has_progress; /* an operation has ended since write_lane_is_stuck */
     struct write_lane_thread threads[WRITE_LANE_THREADS];
 };
 
@@ -56,6 +57,9 @@ void write_lane_close(struct write_lane *lane);
 bool write_lane_submit(struct write_lane *lane, struct io_op *op);
 void write_lane_write(struct io_op *op);                       /* what a thread does with it; blocks */
 void write_lane_set_limit(struct write_lane *lane, int limit); /* of operations that run at once */
+/* All its threads are busy, and no operation has ended since the last call. */
+bool write_lane_is_stuck(struct write_lane *lane);
+int write_lane_count(const struct write_lane *lane); /* of operations that run or wait */
 bool write_lane_waiting(const struct write_lane *lane);
 void write_lane_take(struct write_lane *lane, struct list *ops); /* those that have ended, with err */
 

@@ -58,8 +58,33 @@ static void writes_to_two_hung_drives_do_not_delay_a_third(void **state)
     write_lane_close(&lane);
 }
 
+static void a_lane_is_stuck_only_while_all_its_threads_hang(void **state)
+{
+    static struct io_op op;
+    static char page[4096];
+    int hung[2];
+    struct list ended;
+    assert_int_equal(pipe2(hung, O_NONBLOCK) | sem_init(&finished, 0, 0), 0);
+    while (write(hung[1], page, sizeof page) > 0)
+        continue;
+    assert_int_equal(fcntl(hung[1], F_SETFL, 0), 0);
+    write_lane_open(&lane, NULL, note_finished);
+    submit(&op, hung[1]);
+    assert_false(write_lane_is_stuck(&lane));
+    write_lane_set_limit(&lane, 1);
+    assert_true(write_lane_is_stuck(&lane));
+    assert_int_equal(read(hung[0], page, sizeof page), sizeof page);
+    await_one();
+    list_init(&ended);
+    write_lane_take(&lane, &ended);
+    assert_false(write_lane_is_stuck(&lane));
+    write_lane_close(&lane);
+    assert_int_equal(close(hung[0]) | close(hung[1]), 0);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(writes_to_two_hung_drives_do_not_delay_a_third)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_lane_is_stuck_only_while_all_its_threads_hang),
+                                       cmocka_unit_test(writes_to_two_hung_drives_do_not_delay_a_third)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
