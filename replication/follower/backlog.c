@@ -6,6 +6,7 @@
  *                     <------------------------------------------------------------
  *                           it has reached the high watermark, or is in the ISR
  */
+#include "core/log/append/log_background.h"
 #include "core/partition/context.h"
 #include "core/partition/repair.h"
 #include "io/base/array.h"
@@ -58,6 +59,65 @@ bool backlog_is_background(const struct following *following, int64_t response_b
     return response_bytes > config->replica_fetch_max_bytes / BACKLOG_SMALL_SHARE && backlog_may_take(following);
 }
 
+/* The drive's queue must be short before a replica with producers gets its last records, and joins the ISR. */
+void backlog_note_response(struct following *following, int64_t high_watermark)
+{
+    int64_t previous = following->follow.high_watermark;
+    following->leader->has_producers |= previous > 0 && high_watermark > previous;
+    if (following->leader->has_producers && following->record_bytes > 0 &&
+        following->record_bytes < fetch_size_of(following))
+        log_expect_foreground(following->partition->log);
+}
+
+void backlog_note_append(struct following *following)
+{
+    int64_t end_offset = partition_log_end(following->partition), gained = end_offset - following->sent.fetch_offset;
+    following->is_behind = gained < 0 || end_offset < following->follow.high_watermark;
+    if (gained > 0)
+        following->urgent_lag = following->partition->lag + gained / 2;
+}
+
+/* With equal turns, the lag of a busy partition among many would grow, and its leader would then stop acks=all for it
+ * (replica_stall.h). So it is urgent when producers have added half of what its last turn has copied. */
+static bool backlog_is_urgent(const struct following *following)
+{
+    return following->partition != NULL && !following->is_busy && following->urgent_lag > 0 &&
+           following->partition->lag > following->urgent_lag;
+}
+
+void backlog_order(struct leader *leader)
+{
+    enum { URGENT_FETCHES_MAX = 3 }; /* then the others have a turn */
+    struct list others;
+    if (leader->urgent_count == URGENT_FETCHES_MAX) {
+        leader->urgent_count = 0;
+        return;
+    }
+    list_init(&others);
+    LIST_EACH_ENTRY (struct following, following, &leader->due, link) {
+        if (backlog_is_urgent(following))
+            continue;
+        list_remove(&following->link);
+        list_push_back(&others, &following->link);
+    }
+    leader->urgent_count = list_empty(&leader->due) ? 0 : leader->urgent_count + 1;
+    list_splice(&leader->due, &others);
+}
+
+/* Each turn waits for the unwritten responses before it, so an urgent one is larger, unless the link is the limit. */
+int32_t backlog_fetch_size_of(const struct following *following)
+{
+    enum { QUICK_MS = 100 };
+    const struct leader *leader = following->leader;
+    if (leader->urgent_count == 0 || !backlog_is_urgent(following) ||
+        leader->response_ns - leader->request_ns > QUICK_MS * NS_PER_MS ||
+        partition_follow_is_throttled(following->partition))
+        return fetch_size_of(following);
+    const struct image *image = fetchers_image(leader->fetchers);
+    bool is_set = config_setting(image->layers.node, "replica.fetch.max.bytes") != NULL;
+    return MAX(fetch_size_of(following), is_set ? 0 : image->config->replica_fetch_response_max_bytes / 2);
+}
+
 /* Right after a start. A replica that joined the ISR now would need an fsync for each append, and the backlog would
  * delay the opening. */
 static bool backlog_awaits_journals(struct leader *leader)
@@ -107,7 +167,7 @@ static int32_t backlog_response_bytes(const struct leader *leader)
     enum { BYTES_PER_PARTITION = 8 << 10, BYTES_PER_NS = 1 };
     const struct broker_config *config = fetchers_image(leader->fetchers)->config;
     int64_t bytes = MAX((int64_t)config->replica_fetch_max_bytes << leader->size_doublings,
-                        config->replica_fetch_response_max_bytes / 5);
+                        config->replica_fetch_response_max_bytes / (leader->urgent_count > 0 ? 2 : 5));
     for (int32_t i = 0; i < leader->request.topics.count; i++)
         bytes += (int64_t)leader->request.topics.items[i].partitions.count * BYTES_PER_PARTITION;
     return (int32_t)MIN(bytes + leader->round_trip_ns * BYTES_PER_NS, config->replica_fetch_response_max_bytes);

@@ -268,8 +268,7 @@ static void following_append_done(struct partition_follow *follow)
         partition_log_end(following->partition) > following->sent.fetch_offset)
         slow_partitions_note_append(following);
     if (following->partition != NULL && follow->error == KAFKA_ERROR_NONE)
-        following->is_behind = partition_log_end(following->partition) <
-                               MAX(follow->high_watermark, following->sent.fetch_offset); /* or it was truncated */
+        backlog_note_append(following);
     /* FENCED_LEADER_EPOCH: the response was for an earlier epoch, so the next fetch needs no backoff. */
     following_done(following, follow->error != KAFKA_ERROR_NONE && follow->error != KAFKA_ERROR_FENCED_LEADER_EPOCH);
 }
@@ -360,6 +359,8 @@ static void following_apply_response(struct following *following, const struct f
         following_done(following, true);
         return;
     }
+    if (following->leader->is_backlog)
+        backlog_note_response(following, data->high_watermark);
     following->follow = (struct partition_follow){.done = following_append_done,
                                                   .leader_epoch = following->sent.leader_epoch,
                                                   .offset = following->sent.fetch_offset,
@@ -541,6 +542,7 @@ static void leader_disconnect(struct leader *leader)
         node_link_cancel(&leader->node);
     fetch_memory_release(leader->fetchers->mem, &leader->memory);
     arena_reset(&leader->request_arena);
+    leader->has_producers = false;
     leader->round_trip_ns = 0;
     leader->size_doublings = 0;
 }

@@ -37,6 +37,7 @@ struct following {
     bool is_behind;                 /* it is not known to have reached the high watermark of its last response */
     bool fetches_alone;             /* its next batch may be the one that does not fit into memory */
     int64_t record_bytes;           /* in its last response; follow.records shrinks as they are appended */
+    int64_t urgent_lag;             /* backlog.c: above it, its turn comes first; 0: it has not had one */
     int64_t joins_until_ns;         /* backlog.c: until then it does not return to the backlog fetcher */
     int64_t busy_ns;                /* when it became busy */
     struct fetch_memory *memory;    /* of the records in `follow`; NULL: none */
@@ -57,6 +58,8 @@ struct leader {
     struct fetchers *fetchers;
     int32_t id;
     bool is_backlog;        /* backlog.c: the broker's second fetcher, for replicas that are catching up */
+    bool has_producers;     /* the high watermark of one of its partitions has advanced */
+    int urgent_count;       /* of the fetches in a row that began with urgent partitions */
     bool has_unknown_lag;   /* of a partition that it has not fetched yet */
     struct list due;        /* followings that the next fetch must examine */
     struct list up_to_date; /* followings whose position in the session is up to date */
@@ -133,7 +136,11 @@ int plan_fetch(struct leader *leader, int64_t *pause_until_ns);
 bool backlog_is_possible(const struct fetchers *fetchers, const struct partition *partition);
 void backlog_sort(struct leader *leader); /* moves partitions to the broker's other fetcher */
 bool backlog_is_background(const struct following *following, int64_t response_bytes);
-bool backlog_delay_fetch(struct leader *leader); /* true: it will be scheduled again */
+bool backlog_delay_fetch(struct leader *leader);                                 /* true: it will be scheduled again */
+void backlog_note_response(struct following *following, int64_t high_watermark); /* before it is appended */
+void backlog_note_append(struct following *following);                           /* or a truncation */
+void backlog_order(struct leader *leader);
+int32_t backlog_fetch_size_of(const struct following *following);
 void backlog_adjust_request(struct leader *leader);
 
 /* fetch_size.c. The second takes the bytes of records in a response, and those of its largest partition. */

@@ -46,7 +46,7 @@ static void plan_add(struct plan *plan, struct following *following, const struc
                                 .fetch_offset = position->fetch_offset,
                                 .last_fetched_epoch = position->last_fetched_epoch,
                                 .log_start_offset = position->log_start_offset,
-                                .partition_max_bytes = fetch_size_of(following),
+                                .partition_max_bytes = backlog_fetch_size_of(following),
                                 .high_watermark = INT64_MAX};
     following->sent = *position;
 }
@@ -156,6 +156,8 @@ int plan_fetch(struct leader *leader, int64_t *pause_until_ns)
     size_t count = 0;
     if (leader->session_epoch == 0)
         plan_order_full_request(leader);
+    if (leader->is_backlog)
+        backlog_order(leader);
     struct following *alone = plan_choose_alone(leader);
     leader->is_alone = alone != NULL;
     leader->extra_wait_ms = idle_fetch_extra_wait_ms(leader);

@@ -330,9 +330,7 @@ static void follow_append_end(struct partition_follow *follow)
     if (partition_needs_flush(partition) && log_durable_offset(partition->log) < log_end_offset(partition->log)) {
         permit_convert(&partition->permits, PERMIT_FOLLOWER_APPEND, PERMIT_FOLLOWER_FSYNC);
         follow_enter(follow, FOLLOW_FSYNC);
-        follow_release_scratch(follow);                   /* for the next partition of the response */
-        if (follow->is_background && partition->lag == 0) /* the drive's queue must be short before it joins the ISR */
-            log_expect_foreground(partition->log);
+        follow_release_scratch(follow); /* for the next partition of the response */
         partition_flush(partition);
         return;
     }

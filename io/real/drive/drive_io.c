@@ -9,7 +9,8 @@
 #include <unistd.h>
 
 enum {
-    READAHEAD_FACTOR = 8,
+    READAHEAD_FACTOR = 4,
+    READAHEAD_GUESSED_BYTES = 192 << 10, /* more, for each partition of a consumer, could exceed the page cache */
     READAHEAD_MAX_BYTES = 2 << 20,
     READAHEAD_CALL_BYTES = 128 << 10, /* the kernel may ignore what a call requests beyond read_ahead_kb */
     CHECKED_PAGES = 256,
@@ -123,22 +124,35 @@ static ssize_t drive_io_read_piece(int file, void *buffer, size_t length, int64_
     return drive_io_pread(file, buffer, length, pos);
 }
 
-ssize_t drive_io_read(int file, void *buffer, size_t length, int64_t pos)
+static ssize_t drive_io_read_all(int file, void *buffer, size_t length, int64_t pos, size_t wanted_bytes)
 {
     int64_t size = lseek(file, 0, SEEK_END);
     if (size < 0)
         return -errno;
-    int64_t readahead_bytes = (int64_t)MAX(MIN(READAHEAD_FACTOR * length, READAHEAD_MAX_BYTES), length);
+    int64_t end_pos = pos + (int64_t)MAX(MIN(wanted_bytes, READAHEAD_MAX_BYTES), length);
     size_t done = 0;
     while (done < length && pos < size) {
         ssize_t result =
-            drive_io_read_piece(file, (uint8_t *)buffer + done, length - done, pos, MIN(readahead_bytes, size - pos));
+            drive_io_read_piece(file, (uint8_t *)buffer + done, length - done, pos, MIN(end_pos, size) - pos);
         if (result <= 0)
             return result < 0 ? result : (ssize_t)done;
         done += (size_t)result;
         pos += result;
     }
     return (ssize_t)done;
+}
+
+ssize_t drive_io_read(int file, void *buffer, size_t length, int64_t pos)
+{
+    return drive_io_read_all(file, buffer, length, pos, READAHEAD_FACTOR * length);
+}
+
+ssize_t drive_io_read_part(int file, void *buffer, size_t length, int64_t pos, size_t needed_bytes)
+{
+    size_t wanted_bytes = needed_bytes + READAHEAD_GUESSED_BYTES;
+    if (drive_queue_is_idle(drive_queue_of(file))) /* the rest arrives while this part is sent */
+        (void)drive_io_start_read(file, pos, (int64_t)MIN(wanted_bytes, READAHEAD_MAX_BYTES));
+    return drive_io_read_all(file, buffer, length, pos, wanted_bytes);
 }
 
 void drive_io_resume_readahead(int file)

@@ -4,10 +4,17 @@
 #include "io/real/drive/drive_queue.h"
 #include "io/real/loop/loop_send.h"
 
+static size_t loop_background_needed_bytes(const struct io_op *op)
+{
+    return op->_kind == LOOP_SEND_READ ? loop_send_left(CONTAINER_OF(op, struct io_send, _op))
+                                       : loop_range_of(op).length;
+}
+
 static void loop_background_read(struct io_op *op)
 {
     struct loop_range range = loop_range_of(op);
-    op->result = drive_io_read(range.file, range.buffer, range.length, range.pos);
+    op->result =
+        drive_io_read_part(range.file, range.buffer, range.length, range.pos, loop_background_needed_bytes(op));
 }
 
 static void loop_background_write_back(struct io_op *op)
@@ -44,7 +51,8 @@ void loop_background_submit(struct loop *loop, struct io_op *op, enum loop_kind 
 {
     op->_kind = (uint8_t)kind;
     io_file file = loop_range_of(op).file;
-    if (kind != LOOP_WRITEBACK && drive_queue_is_idle(drive_queue_of(file)))
+    bool is_whole_read = kind != LOOP_WRITEBACK && loop_background_needed_bytes(op) == loop_range_of(op).length;
+    if (is_whole_read && drive_queue_is_idle(drive_queue_of(file)))
         drive_io_resume_readahead(file);
     else if (write_lane_submit(kind == LOOP_WRITEBACK ? &loop->writeback_lane : &loop->read_lane, op))
         return;

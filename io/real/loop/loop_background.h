@@ -1,4 +1,4 @@
-/* io/real/loop/loop_background.h -- a shard's background writeback, and its reads from a drive that is not idle.
+/* io/real/loop/loop_background.h -- a shard's background writeback, and the reads that need its own readahead.
  *
  * They wait for the drive's queue in threads of their own, so that they occupy none that an fsync needs. */
 #ifndef RINGMAIN_IO_REAL_LOOP_LOOP_BACKGROUND_H

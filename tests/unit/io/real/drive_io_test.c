@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <sys/mman.h>
 
 enum { FILE_BYTES = (5 << 20) + 123, READ_MAX = 3 << 20, THREADS = 6 };
 
@@ -68,6 +69,28 @@ static void concurrent_reads_of_a_partly_cached_file_are_whole(void **state)
     assert_int_equal(drive_io_read(-1, buffers[0], 1, 0), -EBADF);
 }
 
+static size_t cached_bytes(void)
+{
+    static unsigned char states[FILE_BYTES / 4096 + 1];
+    size_t page_bytes = (size_t)getpagesize(), bytes = 0;
+    void *map = mmap(NULL, FILE_BYTES, PROT_READ, MAP_SHARED, file, 0);
+    assert_int_equal(mincore(map, FILE_BYTES, states) | munmap(map, FILE_BYTES), 0);
+    for (size_t i = 0; i < FILE_BYTES / page_bytes; i++)
+        bytes += (states[i] & 1) * page_bytes;
+    return bytes;
+}
+
+static void a_consumer_reads_little_more_than_it_needs(void **state)
+{
+    static uint8_t buffer[256 << 10];
+    assert_int_equal(fdatasync(file) | posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED), 0);
+    size_t before = cached_bytes();
+    keep_busy();
+    assert_int_equal(drive_io_read_part(file, buffer, sizeof buffer, 0, sizeof buffer), sizeof buffer);
+    assert_memory_equal(buffer, contents, sizeof buffer);
+    assert_true(cached_bytes() <= before + 2 * sizeof buffer);
+}
+
 static void *write_back(void *result)
 {
     *(_Atomic(int) *)result = drive_io_writeback(file, 0, FILE_BYTES);
@@ -97,6 +120,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(concurrent_reads_of_a_partly_cached_file_are_whole, open_file, close_file),
+        cmocka_unit_test_setup_teardown(a_consumer_reads_little_more_than_it_needs, open_file, close_file),
         cmocka_unit_test_setup_teardown(a_full_window_holds_back_writeback_but_no_cached_read, open_file, close_file),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
