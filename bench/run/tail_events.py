@@ -152,8 +152,8 @@ def retention(cluster: Cluster) -> Iterator[Event]:
     cluster.delete(TOPIC)
 
 
-def _return_of_a_node(cluster: Cluster, missed: str) -> Iterator[Event]:
-    node, topics = cluster.nodes[-1], {LIVE, missed}
+def _return_of_a_node(cluster: Cluster, missed: str, live: str = LIVE, backlog_count: int = 1) -> Iterator[Event]:
+    node, topics, mib = cluster.nodes[-1], {LIVE, live, missed}, backlog_count * cluster.setup.mib
 
     def stored_bytes() -> int:
         return sum(map(_size, cluster.directories[-1].glob(f"{missed}-*/*.log")))
@@ -164,9 +164,9 @@ def _return_of_a_node(cluster: Cluster, missed: str) -> Iterator[Event]:
 
     require(node.stop(), "the node shuts down")
     cluster.wait_until(lambda: not any(node.id in one.isr for topic in topics for one in cluster.partitions(topic)), "the node is in no ISR")
-    expected_bytes = stored_bytes() + cluster.setup.mib * MIB
-    cluster.fill(missed, cluster.setup.mib)
-    yield Event(start, after_s=1)
+    expected_bytes = stored_bytes() + mib * MIB
+    cluster.fill(missed, mib)
+    yield Event(start, after_s=1, topic=live)
     cluster.wait_until(lambda: stored_bytes() >= expected_bytes, "the node has stored the records that it missed")
     cluster.elect_preferred_leaders(LIVE)
 
@@ -179,6 +179,16 @@ def catch_up(cluster: Cluster) -> Iterator[Event]:
     cluster.create(TOPIC, cluster.spread(24))
     yield from _return_of_a_node(cluster, TOPIC)
     cluster.delete(TOPIC)
+
+
+def catch_up_with_busy_partitions(cluster: Cluster) -> Iterator[Event]:
+    """Each of the two gets more records than its equal share of the drive could copy."""
+    cluster.create("busy", cluster.spread(2))
+    cluster.create(TOPIC, cluster.spread(cluster.setup.mib // 2))
+    cluster.fill("busy", 8, 1)
+    yield from _return_of_a_node(cluster, TOPIC, "busy", 3)
+    cluster.delete(TOPIC)
+    cluster.delete("busy")
 
 
 def reassignment(cluster: Cluster) -> Iterator[Event]:
@@ -317,6 +327,7 @@ ROWS = {
     # These come last, because a restarted JVM is no longer warm.
     "restartx3": Row("a node returns", restart, 5, THREE_NODES),
     "catchupx3": Row("a node catches up on another topic", catch_up, 5, THREE_NODES),
+    "busyx3": Row("a node catches up, and two partitions get all records", catch_up_with_busy_partitions, 5, THREE_NODES),
 }
 
 
