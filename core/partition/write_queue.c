@@ -1,5 +1,6 @@
 #include "core/partition/write_queue.h"
 
+#include "core/log/append/log_background.h"
 #include "core/partition/internal.h"
 
 enum {
@@ -50,8 +51,8 @@ void write_queue_count(struct partition_context *context, uint64_t bytes)
 static bool write_queue_allows_inline(const struct partition *partition)
 {
     struct partition_context *context = partition->_context;
-    if (!has_several_dirs(context))
-        return true;
+    if (!has_several_dirs(context)) /* a backlog's fsyncs keep ext4's journal busy, for which each write waits */
+        return !log_is_background(partition->log);
     write_queue_advance_window(&context->writes, io_now_ns(context->io));
     /* A write that becomes overdue counts as the directory's write by a thread. */
     return context->writes.is_heavy && context->writes.dirs[partition->_dir].running == 0 &&

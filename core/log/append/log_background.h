@@ -12,6 +12,7 @@ struct log;
 
 /* No writeback starts while it is on, so a flush must follow the appends. */
 void log_set_background(struct log *log, bool is_background);
+bool log_is_background(const struct log *log);
 /* Producers may soon wait for this log, so its drive begins to limit background I/O. */
 void log_expect_foreground(struct log *log);
 

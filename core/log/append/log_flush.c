@@ -245,6 +245,11 @@ void log_set_background(struct log *log, bool is_background)
     log->flush.is_background = is_background;
 }
 
+bool log_is_background(const struct log *log)
+{
+    return log->flush.is_background;
+}
+
 void log_expect_foreground(struct log *log)
 {
     if (log_active(log)->file != IO_NONE)
