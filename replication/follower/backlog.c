@@ -65,7 +65,7 @@ void backlog_note_response(struct following *following, int64_t high_watermark)
     int64_t previous = following->follow.high_watermark;
     following->leader->has_producers |= previous > 0 && high_watermark > previous;
     if (following->leader->has_producers && following->record_bytes > 0 &&
-        following->record_bytes < fetch_size_of(following))
+        (following->is_urgent || following->record_bytes < fetch_size_of(following)))
         log_expect_foreground(following->partition->log);
 }
 
@@ -75,33 +75,42 @@ void backlog_note_append(struct following *following)
     following->is_behind = gained < 0 || end_offset < following->follow.high_watermark;
     if (gained > 0)
         following->urgent_lag = following->partition->lag + gained / 2;
+    if (!following->is_behind) {
+        following->is_urgent = false;
+        following->urgent_lag = 0;
+    }
 }
 
 /* With equal turns, the lag of a busy partition among many would grow, and its leader would then stop acks=all for it
- * (replica_stall.h). So it is urgent when producers have added half of what its last turn has copied. */
-static bool backlog_is_urgent(const struct following *following)
-{
-    return following->partition != NULL && !following->is_busy && following->urgent_lag > 0 &&
-           following->partition->lag > following->urgent_lag;
-}
-
+ * (replica_stall.h). So it is urgent from when producers have added half of what its last turn has copied. */
 void backlog_order(struct leader *leader)
 {
-    enum { URGENT_FETCHES_MAX = 3 }; /* then the others have a turn */
-    struct list others;
-    if (leader->urgent_count == URGENT_FETCHES_MAX) {
-        leader->urgent_count = 0;
-        return;
-    }
-    list_init(&others);
+    enum { URGENT_FETCHES_MAX = 3 }; /* then the others go first */
+    bool is_urgent_turn = leader->urgent_count < URGENT_FETCHES_MAX;
+    struct list later;
+    list_init(&later);
     LIST_EACH_ENTRY (struct following, following, &leader->due, link) {
-        if (backlog_is_urgent(following))
+        bool is_ready = following->partition != NULL && !following->is_busy;
+        following->is_urgent |=
+            is_ready && following->urgent_lag > 0 && following->partition->lag > following->urgent_lag;
+        if ((is_ready && following->is_urgent) == is_urgent_turn)
             continue;
         list_remove(&following->link);
-        list_push_back(&others, &following->link);
+        list_push_back(&later, &following->link);
     }
-    leader->urgent_count = list_empty(&leader->due) ? 0 : leader->urgent_count + 1;
-    list_splice(&leader->due, &others);
+    leader->urgent_count = is_urgent_turn && !list_empty(&leader->due) ? leader->urgent_count + 1 : 0;
+    list_splice(&leader->due, &later);
+}
+
+/* The response may have been too large, and the partitions may have changed before the next one. */
+void backlog_note_failure(struct leader *leader)
+{
+    leader->has_unknown_lag |= leader->request.max_bytes == 1;
+    list_splice(&leader->due, &leader->up_to_date);
+    LIST_EACH_ENTRY (struct following, following, &leader->due, link) {
+        following->is_urgent = false;
+        following->urgent_lag = 0;
+    }
 }
 
 /* Each turn waits for the unwritten responses before it, so an urgent one is larger, unless the link is the limit. */
@@ -109,13 +118,14 @@ int32_t backlog_fetch_size_of(const struct following *following)
 {
     enum { QUICK_MS = 100 };
     const struct leader *leader = following->leader;
-    if (leader->urgent_count == 0 || !backlog_is_urgent(following) ||
+    if (leader->urgent_count == 0 || !following->is_urgent ||
         leader->response_ns - leader->request_ns > QUICK_MS * NS_PER_MS ||
         partition_follow_is_throttled(following->partition))
         return fetch_size_of(following);
     const struct image *image = fetchers_image(leader->fetchers);
     bool is_set = config_setting(image->layers.node, "replica.fetch.max.bytes") != NULL;
-    return MAX(fetch_size_of(following), is_set ? 0 : image->config->replica_fetch_response_max_bytes / 2);
+    int64_t bytes = MIN(image->config->replica_fetch_response_max_bytes / 2, fetch_size_room_bytes(leader->fetchers));
+    return (int32_t)MAX(fetch_size_of(following), is_set ? 0 : bytes);
 }
 
 /* Right after a start. A replica that joined the ISR now would need an fsync for each append, and the backlog would

@@ -17,7 +17,7 @@ int32_t fetch_size_of(const struct following *following)
 }
 
 /* A response keeps room for the partitions that have few records, or they would have to wait for a later one. */
-static int64_t fetch_size_room_bytes(const struct fetchers *fetchers)
+int64_t fetch_size_room_bytes(const struct fetchers *fetchers)
 {
     const struct broker_config *config = fetchers_image(fetchers)->config;
     int64_t room_bytes = (int64_t)config->replica_fetch_response_max_bytes - config->replica_fetch_max_bytes;

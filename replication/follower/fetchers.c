@@ -438,7 +438,8 @@ static void leader_fetch_done(struct node_call *call)
         leader_update_session(leader, KAFKA_ERROR_UNKNOWN_SERVER_ERROR, 0);
         leader->round_trip_ns = 0;
         leader->size_doublings = 0; /* the response may have lacked memory */
-        leader->has_unknown_lag |= leader->request.max_bytes == 1;
+        if (leader->is_backlog)
+            backlog_note_failure(leader);
         if (leader->no_memory_count >= (leader->is_alone ? 1 : NO_MEMORY_RETRIES))
             leader_isolate_partitions(leader);
         else if (call->err != ERR_CANCELED) /* a new address is tried at once */

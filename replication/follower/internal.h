@@ -35,9 +35,10 @@ struct following {
     bool is_overdue;                /* it is busy, and fetches do not wait for it */
     bool is_slow;                   /* its last append took longer than a fetch waits */
     bool is_behind;                 /* it is not known to have reached the high watermark of its last response */
+    bool is_urgent;                 /* backlog.c: its turns come first */
     bool fetches_alone;             /* its next batch may be the one that does not fit into memory */
     int64_t record_bytes;           /* in its last response; follow.records shrinks as they are appended */
-    int64_t urgent_lag;             /* backlog.c: above it, its turn comes first; 0: it has not had one */
+    int64_t urgent_lag;             /* backlog.c: above it, it becomes urgent; 0: it has had no turn */
     int64_t joins_until_ns;         /* backlog.c: until then it does not return to the backlog fetcher */
     int64_t busy_ns;                /* when it became busy */
     struct fetch_memory *memory;    /* of the records in `follow`; NULL: none */
@@ -139,6 +140,7 @@ bool backlog_is_background(const struct following *following, int64_t response_b
 bool backlog_delay_fetch(struct leader *leader);                                 /* true: it will be scheduled again */
 void backlog_note_response(struct following *following, int64_t high_watermark); /* before it is appended */
 void backlog_note_append(struct following *following);                           /* or a truncation */
+void backlog_note_failure(struct leader *leader);
 void backlog_order(struct leader *leader);
 int32_t backlog_fetch_size_of(const struct following *following);
 void backlog_adjust_request(struct leader *leader);
@@ -146,6 +148,7 @@ void backlog_adjust_request(struct leader *leader);
 /* fetch_size.c. The second takes the bytes of records in a response, and those of its largest partition. */
 int32_t fetch_size_of(const struct following *following);
 void fetch_size_adjust(struct leader *leader, int64_t total_bytes, int64_t largest_bytes);
+int64_t fetch_size_room_bytes(const struct fetchers *fetchers); /* for an enlarged response */
 
 /* idle_fetch.c: how much longer than replica.fetch.wait.max.ms the next fetch may wait. Before it is planned. */
 int32_t idle_fetch_extra_wait_ms(const struct leader *leader);

@@ -422,7 +422,7 @@ static void follow_write_done(struct log_write *write)
     struct partition_follow *follow = CONTAINER_OF(write, struct partition_follow, _write);
     (void)write_queue_end(follow->_partition->_context, follow->_partition->_dir);
     if (follow_written(follow, write->count, write->appended, write->err))
-        follow_append_step(follow);
+        follow_run(follow);
     else
         follow_append_end(follow);
 }
@@ -562,7 +562,7 @@ bool follow_resume_append(struct partition *partition)
     if (follow == NULL || follow->_state != FOLLOW_QUEUED)
         return false;
     follow_enter(follow, FOLLOW_APPEND);
-    follow_append_step(follow);
+    follow_run(follow);
     return true;
 }
 

@@ -85,6 +85,7 @@ struct loop {
     struct {                      /* loop_workers.c */
         unsigned limit, file_ops; /* of threads; in flight */
         bool has_progress;        /* one has ended since the timer was started */
+        bool has_cold_progress;   /* a cold buffer was released since the last check */
         bool is_reaping_lanes;    /* the operations that end now are those of loop_background.h */
         struct io_timer timer;
     } workers;

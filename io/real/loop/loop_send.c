@@ -223,6 +223,7 @@ static void release_cold(struct loop *loop, struct io_send *send)
     mem_free(loop->io.mem, send->_scratch, LOOP_COLD_BYTES);
     send->_scratch = NULL;
     loop->cold_count--;
+    loop->workers.has_cold_progress = true;
     loop_workers_end(loop);
     loop_send_resume_cold(loop);
 }

@@ -33,6 +33,8 @@ static void workers_check(struct io_timer *timer)
     bool is_stuck = !loop->workers.has_progress && loop->workers.file_ops > (unsigned)in_lanes;
     is_stuck |= write_lane_is_stuck(&loop->read_lane);
     is_stuck |= write_lane_is_stuck(&loop->writeback_lane);
+    is_stuck |= !loop->workers.has_cold_progress && !list_empty(&loop->cold_waiters);
+    loop->workers.has_cold_progress = false;
     if (is_stuck && loop->workers.limit < WORKERS_MAX)
         workers_set_limit(loop, loop->workers.limit * 2);
     loop_send_resume_cold(loop);
