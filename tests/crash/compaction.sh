@@ -93,7 +93,7 @@ if command -v java >/dev/null && [ -f build/kafka/libs/.complete ]; then
     files=$(ls "$work"/node/data/squeezed-*/*.log "$work"/node/data/squeezed-*/*.index "$work"/node/data/squeezed-*/*.timeindex | paste -sd,)
     java -cp "build/kafka/libs/*" org.apache.kafka.tools.DumpLogSegments --deep-iteration --files "$files" >"$work/dump" 2>&1 &&
         ! grep -m5 -iE "mismatch|not valid|exception|isvalid: false|corrupt|non-monotonic" "$work/dump" ||
-        { echo "FAILED compaction: DumpLogSegments"; failed=1; }
+        { echo "FAILED compaction: DumpLogSegments: $(grep -m1 -B2 Exception "$work/dump")"; failed=1; }
 else
     skip "DumpLogSegments on compacted logs" "needs java and Apache Kafka's jars"
 fi

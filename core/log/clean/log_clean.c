@@ -595,11 +595,34 @@ static bool clean_awaits_drive(struct log_clean *clean)
            io_timer_start(io, &clean->_timer, io_now_ns(io) + AGAIN_NS) == ERR_OK;
 }
 
+/* A job that saves an index holds its segment, as the compaction does. */
+static bool clean_source_has_index_job(const struct log_clean *clean)
+{
+    for (int i = 0; i < clean->_source_count; i++) {
+        const struct segment *segment = clean->_sources[i].segment;
+        if (segment->index_load != NULL || (clean->_log->indexes.jobs > 0 && segment->ref.count > 1))
+            return true;
+    }
+    return false;
+}
+
+/* True: the swap has to wait, and the timer is running. Index jobs open their files by name, so after the renames they
+ * would create an index without a segment, or overwrite the index of the new segment. */
+static bool clean_awaits_index_jobs(struct log_clean *clean)
+{
+    enum { AGAIN_NS = 5000000 };
+    struct io *io = clean->_log->io;
+    if (clean->_stage != STAGE_SEAL || clean->_stop || clean->err != ERR_OK || !clean_source_has_index_job(clean))
+        return false;
+    clean->err = io_timer_start(io, &clean->_timer, io_now_ns(io) + AGAIN_NS);
+    return clean->err == ERR_OK;
+}
+
 static void clean_resume(struct io_timer *timer)
 {
     struct log_clean *clean = CONTAINER_OF(timer, struct log_clean, _timer);
     timer->fire = clean_resume;
-    if (clean_awaits_drive(clean))
+    if (clean_awaits_drive(clean) || clean_awaits_index_jobs(clean))
         return;
     if (clean->_stage == STAGE_RENAME)
         renamed(clean);

@@ -2,6 +2,8 @@
  * segments or new ones. Method: a log on the simulated disk, compacted twice, and before each of the disk's operations
  * several draws of what a power cut would leave, each opened as after a crash. */
 #include "core/log/clean/log_clean.h"
+#include "core/log/log_internal.h"
+#include "io/base/duration.h"
 #include "io/sim/sim.h"
 #include "tests/support/test.h"
 
@@ -275,12 +277,57 @@ static void what_is_short_for_a_moment_costs_no_record(void **state)
     assert_true(short_at > 50);
 }
 
+static bool has_file(int64_t base_offset, const char *suffix)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct fs_info info;
+    assert_true(segment_path("/log", base_offset, suffix, path));
+    return fs_info(io_fs(io), path, &info) == ERR_OK;
+}
+
+/* The job creates the index files of the last closed segment, a second later. */
+static void start_slow_index_job(struct log *log, bool loads)
+{
+    struct sim_disk_faults *faults = sim_disk_faults(sim_node_disk(node));
+    *faults = (struct sim_disk_faults){.slow_ppm = 1000000, .slow_ns = NS_PER_SECOND};
+    if (loads) {
+        struct segment *segment = SEGMENT_OF(log_active(log)->link.prev);
+        log_discard_index(log, segment);
+        assert_int_equal(log_want_index(log, segment, NULL), ERR_OK);
+    } else {
+        assert_int_equal(log_roll(log), ERR_OK);
+        assert_int_equal(log->indexes.jobs, 1);
+    }
+    faults->slow_ppm = 0;
+}
+
+static void a_slow_index_job_leaves_no_index_of_a_replaced_segment(void **state)
+{
+    int32_t segment_bytes = config.segment_bytes;
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        open_sim(seed);
+        struct log *log = open_log(io, 0);
+        fill(log, 0, RECORDS);
+        start_slow_index_job(log, seed % 2 == 0);
+        config.segment_bytes = 1 << 20; /* all closed segments are merged */
+        clean_all(log);
+        config.segment_bytes = segment_bytes;
+        assert_int_equal(log_segment_count(log), 2);
+        for (int64_t offset = 0; offset < end_offset; offset++)
+            if (!has_file(offset, ".log") && (has_file(offset, ".index") || has_file(offset, ".timeindex")))
+                fail_msg("seed %d: offset %d has an index, but no segment", (int)seed, (int)offset);
+        log_close(log);
+        sim_close(sim);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(cut_at_any_operation_it_is_the_old_log_or_the_new_one),
         cmocka_unit_test(records_deleted_while_they_are_compacted_take_no_others_with_them),
         cmocka_unit_test(what_is_short_for_a_moment_costs_no_record),
+        cmocka_unit_test(a_slow_index_job_leaves_no_index_of_a_replaced_segment),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
