@@ -61,8 +61,14 @@ void log_retire(struct log *log)
 bool log_writes_by_name(const struct log *log)
 {
     return log->flush.running || log->indexes.jobs > 0 || log->indexes.loads > 0 || log->truncation.running != NULL ||
-           log->deletion.trims > 0 || log_has_overdue_call(log) ||
+           log->aborted.saves > 0 || log->deletion.trims > 0 || log_has_overdue_call(log) ||
            journal_is_invalidating(&log->journaled.invalidation);
+}
+
+void log_named_write_done(struct log *log)
+{
+    if (!log_is_writable(log) && log->listener != NULL)
+        log->listener->moved(log->listener);
 }
 
 bool log_remains_in_journal(const struct log *log)

@@ -363,11 +363,14 @@ static void save_done(struct io_job *job)
     MEM_DELETE(log->mem, save);
     log->aborted.saves--;
     save_next(log, saved_offset);
+    log_named_write_done(log);
 }
 
 /* Of the segments behind one: each once a round. */
 static void save_next(struct log *log, int64_t above_offset)
 {
+    if (log->retired)
+        return;
     struct segment *segment = find_dirty(log, above_offset);
     if (segment == NULL) {
         log->aborted.is_dirty = above_offset >= 0 || find_dirty(log, -1) != NULL;

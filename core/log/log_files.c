@@ -3,6 +3,7 @@
 #include "core/log/follower/log_follow.h"
 #include "core/log/log_denied.h"
 #include "core/log/log_internal.h"
+#include "core/log/segment_file.h"
 #include "io/base/duration.h"
 #include "io/base/interval.h"
 #include "io/reactor/diag.h"
@@ -159,8 +160,22 @@ struct removal {
     struct io_job job;
     struct log *log;
     struct segment *segment;
+    bool deletes_orphans;
     enum err err;
 };
+
+/* Files that could not be renamed, or that a job has written since. This job may run so late that a new segment or a
+ * new topic has the same names, so a file is deleted only if it has no segment. */
+static void removal_delete_orphans(const struct removal *removal, struct fs *fs)
+{
+    const char *directory = removal->log->directory;
+    int64_t base_offset = removal->segment->base_offset;
+    struct fs_info info;
+    for (size_t i = 1; i < COUNT_OF(suffixes); i++)
+        if (segment_file_info(fs, directory, base_offset, suffixes[i], &info) == ERR_OK &&
+            segment_file_info(fs, directory, base_offset, ".log", &info) == ERR_NOT_FOUND)
+            (void)segment_file_unlink(fs, directory, base_offset, suffixes[i]);
+}
 
 static void removal_work(struct io_job *job, struct fs *fs)
 {
@@ -171,11 +186,11 @@ static void removal_work(struct io_job *job, struct fs *fs)
             !deleted_path(path, deleted))
             continue;
         enum err err = fs_unlink(fs, deleted);
-        if (err == ERR_NOT_FOUND && !removal->segment->replaced)
-            err = fs_unlink(fs, path);
         if (err != ERR_OK && err != ERR_NOT_FOUND)
             removal->err = err;
     }
+    if (removal->deletes_orphans)
+        removal_delete_orphans(removal, fs);
     /* Closing the last descriptor of a large deleted file can take long, so the job does it. */
     if (removal->segment->file != IO_NONE)
         fs_close(fs, removal->segment->file);
@@ -254,6 +269,8 @@ void log_tick(struct log *log, int64_t now_ms)
             return; /* at the next tick */
         *removal = (struct removal){
             .job = {.kind = IO_JOB_DELETE, .work = removal_work, .done = removal_done}, .log = log, .segment = segment};
+        removal->deletes_orphans =
+            !segment->replaced && !log->retired && segment->base_offset < SEGMENT_OF(log->segments.next)->base_offset;
         list_remove(&segment->link);
         log->deletion.jobs++;
         io_job_start(log->io, &removal->job);

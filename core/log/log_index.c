@@ -180,8 +180,7 @@ static void load_finish(struct log_index_load *load, enum err err)
     log_ref_release(&segment->ref);
     MEM_DELETE(log->mem, load);
     log->indexes.loads--;
-    if (log->retired && log->listener != NULL)
-        log->listener->moved(log->listener);
+    log_named_write_done(log);
     LIST_POP_EACH (struct log_index_waiter, waiter, &waiters, link)
         waiter->ready(waiter, err);
 }
@@ -336,8 +335,7 @@ static void save_done(struct io_job *job)
     discard_successor(log, segment);
     log_ref_release(&segment->ref);
     log_close_removed(log);
-    if (log->retired && log->listener != NULL)
-        log->listener->moved(log->listener);
+    log_named_write_done(log);
     if (err == ERR_OK)
         save_next(log);
 }

@@ -151,6 +151,9 @@ static inline bool log_has_stable_paths(const struct log *log)
     return !log->retired && !log->is_renamed && log->truncation.running == NULL;
 }
 
+/* A job that counts for log_writes_by_name has ended, so the deletion of the log may go on. */
+void log_named_write_done(struct log *log);
+
 struct segment *log_segment_of(const struct log *log, int64_t offset); /* start <= offset <= end */
 enum err log_open_file(struct log *log, const char *path, int flags, io_file *file) MUST_CHECK;
 /* Opens and closes one file of the segment. It fails only if that is denied, and ignores other errors. */

@@ -283,20 +283,12 @@ static void restart(struct log_read *read)
         read->done(read);
 }
 
-/* The log was cut while the device was asked: places that were found may not be there any more. */
-static bool begin_again(struct log_read *read)
-{
-    if (read->_cuts == read->_log->truncation.count)
-        return false;
-    restart(read);
-    return true;
-}
-
-/* A segment that is removed or replaced loses its successor, and the names by which its index files are opened. */
+/* True: the read has started over. A truncation invalidates the positions that it had found. A segment that is removed
+ * or replaced loses its successor, and the names by which its index files are opened. */
 static bool begin_again_if_removed(struct log_read *read)
 {
-    if (read->_segment->remove_ms == 0)
-        return begin_again(read);
+    if (read->_segment->remove_ms == 0 && read->_cuts == read->_log->truncation.count)
+        return false;
     restart(read);
     return true;
 }
@@ -450,7 +442,7 @@ static bool wait_for_rebuild(struct log_read *read)
 
 void log_read_surveyed(struct log_read *read, enum err err)
 {
-    if (begin_again(read))
+    if (begin_again_if_removed(read))
         return;
     read->err = err;
     if (err == ERR_OK) {

@@ -161,8 +161,7 @@ static void log_trim_done(struct io_job *job)
     MEM_DELETE(log->mem, trim);
     log->deletion.trims--;
     log_close_removed(log);
-    if (!log_is_writable(log) && log->listener != NULL)
-        log->listener->moved(log->listener);
+    log_named_write_done(log);
 }
 
 /* The file's size must not change before the job has run. Only a truncation changes it, of this log or of the one that

@@ -201,7 +201,7 @@ static void survey_done(struct io_job *job)
     struct survey *survey = CONTAINER_OF(job, struct survey, job);
     struct log_read *read = survey->read;
     struct log *log = read->_log;
-    bool is_of_now = read->_cuts == log->truncation.count;
+    bool is_of_now = read->_cuts == log->truncation.count && read->_segment->remove_ms == 0;
     enum err err = survey->err == ERR_OK && is_of_now ? survey_note_finds(survey, log) : survey->err;
     /* Every batch is whole: then the index has sent us to a place where none begins. */
     if (err == ERR_OK && survey->count == 0 && is_of_now)
