@@ -124,6 +124,13 @@ static enum err loop_bind_socket(int fd, const struct io_address *address, const
     return ERR_OK;
 }
 
+static void loop_close_descriptor(struct io *io, io_socket socket)
+{
+    cutoff_forget(io, socket);
+    loop_release_socket(io, socket);
+    close(socket);
+}
+
 static void accept_again(struct io_timer *timer)
 {
     struct io_listener *listener = CONTAINER_OF(timer, struct io_listener, _retry);
@@ -203,7 +210,7 @@ void loop_listen_resume(struct io *io, struct io_listener *listener)
 
 static void listener_over(struct io_listener *listener)
 {
-    loop_close_socket(listener->_io, listener->socket);
+    loop_close_descriptor(listener->_io, listener->socket);
     listener->socket = IO_NONE;
     listener->stopped(listener);
 }
@@ -247,6 +254,7 @@ static void hand_over(struct io_listener *listener, int fd)
     set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
     struct io_address peer;
     loop_address_from(&name, &peer);
+    stall_watch_count_connection(loop_of(listener->_io), 1);
     listener->accepted(listener, fd, &peer);
 }
 
@@ -329,6 +337,7 @@ void loop_connect(struct io *io, struct io_op *op, const struct io_address *addr
         io_defer(io, op, err_from_errno(errno), IO_NONE);
         return;
     }
+    stall_watch_count_connection(loop_of(io), 1);
     set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
     struct sockaddr_in6 name;
     op->_private[0] = (uint64_t)fd;
@@ -489,7 +498,6 @@ void loop_release_socket(struct io *io, io_socket socket)
 
 void loop_close_socket(struct io *io, io_socket socket)
 {
-    cutoff_forget(io, socket);
-    loop_release_socket(io, socket);
-    close(socket);
+    stall_watch_count_connection(loop_of(io), -1);
+    loop_close_descriptor(io, socket);
 }

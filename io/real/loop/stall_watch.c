@@ -11,6 +11,7 @@
 
 enum {
     SAMPLE_MS = 100,
+    PAUSE_MS = 10000,
     STALL_MS = 300,
     UNFINISHED_MS = 5000, /* a loop that hangs is reported without waiting for the end */
 };
@@ -25,9 +26,23 @@ void stall_watch_begin(struct stall_watch *watch)
         watch->thread_id = gettid();
 }
 
+static void stall_watch_resume(struct stall_watch *first)
+{
+    if (atomic_exchange(&first->_is_paused, false))
+        sem_post(&first->_resumed);
+}
+
 void stall_watch_end(struct stall_watch *watch)
 {
     watch->thread_id = 0;
+    stall_watch_resume(watch);
+}
+
+void stall_watch_count_connection(struct loop *loop, int change)
+{
+    struct stall_watch *first = &loop->peers[0]->stall_watch;
+    if (atomic_fetch_add(&first->_connection_count, change) == 0)
+        stall_watch_resume(first);
 }
 
 static void stall_watch_describe(const struct stall_watch *watch, char text[DIAG_LINE_MAX])
@@ -96,20 +111,40 @@ static void stall_watch_sample(struct loop *loop, bool serves_clients)
 }
 
 /* ThreadSanitizer does not know pthread_clockjoin_np. A step of the wall clock only shifts a sample. */
+static struct timespec stall_watch_deadline(int64_t ms)
+{
+    int64_t until_ns = loop_clock_ns(CLOCK_REALTIME) + ms * NS_PER_MS;
+    return (struct timespec){until_ns / NS_PER_SECOND, until_ns % NS_PER_SECOND};
+}
+
 static bool stall_watch_try_join(pthread_t thread)
 {
-    int64_t until_ns = loop_clock_ns(CLOCK_REALTIME) + SAMPLE_MS * NS_PER_MS;
-    const struct timespec until = {until_ns / NS_PER_SECOND, until_ns % NS_PER_SECOND};
+    const struct timespec until = stall_watch_deadline(SAMPLE_MS);
     return pthread_timedjoin_np(thread, NULL, &until) != ETIMEDOUT;
+}
+
+/* The flag is set first, so a shard that changes either condition afterwards sees it. */
+static void stall_watch_pause_if_unused(struct stall_watch *first)
+{
+    const struct timespec until = stall_watch_deadline(PAUSE_MS);
+    first->_is_paused = true;
+    if (first->_connection_count == 0 && first->thread_id != 0)
+        sem_timedwait(&first->_resumed, &until);
+    first->_is_paused = false;
 }
 
 void stall_watch_join(pthread_t thread, struct loop *const *loops, int count)
 {
+    sem_init(&loops[0]->stall_watch._resumed, 0, 0);
     while (!stall_watch_try_join(thread)) {
-        bool serves_clients = false;
+        bool serves_clients = false, has_stall = false;
         for (int i = 0; i < count; i++)
             serves_clients |= loops[i]->cutoff_table.client_listener_count > 0;
-        for (int i = 0; i < count; i++)
+        for (int i = 0; i < count; i++) {
             stall_watch_sample(loops[i], serves_clients);
+            has_stall |= loops[i]->stall_watch._stalled_ms > 0;
+        }
+        if (!has_stall)
+            stall_watch_pause_if_unused(&loops[0]->stall_watch);
     }
 }

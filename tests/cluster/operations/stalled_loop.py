@@ -10,6 +10,7 @@ import subprocess
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from tests.harness.checks import require
 from tests.harness.drives import blocked_open
@@ -55,6 +56,25 @@ def the_log_names_the_call_and_the_file_that_block_an_event_loop(cluster: Cluste
     with producing_during(cluster, blocked_open(segment)):
         expect_line(node, UNFINISHED, f'ms=5000 cause=blocked call=open file="{segment}"')
     expect_line(node, ENDED, f'cause=blocked call=open file="{segment}"')
+    return []
+
+
+@scenario(Tier.CI, nodes="Rbc", start=False)
+def the_main_thread_sleeps_after_the_last_connection_has_closed(cluster: Cluster) -> list[str]:
+    """The node has no controller listener, to which it would connect itself."""
+    node = cluster.node(1)
+    node.options = ["--override", f"listeners=PLAINTEXT://{node.address}"]
+    cluster.start()
+    assert node.process
+    status = Path(f"/proc/{node.process.pid}/status")
+
+    def sleeps_for_a_second() -> bool:
+        before = re.findall(r"ctxt_switches:.*", status.read_text())
+        time.sleep(1)
+        return before == re.findall(r"ctxt_switches:.*", status.read_text())
+
+    create_rolling_topic(cluster)
+    require(bool(wait_for(sleeps_for_a_second, 15)), "the main thread does not wake up for a second")
     return []
 
 
