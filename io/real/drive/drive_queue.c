@@ -1,5 +1,6 @@
 #include "io/real/drive/drive_queue.h"
 
+#include "io/base/duration.h"
 #include "io/base/list.h"
 #include "io/real/loop/loop.h"
 
@@ -73,9 +74,25 @@ struct drive_queue *drive_queue_of(int file)
     return queue != NULL ? queue : drive_queue_add(device);
 }
 
+/* Saves a system call for each write. Journals stay open. If one does get the descriptor of another drive's journal,
+ * that drive's window sees the wrong latencies for a second. */
+static struct drive_queue *drive_queue_of_journal(int file)
+{
+    static _Thread_local struct drive_journal {
+        int file;
+        int64_t valid_until_ns;
+        struct drive_queue *queue;
+    } known[17];
+    struct drive_journal *journal = &known[(size_t)file % COUNT_OF(known)];
+    int64_t now_ns = loop_clock_ns(CLOCK_MONOTONIC);
+    if (journal->file != file || now_ns >= journal->valid_until_ns)
+        *journal = (struct drive_journal){file, now_ns + NS_PER_SECOND, drive_queue_of(file)};
+    return journal->queue;
+}
+
 bool drive_queue_note_write(int file, enum drive_write_kind kind, int64_t bytes, int64_t taken_ns)
 {
-    struct drive_queue *queue = drive_queue_of(file);
+    struct drive_queue *queue = kind == DRIVE_JOURNAL_WRITE ? drive_queue_of_journal(file) : drive_queue_of(file);
     if (queue == NULL)
         return false;
     pthread_mutex_lock(&queue->mutex);
