@@ -325,6 +325,23 @@ static void peer_sent(struct io_send *send)
     peer_complete_calls(&silent, ERR_OK);
 }
 
+/* A buffer that doubles during the encoding copies every record again. Too low an estimate only costs that time. */
+static void peer_make_room_for_records(struct wire_writer *out, const struct produce_request *request)
+{
+    enum { REQUEST_FIELDS_BYTES = 512, ENTRY_FIELDS_BYTES = 32 };
+    size_t start = out->length, bytes = REQUEST_FIELDS_BYTES;
+    for (int32_t i = 0; i < request->topic_data.count; i++) {
+        const struct produce_request_topic_produce_data *topic = &request->topic_data.items[i];
+        bytes += ENTRY_FIELDS_BYTES + topic->name.length + topic->ringmain_mirror.length;
+        for (int32_t j = 0; j < topic->partition_data.count; j++) {
+            const struct produce_request_partition_produce_data *partition = &topic->partition_data.items[j];
+            bytes += ENTRY_FIELDS_BYTES + partition->records.data.length + partition->ringmain_batches.length;
+        }
+    }
+    wire_reserve(out, bytes);
+    out->length = start;
+}
+
 static enum err peer_encode(struct peer *peer, struct wire_writer *out, struct peer_call *call, const void *request)
 {
     size_t start = out->length;
@@ -334,6 +351,8 @@ static enum err peer_encode(struct peer *peer, struct wire_writer *out, struct p
                                          .version = call->version,
                                          .correlation_id = call->_correlation_id,
                                          .client_id = peer->client_id};
+    if (call->api_key == API_PRODUCE)
+        peer_make_room_for_records(out, request);
     wire_put_i32(out, 0);
     wire_put_request_header(out, &header);
     enum err err = wire_encode(wire_api_find(call->api_key)->request, call->version, request, out);
