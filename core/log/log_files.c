@@ -106,7 +106,7 @@ static bool deleted_path(const char *path, char deleted[SEGMENT_PATH_MAX])
 }
 
 /* A removed segment must not come back after a crash, so its files are renamed to .deleted at once. Only the rename of
- * the .log file has to succeed; the deletion tries both names for the others. */
+ * the .log file has to succeed; the deletion removes the others as orphans. */
 enum err log_rename_deleted(struct log *log, const struct segment *segment)
 {
     char path[SEGMENT_PATH_MAX], deleted[SEGMENT_PATH_MAX];
@@ -165,7 +165,7 @@ struct removal {
 };
 
 /* Files that could not be renamed, or that a job has written since. This job may run so late that a new segment or a
- * new topic has the same names, so a file is deleted only if it has no segment. */
+ * new topic has the same names, so a file is deleted only if no .log file has its base offset. */
 static void removal_delete_orphans(const struct removal *removal, struct fs *fs)
 {
     const char *directory = removal->log->directory;
@@ -269,6 +269,7 @@ void log_tick(struct log *log, int64_t now_ms)
             return; /* at the next tick */
         *removal = (struct removal){
             .job = {.kind = IO_JOB_DELETE, .work = removal_work, .done = removal_done}, .log = log, .segment = segment};
+        /* After a truncation, the log may reach the segment's offset again. */
         removal->deletes_orphans =
             !segment->replaced && !log->retired && segment->base_offset < SEGMENT_OF(log->segments.next)->base_offset;
         list_remove(&segment->link);

@@ -247,8 +247,7 @@ static void untimed_finish(struct untimed_scan *scan, enum err err)
     log_ref_release(&segment->ref);
     MEM_DELETE(log->mem, scan);
     log->indexes.loads--;
-    if (log->retired && log->listener != NULL)
-        log->listener->moved(log->listener);
+    log_named_write_done(log);
     LIST_POP_EACH (struct log_index_waiter, waiter, &waiters, link)
         waiter->ready(waiter, err);
 }

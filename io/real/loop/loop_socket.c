@@ -173,6 +173,8 @@ enum err loop_reserve_port(struct io *io, struct io_port *port, const struct io_
     const struct io_listen_options options = {.port_use = IO_PORT_FIRST};
     enum err err = loop_bind(address, &options, &port->_socket, &port->number);
     port->_is_bound = err == ERR_OK;
+    if (port->_is_bound) /* it is closed like a connection */
+        stall_watch_count_connection(loop_of(io), 1);
     return err;
 }
 
