@@ -513,12 +513,13 @@ static void a_produce_without_acks_is_told_when_it_is_sent(void **state)
     close_room();
 }
 
-static enum err send_large_produce(void)
+static enum err send_large_produce(size_t transactional_id_bytes)
 {
     static const uint8_t records[MANY_BYTES];
     struct produce_request_partition_produce_data partition = {.records.data = slice_of(records, sizeof records)};
     struct produce_request_topic_produce_data topic = {.name = SLICE_LITERAL("t"), .partition_data = {&partition, 1}};
-    struct produce_request request = {.topic_data = {&topic, 1}};
+    struct produce_request request = {.transactional_id = slice_of(records, transactional_id_bytes),
+                                      .topic_data = {&topic, 1}};
     asked[0].call = (struct peer_call){.done = told, .arena = &asked[0].arena};
     return peer_send(&peer, &asked[0].call, API_PRODUCE, 9, &request);
 }
@@ -530,17 +531,17 @@ static void a_large_request_keeps_no_memory_once_it_is_sent_refused_or_canceled(
     connect_peer();
     struct mem *mem = io_mem(sim_node_io(near_node, 0));
     size_t most_bytes = mem->used + MANY_BYTES / 2, limit = mem->limit;
-    assert_int_equal(send_large_produce(), ERR_OK);
+    mem->limit = mem->used + (size_t)2 * MANY_BYTES; /* the buffer can be allocated, but cannot grow */
+    assert_int_equal(send_large_produce(0), ERR_OK);
     wait_a(SECOND_NS);
     assert_int_equal(asked[0].told, 1);
     assert_true(mem->used < most_bytes);
 
-    mem->limit = mem->used + (size_t)2 * MANY_BYTES; /* the buffer cannot grow for the fields after the records */
-    assert_int_equal(send_large_produce(), ERR_NO_MEMORY);
+    assert_int_equal(send_large_produce(2000), ERR_NO_MEMORY); /* it is larger than the peer has estimated */
     mem->limit = limit;
     assert_true(mem->used < most_bytes);
 
-    assert_int_equal(send_large_produce(), ERR_OK);
+    assert_int_equal(send_large_produce(0), ERR_OK);
     close_peer();
     assert_true(mem->used < most_bytes);
     close_room();
