@@ -67,8 +67,10 @@ check_go() { # a package is looked at as a whole: what is said of its old files 
     done
 }
 
-check_c
-check_shell
-check_python
-check_go
+pids=()
+for check in check_c check_shell check_python check_go; do
+    ("$check"; exit $status) &
+    pids+=($!)
+done
+for pid in "${pids[@]}"; do wait "$pid" || fail; done
 exit $status
