@@ -88,6 +88,8 @@ struct log_dir {
     _Atomic(int32_t) partition_count;
 };
 
+enum { CHECKPOINT_FILE_MAX = 256 << 20 };
+
 /* A partition's directory as it was found. Read-only after open, but for what is atomic. */
 struct log_dirs_found {
     struct log_dirs_found *namesake; /* the next with this name: in another directory, with another topic id */

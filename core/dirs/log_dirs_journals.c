@@ -45,6 +45,64 @@ int log_dirs_note_moved(struct log_dirs *dirs, struct slice topic, int32_t parti
     return found->dir;
 }
 
+/* A recovery point that was lost must stay unknown, and not become 0. */
+static bool found_is_journal_only(const struct log_dirs *dirs, const struct log_dirs_found *found)
+{
+    return !found->is_gone && found->known_offsets == 0 && found->replayed_offset > 0 &&
+           !log_dirs_lacks_offset(dirs, found, CHECKPOINT_RECOVERY_POINT);
+}
+
+int log_dirs_find_journal_only(const struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id)
+{
+    const struct log_dirs_found *found = log_dirs_lookup_topic(dirs, topic, partition, topic_id);
+    return log_dirs_has(dirs, topic, partition, topic_id) && found_is_journal_only(dirs, found) ? found->dir : -1;
+}
+
+/* Appends the old entries and the new ones. Returns their number, or -1 if the old checkpoint is corrupt. */
+static int64_t journal_only_append_entries(const struct log_dirs *dirs, int dir, struct slice old, struct buffer *text)
+{
+    struct checkpoint_reader reader;
+    struct checkpoint_entry entry;
+    int64_t count = 0;
+    enum err err = checkpoint_begin(&reader, old);
+    for (; err == ERR_OK && (err = checkpoint_next(&reader, &entry)) == ERR_OK; count++)
+        checkpoint_printf(text, "%.*s %d %lld\n", SLICE_ARG(entry.topic), entry.partition, (long long)entry.offset);
+    MAP_EACH (i, &dirs->found) {
+        const struct log_dirs_found *found = dirs->found.entries[i].value;
+        if (found->dir != dir || !found_is_journal_only(dirs, found))
+            continue;
+        checkpoint_printf(text, "%.*s %d 0\n", (int)found->topic_length, found->topic, found->partition);
+        count++;
+    }
+    return err == ERR_NOT_FOUND ? count : -1;
+}
+
+enum err log_dirs_checkpoint_journal_only(const struct log_dirs *dirs, struct fs *fs, int dir)
+{
+    char path[FS_PATH_MAX];
+    void *old;
+    size_t length;
+    struct buffer entries, text;
+    buffer_init(&entries, dirs->mem, CHECKPOINT_FILE_MAX);
+    buffer_init(&text, dirs->mem, CHECKPOINT_FILE_MAX);
+    if (!log_dirs_path_of(dirs->dirs[dir].path, checkpoint_file_name(CHECKPOINT_RECOVERY_POINT), path))
+        return ERR_INVALID;
+    enum err err = fs_read_file(fs, dirs->mem, path, CHECKPOINT_FILE_MAX, &old, &length);
+    if (err != ERR_OK)
+        return err;
+    int64_t count = journal_only_append_entries(dirs, dir, slice_of(old, length), &entries);
+    mem_free(dirs->mem, old, length + 1);
+    checkpoint_printf(&text, "0\n%lld\n", (long long)count);
+    buffer_append(&text, buffer_slice(&entries));
+    if (count < 0 || entries.failed || text.failed)
+        err = count < 0 ? ERR_CORRUPT : ERR_NO_MEMORY;
+    else
+        err = fs_write_file(fs, path, text.data, text.length);
+    buffer_fini(&entries);
+    buffer_fini(&text);
+    return err;
+}
+
 static bool found_path(const struct log_dirs *dirs, int dir, const struct log_dirs_found *found, char path[FS_PATH_MAX])
 {
     return log_dirs_join(dirs, dir, slice_of(found->topic, found->topic_length), found->partition, path);

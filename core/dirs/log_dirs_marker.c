@@ -7,7 +7,7 @@
 
 #define MARKER_CRC_KEY ",\"ringmainRecoveryPoints\":"
 
-enum { CHECKPOINT_FILE_MAX = 256 << 20, FIELD_SIZE = 48, MARKER_DELAY_MAX_MS = 10000 };
+enum { FIELD_SIZE = 48, MARKER_DELAY_MAX_MS = 10000 };
 
 /* Empty if the checkpoint cannot be read. */
 static void marker_crc_field(struct fs *fs, struct mem *mem, const char *directory, char field[FIELD_SIZE])

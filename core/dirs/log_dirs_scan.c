@@ -9,7 +9,7 @@
 #include "io/base/prefix.h"
 #include "io/reactor/diag.h"
 
-enum { SMALL_FILE_MAX = 64 << 10, CHECKPOINT_FILE_MAX = 256 << 20 };
+enum { SMALL_FILE_MAX = 64 << 10 };
 
 /* ---- the table of partitions ------------------------------------------------------------------------------------- */
 

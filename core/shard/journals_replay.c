@@ -269,6 +269,28 @@ static void journals_check_moved(const struct journals_replay *all, const struct
         journals_fail_destination(all, dir);
 }
 
+/* The replay has cleared the journal, which was the only evidence that an only replica was created here after its drive
+ * was lost. The shards' first checkpoint may wait long for a controller, and after another crash in that time the
+ * replica would seem to have been moved here by hand. */
+static void journals_checkpoint_recreated(const struct journals_replay *all)
+{
+    uint64_t written_dirs = 0;
+    for (int32_t t = 0; t < all->image->topic_count; t++) {
+        const struct image_topic *topic = all->image->topics[t];
+        for (int32_t p = 0; p < topic->partition_count; p++) {
+            if (topic->partitions[p].replica_count > 1 ||
+                uuid_is_zero(journals_find_origin(all, &topic->partitions[p])))
+                continue;
+            int dir = log_dirs_find_journal_only(all->dirs, slice_of(topic->name, topic->name_length), p, topic->id);
+            if (dir < 0 || log_dirs_is_offline(all->dirs, dir) || (written_dirs & log_dirs_bit(dir)) != 0)
+                continue;
+            written_dirs |= log_dirs_bit(dir);
+            enum err ignored = log_dirs_checkpoint_journal_only(all->dirs, io_fs(all->io), dir);
+            MAYBE(ignored != ERR_OK); /* at worst, the next start asks for `ringmain recover` */
+        }
+    }
+}
+
 /* ---- all directories --------------------------------------------------------------------------------------------- */
 
 enum err journals_replay_local(struct journals_replay *all)
@@ -332,6 +354,8 @@ enum err journals_replay_rest(struct journals_replay *all)
     for (int32_t t = 0; err == ERR_OK && all->image != NULL && t < all->image->topic_count; t++)
         for (int32_t p = 0; p < all->image->topics[t]->partition_count; p++)
             journals_check_moved(all, all->image->topics[t], p);
+    if (err == ERR_OK && all->image != NULL)
+        journals_checkpoint_recreated(all);
     return err;
 }
 
