@@ -191,6 +191,10 @@ static void batches_complete(struct produce_exchange *produce, const struct sent
                 response->base_offset);
     /* The successor of its topic may have got the next batch, and will get this one afterwards. */
     queue->has_late_batch |= response->error_code == KAFKA_ERROR_NETWORK_EXCEPTION && uuid_is_zero(topic_id);
+    /* The same if it was sent with the id of the predecessor. */
+    struct uuid sent_id = produce->request.topic_data.items[sent - produce->batches].topic_id;
+    queue->has_late_batch |= response->error_code == KAFKA_ERROR_NETWORK_EXCEPTION && produce->exchange.version >= 13 &&
+                             !uuid_equal(sent_id, topic_id);
     int index = 0;
     while (index < queue->count && queue->batches[index].number != sent->number)
         index++;

@@ -208,7 +208,10 @@ void cluster_end_faults(struct cluster *cluster)
     *sim_network(cluster->sim) = cluster->calm_network;
     for (int i = 0; i < cluster->count; i++) {
         struct sim_disk_faults *faults = sim_disk_faults(sim_node_disk(cluster->hosts[i].node));
-        *faults = (struct sim_disk_faults){.cold_ppm = faults->cold_ppm, .writeback_ppm = faults->writeback_ppm};
+        /* Operations that began during a hang are still pending, so the clients must know that there was one. */
+        *faults = (struct sim_disk_faults){.cold_ppm = faults->cold_ppm,
+                                           .writeback_ppm = faults->writeback_ppm,
+                                           .hangs_until_ns = MIN(faults->hangs_until_ns, sim_now_ns(cluster->sim))};
         if (i == cluster->sick && sim_node_is_on(cluster->hosts[i].node)) /* a sealed directory needs a restart */
             cluster_crash_node(cluster, i, cluster_one_in(cluster, 2));
     }
