@@ -16,18 +16,17 @@ static size_t left(const struct reader *r)
     return (size_t)(r->end - r->next);
 }
 
+/* Like Kafka, it ignores the bits of the fifth byte that do not fit. */
 static enum err read_uvarint(struct reader *r, uint32_t *value)
 {
-    uint64_t sum = 0;
+    uint32_t sum = 0;
     for (int shift = 0; shift < 35; shift += 7) {
         if (r->next == r->end)
             return ERR_CORRUPT;
         uint8_t byte = *r->next++;
-        sum |= (uint64_t)(byte & 0x7f) << shift;
+        sum |= (uint32_t)(byte & 0x7f) << shift;
         if (byte < 0x80) {
-            if (sum > UINT32_MAX)
-                return ERR_CORRUPT;
-            *value = (uint32_t)sum;
+            *value = sum;
             return ERR_OK;
         }
     }

@@ -85,7 +85,7 @@ func main() {
 	kafka, ringmain := newBroker("kafka", os.Args[1]), newBroker("ringmain", os.Args[2])
 	listed := readDifferences(os.Args[3])
 	steps := slices.Concat(scripted(), txnSteps(), extremeSteps(), hurriedSteps(), mixedSteps(), oddSteps(), packedSteps(), random(seed))
-	steps = append(steps, flippedSteps(seed, steps, kafka, ringmain)...)
+	steps = slices.Concat(steps, varintSteps(), flippedSteps(seed, steps, kafka, ringmain))
 	isSame := askBoth(kafka, ringmain, steps, listed, seed)
 	for _, d := range listed {
 		if !d.used && !strings.Contains(d.line, "flipped") {

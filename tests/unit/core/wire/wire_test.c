@@ -125,6 +125,30 @@ static void a_huge_count_costs_nothing(void **state)
     arena_fini(&arena);
 }
 
+/* Kafka's ByteUtils.readUnsignedVarint drops the upper bits of the fifth byte, but refuses a sixth byte. */
+static void a_varint_is_truncated_to_32_bits(void **state)
+{
+    static const uint8_t plain[] = {2, 2, 'a', 0, 1, 0, 0, 1, 9, 1, 'x'};
+    static const size_t varints[] = {0, 1, 3, 7, 8, 9}; /* topics, name, tags; tags, the tag, its size */
+    struct arena arena;
+    arena_init(&arena, test_mem(), 1 << 20);
+    for (size_t i = 0; i < COUNT_OF(varints); i++) {
+        for (int last = 0; last <= 0xf0; last += 0x10) {
+            uint8_t frame[sizeof plain + 4];
+            struct metadata_request request;
+            size_t at = varints[i], consumed;
+            memcpy(frame, plain, at);
+            memcpy(frame + at, (uint8_t[]){plain[at] | 0x80, 0x80, 0x80, 0x80, (uint8_t)last}, 5);
+            memcpy(frame + at + 5, plain + at + 1, sizeof plain - at - 1);
+            enum err err =
+                wire_decode(&metadata_request_schema, 9, slice_of(frame, sizeof frame), &arena, &request, &consumed);
+            assert_int_equal(err, last < 0x80 ? ERR_OK : ERR_CORRUPT);
+            assert_true(err != ERR_OK || (consumed == sizeof frame && request.topics.count == 1));
+        }
+    }
+    arena_fini(&arena);
+}
+
 /* As Kafka's decoders have it: any negative length is null, tags come in any order. */
 static void what_kafka_reads_is_read(void **state)
 {
@@ -303,6 +327,7 @@ int main(void)
         cmocka_unit_test(every_message_comes_back_as_it_went),
         cmocka_unit_test(damaged_messages_are_refused_or_decode_within_their_bytes),
         cmocka_unit_test(a_huge_count_costs_nothing),
+        cmocka_unit_test(a_varint_is_truncated_to_32_bits),
         cmocka_unit_test(what_kafka_reads_is_read),
         cmocka_unit_test(frames_written_by_hand_decode),
         cmocka_unit_test(a_string_is_never_longer_than_32767_bytes),
