@@ -3,8 +3,9 @@
 #include "core/controller/controller.h"
 #include "io/reactor/diag.h"
 
-/* The node crashed between the creation of the partition and that of its log. It still has the directory that the
- * metadata names, and no checkpoint there has records of the partition. */
+/* The node crashed or was fenced between the creation of the partition and that of its log. It still has the directory
+ * that the metadata names, and no checkpoint there has records of the partition. A directory that has stalled or failed
+ * since the start does not matter, because the start has listed it. */
 static bool missing_logs_was_never_created(const struct partition *partition, const struct log_dirs_place *place)
 {
     const struct partition_context *context = partition->_context;
@@ -12,7 +13,7 @@ static bool missing_logs_was_never_created(const struct partition *partition, co
     bool is_here = uuid_equal(assigned, CONTROLLER_DIRECTORY_UNASSIGNED);
     for (int i = 0; i < log_dirs_count(context->dirs); i++)
         is_here |= !uuid_is_zero(assigned) && uuid_equal(assigned, log_dirs_id(context->dirs, i));
-    return is_here && !place->had_watermark && !log_dirs_lack_some(context->dirs);
+    return is_here && !place->had_watermark && log_dirs_are_complete(context->dirs);
 }
 
 /* For a partition without a leader. One of several replicas counts only at the start; later its topic is new. */

@@ -1,5 +1,6 @@
 /* Goal: a log directory that hangs or is full holds up neither metadata, checkpoints nor a shutdown in the other one.
  * Method: the calls that modify the second directory block or fail; the test takes the watch's samples itself. */
+#include "core/controller/controller.h"
 #include "core/dirs/log_dirs_internal.h"
 #include "core/shard/internal.h"
 #include "core/shard/log_dir_move.h"
@@ -161,6 +162,39 @@ static void a_creation_that_hangs_is_undone_if_the_topic_is_deleted(void **state
     expect_successor_in_first_directory();
     resume();
     assert_false(exists(other_directory, "orders-1"));
+}
+
+/* The broker was fenced before it learned of the topic. The start has seen that no directory has these logs. */
+static void expect_leaderless_successor_to_be_created(void)
+{
+    static struct image_partition leaderless[2];
+    static struct uuid unassigned;
+    unassigned = CONTROLLER_DIRECTORY_UNASSIGNED;
+    for (int i = 0; i < 2; i++) {
+        leaderless[i] = partitions[i];
+        leaderless[i].leader = -1;
+        leaderless[i].directories = &unassigned;
+    }
+    successor.partitions = leaderless;
+    apply(&recreated);
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(shard_data_find(data, successor.id, i)->state, PARTITION_ONLINE);
+}
+
+static void a_new_only_replica_without_a_leader_is_created_beside_a_stalled_directory(void **state)
+{
+    hangs = true;
+    apply(&empty);
+    assert_true(log_dirs_is_stalled(dirs, 1));
+    expect_leaderless_successor_to_be_created();
+    resume();
+}
+
+static void a_new_only_replica_without_a_leader_is_created_beside_a_failed_directory(void **state)
+{
+    apply(&empty);
+    log_dirs_fail(dirs, 1);
+    expect_leaderless_successor_to_be_created();
 }
 
 static void a_full_directory_does_not_keep_replicas_from_being_created_in_the_other(void **state)
@@ -366,6 +400,8 @@ int main(void)
         WITH_TWO(the_deletion_of_a_large_topic_occupies_few_threads_on_a_hung_drive),
         WITH_TWO(a_creation_that_hangs_finishes_later),
         WITH_TWO(a_creation_that_hangs_is_undone_if_the_topic_is_deleted),
+        WITH_TWO(a_new_only_replica_without_a_leader_is_created_beside_a_stalled_directory),
+        WITH_TWO(a_new_only_replica_without_a_leader_is_created_beside_a_failed_directory),
         WITH_TWO(a_full_directory_does_not_keep_replicas_from_being_created_in_the_other),
         WITH_TWO(a_shutdown_flushes_and_checkpoints_the_other_directory_first),
         WITH_TWO(a_shutdown_does_so_while_it_still_waits_for_requests),
