@@ -78,6 +78,7 @@ struct log_dir {
     size_t manifest_length;
     uint32_t recovery_crc; /* of the recovery-point checkpoint as written last */
     _Atomic(bool) offline, full, cordoned;
+    _Atomic(bool) needs_checkpoint; /* log_dirs_watch.h */
     _Atomic(bool) exhausted;    /* log_dirs_reserve.c: the room was given back */
     _Atomic(bool) was_denied;   /* denied.h */
     _Atomic(bool) misses_file;  /* log_dirs_watch.h */

@@ -325,8 +325,10 @@ static void writer_work(struct io_job *job, struct fs *fs)
         enum err err = ERR_INVALID;
         if (log_dirs_path_of(dirs->dirs[dir].path, checkpoint_file_name((enum checkpoint_kind)kind), path))
             err = fs_write_file(fs, path, file->data, file->length);
-        if (err == ERR_OK && kind == CHECKPOINT_RECOVERY_POINT)
+        if (err == ERR_OK && kind == CHECKPOINT_RECOVERY_POINT) {
             dirs->dirs[dir].recovery_crc = crc32c(0, file->data, file->length);
+            dirs->dirs[dir].needs_checkpoint = false;
+        }
         if (err == ERR_OK)
             continue;
         writer->err = err;

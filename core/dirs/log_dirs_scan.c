@@ -5,6 +5,7 @@
 #include "core/dirs/denied.h"
 #include "core/dirs/file_version.h"
 #include "core/dirs/log_dirs_marker.h"
+#include "core/dirs/log_dirs_watch.h"
 #include "core/files/file_name.h"
 #include "io/base/prefix.h"
 #include "io/reactor/diag.h"
@@ -519,8 +520,12 @@ static void scan_create_recovery_points(struct log_dirs *dirs, struct fs *fs, in
     MAP_EACH (i, &dirs->found)
         if (((const struct log_dirs_found *)dirs->found.entries[i].value)->dir == dir)
             return;
-    enum err ignored = fs_write_file(fs, path, empty, sizeof empty - 1);
-    MAYBE(ignored != ERR_OK); /* the recovery points are then unknown until the first checkpoint */
+    dirs->dirs[dir].needs_checkpoint = fs_write_file(fs, path, empty, sizeof empty - 1) != ERR_OK;
+}
+
+bool log_dirs_needs_checkpoint(const struct log_dirs *dirs, int dir)
+{
+    return dirs->dirs[dir].needs_checkpoint;
 }
 
 /* After a clean shutdown, a log start offset above the other two has a wrong digit, and would delete the whole log.

@@ -21,6 +21,9 @@ const char *log_dirs_metadata_space(const struct log_dirs *dirs, int64_t *total_
 
 struct fs_device log_dirs_device(const struct log_dirs *dirs, int dir); /* zero if it is not known */
 
+/* The start could not create its file of recovery points, which must exist before its first partition does. */
+bool log_dirs_needs_checkpoint(const struct log_dirs *dirs, int dir);
+
 /* A replica in it is offline until a restart, because its active segment was deleted. */
 void log_dirs_note_missing_file(struct log_dirs *dirs, int dir);
 bool log_dirs_has_missing_file(const struct log_dirs *dirs, int dir);

@@ -5,6 +5,7 @@
 #include "core/controller/controller.h"
 #include "core/dirs/denied.h"
 #include "core/dirs/log_dirs_near.h"
+#include "core/dirs/log_dirs_watch.h"
 #include "core/log/log_stall.h"
 #include "core/log/log_versions.h"
 #include "core/log/recovery/log_listed.h"
@@ -413,10 +414,10 @@ static enum err start_creation(struct partition *partition, struct shard_data_ap
     partition->_shard.task = task;
     stalled_dirs_await(data, task, apply);
     data->context.jobs++;
-    if (place->is_remembered) {
+    if (place->is_remembered)
         log_dirs_forget(data->context.dirs, topic_of(partition), partition->index);
+    if (place->is_remembered || log_dirs_needs_checkpoint(data->context.dirs, place->dir))
         data->report.stale_dirs |= log_dirs_bit(place->dir);
-    }
     create_dirs_add(data, task);
     return ERR_OK;
 }
