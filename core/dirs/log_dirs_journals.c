@@ -52,54 +52,58 @@ static bool found_is_journal_only(const struct log_dirs *dirs, const struct log_
            !log_dirs_lacks_offset(dirs, found, CHECKPOINT_RECOVERY_POINT);
 }
 
-int log_dirs_find_journal_only(const struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id)
-{
-    const struct log_dirs_found *found = log_dirs_lookup_topic(dirs, topic, partition, topic_id);
-    return log_dirs_has(dirs, topic, partition, topic_id) && found_is_journal_only(dirs, found) ? found->dir : -1;
-}
-
-/* Appends the old entries and the new ones. Returns their number, or -1 if the old checkpoint is corrupt. */
-static int64_t journal_only_append_entries(const struct log_dirs *dirs, int dir, struct slice old, struct buffer *text)
-{
-    struct checkpoint_reader reader;
-    struct checkpoint_entry entry;
-    int64_t count = 0;
-    enum err err = checkpoint_begin(&reader, old);
-    for (; err == ERR_OK && (err = checkpoint_next(&reader, &entry)) == ERR_OK; count++)
-        checkpoint_printf(text, "%.*s %d %lld\n", SLICE_ARG(entry.topic), entry.partition, (long long)entry.offset);
-    MAP_EACH (i, &dirs->found) {
-        const struct log_dirs_found *found = dirs->found.entries[i].value;
-        if (found->dir != dir || !found_is_journal_only(dirs, found))
-            continue;
-        checkpoint_printf(text, "%.*s %d 0\n", (int)found->topic_length, found->topic, found->partition);
-        count++;
-    }
-    return err == ERR_NOT_FOUND ? count : -1;
-}
-
-enum err log_dirs_checkpoint_journal_only(const struct log_dirs *dirs, struct fs *fs, int dir)
+/* `lines` has `count` entries. A missing file is created, and a corrupt one stays as it is. */
+static enum err checkpoint_extend(const struct log_dirs *dirs, struct fs *fs, int dir, enum checkpoint_kind kind,
+                                  struct slice lines, int64_t count)
 {
     char path[FS_PATH_MAX];
     void *old;
     size_t length;
-    struct buffer entries, text;
-    buffer_init(&entries, dirs->mem, CHECKPOINT_FILE_MAX);
-    buffer_init(&text, dirs->mem, CHECKPOINT_FILE_MAX);
-    if (!log_dirs_path_of(dirs->dirs[dir].path, checkpoint_file_name(CHECKPOINT_RECOVERY_POINT), path))
+    struct buffer old_lines, text;
+    if (!log_dirs_path_of(dirs->dirs[dir].path, checkpoint_file_name(kind), path))
         return ERR_INVALID;
+    buffer_init(&old_lines, dirs->mem, CHECKPOINT_FILE_MAX);
+    buffer_init(&text, dirs->mem, CHECKPOINT_FILE_MAX);
     enum err err = fs_read_file(fs, dirs->mem, path, CHECKPOINT_FILE_MAX, &old, &length);
-    if (err != ERR_OK)
-        return err;
-    int64_t count = journal_only_append_entries(dirs, dir, slice_of(old, length), &entries);
-    mem_free(dirs->mem, old, length + 1);
-    checkpoint_printf(&text, "0\n%lld\n", (long long)count);
-    buffer_append(&text, buffer_slice(&entries));
-    if (count < 0 || entries.failed || text.failed)
-        err = count < 0 ? ERR_CORRUPT : ERR_NO_MEMORY;
-    else
-        err = fs_write_file(fs, path, text.data, text.length);
-    buffer_fini(&entries);
+    if (err == ERR_OK) {
+        struct checkpoint_reader reader;
+        struct checkpoint_entry entry;
+        err = checkpoint_begin(&reader, slice_of(old, length));
+        for (; err == ERR_OK && (err = checkpoint_next(&reader, &entry)) == ERR_OK; count++)
+            checkpoint_printf(&old_lines, "%.*s %d %lld\n", SLICE_ARG(entry.topic), entry.partition,
+                              (long long)entry.offset);
+        mem_free(dirs->mem, old, length + 1);
+    }
+    if (err == ERR_NOT_FOUND) { /* no file, or no further entry */
+        checkpoint_printf(&text, "0\n%lld\n", (long long)count);
+        buffer_append(&text, buffer_slice(&old_lines));
+        buffer_append(&text, lines);
+        err = old_lines.failed || text.failed ? ERR_NO_MEMORY : fs_write_file(fs, path, text.data, text.length);
+    }
+    buffer_fini(&old_lines);
     buffer_fini(&text);
+    return err;
+}
+
+/* With a recovery point alone, the next start would take the high watermark for lost. */
+enum err log_dirs_checkpoint_journal_only(const struct log_dirs *dirs, struct fs *fs, int dir)
+{
+    struct buffer lines;
+    int64_t count = 0;
+    buffer_init(&lines, dirs->mem, CHECKPOINT_FILE_MAX);
+    MAP_EACH (i, &dirs->found) {
+        const struct log_dirs_found *found = dirs->found.entries[i].value;
+        if (found->dir != dir || !found_is_journal_only(dirs, found))
+            continue;
+        checkpoint_printf(&lines, "%.*s %d 0\n", (int)found->topic_length, found->topic, found->partition);
+        count++;
+    }
+    enum err err = lines.failed ? ERR_NO_MEMORY : ERR_OK;
+    if (err == ERR_OK && count > 0)
+        err = checkpoint_extend(dirs, fs, dir, CHECKPOINT_RECOVERY_POINT, buffer_slice(&lines), count);
+    if (err == ERR_OK && count > 0)
+        err = checkpoint_extend(dirs, fs, dir, CHECKPOINT_HIGH_WATERMARK, buffer_slice(&lines), count);
+    buffer_fini(&lines);
     return err;
 }
 

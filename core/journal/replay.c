@@ -602,5 +602,9 @@ enum err journal_replay(struct journal_replay *replay)
         enum err ignored = fs_sync_all(replay->fs, replay->directory);
         MAYBE(ignored != ERR_OK); /* the fault is reported, and recovery reads from the device */
     }
-    return err == ERR_OK && replay->faults == 0 ? journal_clear_files(replay) : err;
+    if (err != ERR_OK || replay->faults != 0)
+        return err;
+    if (replay->had_any && replay->before_clear != NULL)
+        replay->before_clear(replay);
+    return journal_clear_files(replay);
 }

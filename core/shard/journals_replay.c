@@ -75,6 +75,15 @@ static void replay_flushed(struct journal_replay *journal, struct uuid topic_id,
     log_dirs_note_flushed(&replay_of(journal)->search, topic_id, partition, offset, replayed_offset);
 }
 
+/* The journal may be the only evidence that a log was created in this directory. Without it, a log that replaces one of
+ * a lost drive would seem to have been moved here by hand (journals_check_moved). */
+static void replay_before_clear(struct journal_replay *journal)
+{
+    const struct replay *replay = replay_of(journal);
+    enum err ignored = log_dirs_checkpoint_journal_only(replay->all->dirs, journal->fs, replay->search.dir);
+    MAYBE(ignored != ERR_OK); /* at worst, the next start asks for `ringmain recover` */
+}
+
 /* ---- messages ---------------------------------------------------------------------------------------------------- */
 
 static void replay_report_unplaced(const struct replay *replay, const struct journal_fault *fault, const char *id)
@@ -137,6 +146,7 @@ static struct replay *replay_new(struct journals_replay *all, int dir)
     replay->all = all;
     replay->journal = (struct journal_replay){.check = replay_check,
                                               .flushed = replay_flushed,
+                                              .before_clear = replay_before_clear,
                                               .fs = io_fs(all->io),
                                               .mem = io_mem(all->io),
                                               .directory = log_dirs_path(all->dirs, dir),
@@ -269,28 +279,6 @@ static void journals_check_moved(const struct journals_replay *all, const struct
         journals_fail_destination(all, dir);
 }
 
-/* The replay has cleared the journal, which was the only evidence that an only replica was created here after its drive
- * was lost. The shards' first checkpoint may wait long for a controller, and after another crash in that time the
- * replica would seem to have been moved here by hand. */
-static void journals_checkpoint_recreated(const struct journals_replay *all)
-{
-    uint64_t written_dirs = 0;
-    for (int32_t t = 0; t < all->image->topic_count; t++) {
-        const struct image_topic *topic = all->image->topics[t];
-        for (int32_t p = 0; p < topic->partition_count; p++) {
-            if (topic->partitions[p].replica_count > 1 ||
-                uuid_is_zero(journals_find_origin(all, &topic->partitions[p])))
-                continue;
-            int dir = log_dirs_find_journal_only(all->dirs, slice_of(topic->name, topic->name_length), p, topic->id);
-            if (dir < 0 || log_dirs_is_offline(all->dirs, dir) || (written_dirs & log_dirs_bit(dir)) != 0)
-                continue;
-            written_dirs |= log_dirs_bit(dir);
-            enum err ignored = log_dirs_checkpoint_journal_only(all->dirs, io_fs(all->io), dir);
-            MAYBE(ignored != ERR_OK); /* at worst, the next start asks for `ringmain recover` */
-        }
-    }
-}
-
 /* ---- all directories --------------------------------------------------------------------------------------------- */
 
 enum err journals_replay_local(struct journals_replay *all)
@@ -354,8 +342,6 @@ enum err journals_replay_rest(struct journals_replay *all)
     for (int32_t t = 0; err == ERR_OK && all->image != NULL && t < all->image->topic_count; t++)
         for (int32_t p = 0; p < all->image->topics[t]->partition_count; p++)
             journals_check_moved(all, all->image->topics[t], p);
-    if (err == ERR_OK && all->image != NULL)
-        journals_checkpoint_recreated(all);
     return err;
 }
 
