@@ -85,9 +85,21 @@ static enum err checkpoint_extend(const struct log_dirs *dirs, struct fs *fs, in
     return err;
 }
 
-/* With a recovery point alone, the next start would take the high watermark for lost. */
+/* Only the file's modification time shows that such an entry is not a successor's (log_dirs_match_deleted). */
+static bool checkpoint_has_deleted_log(const struct log_dirs *dirs, int dir)
+{
+    MAP_EACH (i, &dirs->found) {
+        const struct log_dirs_found *found = dirs->found.entries[i].value;
+        if (found->dir == dir && found->is_gone && !uuid_is_zero(found->deleted_id))
+            return true;
+    }
+    return false;
+}
+
 enum err log_dirs_checkpoint_journal_only(const struct log_dirs *dirs, struct fs *fs, int dir)
 {
+    if (checkpoint_has_deleted_log(dirs, dir))
+        return ERR_OK;
     struct buffer lines;
     int64_t count = 0;
     buffer_init(&lines, dirs->mem, CHECKPOINT_FILE_MAX);
@@ -101,8 +113,10 @@ enum err log_dirs_checkpoint_journal_only(const struct log_dirs *dirs, struct fs
     enum err err = lines.failed ? ERR_NO_MEMORY : ERR_OK;
     if (err == ERR_OK && count > 0)
         err = checkpoint_extend(dirs, fs, dir, CHECKPOINT_RECOVERY_POINT, buffer_slice(&lines), count);
-    if (err == ERR_OK && count > 0)
-        err = checkpoint_extend(dirs, fs, dir, CHECKPOINT_HIGH_WATERMARK, buffer_slice(&lines), count);
+    if (err == ERR_OK && count > 0) {
+        enum err ignored = checkpoint_extend(dirs, fs, dir, CHECKPOINT_HIGH_WATERMARK, buffer_slice(&lines), count);
+        MAYBE(ignored != ERR_OK); /* after another crash, the high watermark is then unknown */
+    }
     buffer_fini(&lines);
     return err;
 }

@@ -33,7 +33,7 @@ bool log_dirs_have_journals(const struct log_dirs *dirs);
  * its recovery point becomes unknown, and the result is that directory. Otherwise it is -1. */
 int log_dirs_note_moved(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id);
 /* Adds the partitions that are in the directory's journal, but in none of its checkpoints, to its recovery points and
- * high watermarks, with offset 0. At most once, before the shards start. */
+ * high watermarks, with offset 0. It runs before the shards start, and may be repeated only after an error. */
 enum err log_dirs_checkpoint_journal_only(const struct log_dirs *dirs, struct fs *fs, int dir) MUST_CHECK;
 int64_t log_dirs_log_bytes(struct fs *fs, const char *directory); /* of its segments; -1: it cannot be listed */
 

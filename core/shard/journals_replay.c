@@ -13,7 +13,7 @@ struct replay {
     struct journal_replay journal;
     struct journals_replay *all;
     struct log_dirs_search search;
-    enum err search_err;
+    enum err search_err, checkpoint_err;
     struct log_overwrite overwrite;
 };
 
@@ -77,11 +77,11 @@ static void replay_flushed(struct journal_replay *journal, struct uuid topic_id,
 
 /* The journal may be the only evidence that a log was created in this directory. Without it, a log that replaces one of
  * a lost drive would seem to have been moved here by hand (journals_check_moved). */
-static void replay_before_clear(struct journal_replay *journal)
+static void replay_checkpoint(struct journal_replay *journal)
 {
-    const struct replay *replay = replay_of(journal);
-    enum err ignored = log_dirs_checkpoint_journal_only(replay->all->dirs, journal->fs, replay->search.dir);
-    MAYBE(ignored != ERR_OK); /* at worst, the next start asks for `ringmain recover` */
+    struct replay *replay = replay_of(journal);
+    replay->checkpoint_err = log_dirs_checkpoint_journal_only(replay->all->dirs, journal->fs, replay->search.dir);
+    MAYBE(replay->checkpoint_err != ERR_OK); /* at worst, the next start asks for `ringmain recover` */
 }
 
 /* ---- messages ---------------------------------------------------------------------------------------------------- */
@@ -146,7 +146,7 @@ static struct replay *replay_new(struct journals_replay *all, int dir)
     replay->all = all;
     replay->journal = (struct journal_replay){.check = replay_check,
                                               .flushed = replay_flushed,
-                                              .before_clear = replay_before_clear,
+                                              .before_clear = replay_checkpoint,
                                               .fs = io_fs(all->io),
                                               .mem = io_mem(all->io),
                                               .directory = log_dirs_path(all->dirs, dir),
@@ -164,6 +164,8 @@ static enum err replay_run(struct replay *replay, int dir)
     enum err err = log_dirs_search_open(&replay->search, replay->all->dirs, journal->fs, dir);
     if (err == ERR_OK)
         err = journal_replay(journal);
+    if (err == ERR_OK && replay->checkpoint_err == ERR_NO_SPACE) /* clearing the journal may have freed space */
+        replay_checkpoint(journal);
     log_overwrite_reset(&replay->overwrite);
     log_dirs_search_close(&replay->search);
     if (!journal->forget && (journal->had_any || journal->faults != 0))
