@@ -67,6 +67,8 @@ fixed_cases() {
     run crash-after-accepted-loss 600 "$sim" --operator --large --first 1007 --seeds 1
     # An eligible replica reports its log as missing before another one is elected.
     run missing-eligible-replica 600 "$sim" --shapes --first 1062 --seeds 1
+    # A follower with a hung disk fetches the same records once more, just before it would be removed.
+    run refetch-from-hung-disk 600 "$sim" --cluster --racks --first 117 --seeds 1
     run costs 600 "$sim" --costs
     run shard-groups 600 "$sim" --shard-groups
     run replication 600 "$sim" --replication

@@ -216,6 +216,21 @@ static void a_follower_that_cannot_store_its_records_is_not_excused_by_full_resp
     }
 }
 
+static void after_a_stall_elsewhere_full_responses_excuse_no_repeated_fetch(void **state)
+{
+    struct replica *follower = replicas_find(replicas, 3);
+    fetch(2, 1000);
+    follower->has_recent_stall = true;
+    for (int i = 1; i <= 20; i++) {
+        leader.now_ns += CHECK_MS;
+        follower->delivery = i == 20 ? REPLICA_RECORDS_SENT : REPLICA_NO_ROOM_IN_RESPONSE;
+        replica_stall_note_fetch(follower, leader.now_ns);
+        fetch(3, 0);
+        assert_int_equal(replica_stall_check(replicas, &leader, waiting),
+                         i < 20 ? REPLICA_STALL_WAITING : REPLICA_STALL_SHRINK);
+    }
+}
+
 static void the_watermark_waits_for_a_removed_follower_only_if_it_falls_further_behind(void **state)
 {
     struct replica *follower = replicas_find(replicas, 3);
@@ -265,6 +280,7 @@ int main(void)
         TEST(a_busy_link_alone_does_not_make_the_watermark_wait_for_a_removed_follower),
         TEST(a_follower_that_stays_a_few_fetches_behind_does_not_lag_and_one_that_falls_back_does),
         TEST(a_follower_that_cannot_store_its_records_is_not_excused_by_full_responses),
+        TEST(after_a_stall_elsewhere_full_responses_excuse_no_repeated_fetch),
         TEST(the_watermark_waits_for_a_removed_follower_only_if_it_falls_further_behind),
         TEST(after_a_stall_elsewhere_only_a_silent_follower_leaves_at_the_first_check),
     };
