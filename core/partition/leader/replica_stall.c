@@ -31,13 +31,13 @@ static int32_t stall_count_ahead(const struct replicas *replicas, const struct r
 }
 
 /* When the amount of records last explained its delay. Outside the ISR that counts only if its lag has grown, or
- * acks=all would wait for every broker that returns. After a stall in another partition, a repeated fetch is not
- * attributed to a lost connection. */
+ * acks=all would wait for every broker that returns. */
 static int64_t stall_working_ns(const struct replica *replica)
 {
-    int refetch_limit = replica->in_isr && replica->has_recent_stall ? 1 : REPLICA_STALL_REFETCHES;
-    if (replica->refetch_count >= refetch_limit || !(replica->in_isr || replica->trend.is_falling_behind))
+    if (replica->refetch_count >= REPLICA_STALL_REFETCHES || !(replica->in_isr || replica->trend.is_falling_behind))
         return INT64_MIN;
+    if (replica->in_isr && replica->has_recent_stall && replica->refetch_count > 0) /* it can fetch with a hung disk */
+        return replica->link_moved_ns;
     return MAX(replica->backlog_ns, replica->link_moved_ns);
 }
 

@@ -231,6 +231,20 @@ static void after_a_stall_elsewhere_full_responses_excuse_no_repeated_fetch(void
     }
 }
 
+static void after_a_stall_elsewhere_a_lost_response_may_be_sent_again_over_a_slow_link(void **state)
+{
+    struct replica *follower = replicas_find(replicas, 3);
+    fetch(2, 1000);
+    follower->has_recent_stall = true;
+    follower->delivery = REPLICA_RECORDS_SENT;
+    replica_stall_note_fetch(follower, leader.now_ns);
+    fetch(3, 0);
+    for (; leader.now_ns < LONG_MS; leader.now_ns += CHECK_MS) {
+        replica_stall_observe(follower, leader.now_ns, &leader);
+        assert_int_equal(replica_stall_check(replicas, &leader, waiting), REPLICA_STALL_WAITING);
+    }
+}
+
 static void the_watermark_waits_for_a_removed_follower_only_if_it_falls_further_behind(void **state)
 {
     struct replica *follower = replicas_find(replicas, 3);
@@ -281,6 +295,7 @@ int main(void)
         TEST(a_follower_that_stays_a_few_fetches_behind_does_not_lag_and_one_that_falls_back_does),
         TEST(a_follower_that_cannot_store_its_records_is_not_excused_by_full_responses),
         TEST(after_a_stall_elsewhere_full_responses_excuse_no_repeated_fetch),
+        TEST(after_a_stall_elsewhere_a_lost_response_may_be_sent_again_over_a_slow_link),
         TEST(the_watermark_waits_for_a_removed_follower_only_if_it_falls_further_behind),
         TEST(after_a_stall_elsewhere_only_a_silent_follower_leaves_at_the_first_check),
     };
