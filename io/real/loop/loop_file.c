@@ -86,8 +86,10 @@ enum err loop_read_now(struct io *io, io_file file, void *buffer, size_t length,
         ssize_t result = preadv2(file, &vector, 1, pos + (int64_t)*got, RWF_NOWAIT);
         if (result < 0 && errno == EINTR)
             continue;
-        if (result < 0) /* a file system or kernel without RWF_NOWAIT; glibc turns ENOSYS into this too */
-            return errno == EOPNOTSUPP ? ERR_AGAIN : err_from_errno(errno);
+        /* EOPNOTSUPP: a file system or kernel without RWF_NOWAIT; glibc turns ENOSYS into this too. ENOMEM: some
+         * kernels report so that they would have had to wait for memory. */
+        if (result < 0)
+            return errno == EOPNOTSUPP || errno == ENOMEM ? ERR_AGAIN : err_from_errno(errno);
         if (result == 0)
             return loop_of(io)->epoll != NULL && is_before_end(file, pos + (int64_t)*got) ? ERR_AGAIN : ERR_OK;
         *got += (size_t)result;

@@ -187,6 +187,24 @@ static void files_are_written_and_sent_without_newer_system_calls(void **state)
     in_child(work_without_newer_calls);
 }
 
+static void read_without_memory(void)
+{
+    struct waited waited;
+    size_t got = 0;
+    int file = temporary_file();
+    assert_true(refuse_call(SYS_preadv2, ENOMEM));
+    open_machine(MACHINE_EPOLL);
+    io_write_durable(io, op_of(&waited), file, written, sizeof written, 0);
+    assert_int_equal(await(&waited), ERR_OK);
+    assert_int_equal(io_read_now(io, file, written, sizeof written, 0, &got), ERR_AGAIN);
+    expect_file_to_be_sent(file, false);
+}
+
+static void enomem_from_a_read_that_must_not_wait_means_that_the_bytes_are_cold(void **state)
+{
+    in_child(read_without_memory);
+}
+
 static void fail_to_flush(void)
 {
     struct waited waited;
@@ -412,6 +430,7 @@ int main(void)
         cmocka_unit_test(auto_prefers_io_uring),
         cmocka_unit_test(choosing_epoll_is_no_fallback),
         cmocka_unit_test(files_are_written_and_sent_without_newer_system_calls),
+        cmocka_unit_test(enomem_from_a_read_that_must_not_wait_means_that_the_bytes_are_cold),
         cmocka_unit_test(a_failed_fdatasync_fails_a_sync_and_a_durable_write_without_rwf_dsync),
         cmocka_unit_test(files_work_when_no_thread_can_be_started),
         cmocka_unit_test(an_fsync_passes_operations_that_hang_on_all_threads),
