@@ -31,9 +31,19 @@ int cpus_count(const struct cpus *cpus)
 
 int cpus_nth(const struct cpus *cpus, int n)
 {
-    for (int cpu = 0; cpu < CPUS_MAX; cpu++)
-        if (cpus_contain(cpus, cpu) && n-- == 0)
+    CPUS_EACH (cpu, cpus)
+        if (n-- == 0)
             return cpu;
+    return -1;
+}
+
+int cpus_next(const struct cpus *cpus, int from)
+{
+    for (int cpu = from; cpu < CPUS_MAX; cpu = (cpu / 64 + 1) * 64) {
+        uint64_t rest = cpus->words[cpu / 64] >> cpu % 64;
+        if (rest != 0)
+            return cpu + __builtin_ctzll(rest);
+    }
     return -1;
 }
 
@@ -41,6 +51,39 @@ void cpus_unite(struct cpus *cpus, const struct cpus *other)
 {
     for (size_t i = 0; i < COUNT_OF(cpus->words); i++)
         cpus->words[i] |= other->words[i];
+}
+
+struct cpus cpus_common(const struct cpus *a, const struct cpus *b)
+{
+    struct cpus common;
+    for (size_t i = 0; i < COUNT_OF(common.words); i++)
+        common.words[i] = a->words[i] & b->words[i];
+    return common;
+}
+
+struct cpus cpus_without(const struct cpus *cpus, const struct cpus *removed)
+{
+    struct cpus rest;
+    for (size_t i = 0; i < COUNT_OF(rest.words); i++)
+        rest.words[i] = cpus->words[i] & ~removed->words[i];
+    return rest;
+}
+
+bool cpus_include(const struct cpus *cpus, const struct cpus *part)
+{
+    struct cpus common = cpus_common(cpus, part);
+    return cpus_equal(&common, part);
+}
+
+bool cpus_equal(const struct cpus *a, const struct cpus *b)
+{
+    return memcmp(a, b, sizeof *a) == 0;
+}
+
+struct cpus cpus_prefer(const struct cpus *cpus, const struct cpus *preferred)
+{
+    struct cpus common = cpus_common(cpus, preferred);
+    return cpus_count(&common) > 0 ? common : *cpus;
 }
 
 /* -1: there is no valid CPU number at *at. */

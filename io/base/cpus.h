@@ -15,8 +15,16 @@ struct cpus {
 void cpus_add(struct cpus *cpus, int cpu);
 bool cpus_contain(const struct cpus *cpus, int cpu);
 int cpus_count(const struct cpus *cpus);
-int cpus_nth(const struct cpus *cpus, int n); /* from 0, in ascending order; -1 if there are fewer */
+int cpus_nth(const struct cpus *cpus, int n);     /* from 0, in ascending order; -1 if there are fewer */
+int cpus_next(const struct cpus *cpus, int from); /* the lowest that is not below `from`, or -1 */
+#define CPUS_EACH(cpu, cpus) for (int cpu = cpus_next(cpus, 0); (cpu) >= 0; (cpu) = cpus_next(cpus, (cpu) + 1))
 void cpus_unite(struct cpus *cpus, const struct cpus *other);
+struct cpus cpus_common(const struct cpus *a, const struct cpus *b);
+struct cpus cpus_without(const struct cpus *cpus, const struct cpus *removed);
+bool cpus_include(const struct cpus *cpus, const struct cpus *part);
+bool cpus_equal(const struct cpus *a, const struct cpus *b);
+/* The members of `cpus` that are also in `preferred`, or all of them if none is. */
+struct cpus cpus_prefer(const struct cpus *cpus, const struct cpus *preferred);
 
 /* False: NULL, wrong syntax, or a CPU from CPUS_MAX on. The set is then empty. */
 bool cpus_parse_list(const char *text, struct cpus *cpus);

@@ -6,8 +6,10 @@
 #include "io/real/crash.h"
 #include "io/real/fs_posix.h"
 #include "io/real/http/http_lane.h"
+#include "io/real/loop/affinity_watch.h"
 #include "io/real/loop/loop.h"
 #include "io/real/mem_real.h"
+#include "io/real/host/threads.h"
 #include "io/real/host/topology.h"
 
 #include <errno.h>
@@ -26,6 +28,8 @@ enum {
     JOBS_SHARE = 8,            /* the same of jobs, */
     JOBS_MIN_BYTES = 32 << 20, /* but each thread may unpack a batch of usual size */
     TOPOLOGY_BYTES = 64 << 20,
+    SHARD_STACK_BYTES = 1 << 20,
+    WATCH_STACK_BYTES = 256 << 10,
 };
 
 struct machine {
@@ -39,6 +43,8 @@ struct machine {
     pthread_t *threads;
     struct mailbox *mailbox;
     struct layout layout;
+    struct cpus allowed_cpus;  /* when the layout was planned */
+    struct cpus isolated_cpus; /* of the machine */
     struct cpu_claim claim;
     enum cpu_sharing sharing;
     int *directory_nodes; /* NULL: the machine has one NUMA node */
@@ -64,16 +70,15 @@ static bool find_directories(struct machine *machine, struct sysfs *sysfs, uint6
         struct storage storage;
         topology_find_storage(sysfs, machine->options.directories[i], &storage);
         machine->directory_nodes[i] = storage.node;
-        *nodes |= storage.node == NUMA_NODE_NONE ? 0 : (uint64_t)1 << storage.node;
+        *nodes |= storage.nodes;
     }
     return machine->directory_nodes != NULL;
 }
 
 static void machine_claim_cpus(struct machine *machine, const struct topology *topology, struct layout_request request)
 {
-    struct cpus cpus = {0};
-    for (int i = 0; i < machine->layout.group_count; i++)
-        cpus_unite(&cpus, &machine->layout.groups[i].shard_cpus);
+    struct cpus cpus = layout_shard_cpus(&machine->layout);
+    cpus_unite(&cpus, &machine->layout.control_core);
     machine->sharing = cpu_claim_take(&machine->claim, &cpus);
     if (machine->sharing == CPU_SHARING_UNKNOWN && !machine->options.yields_cpus)
         machine->sharing = CPU_SHARING_NONE; /* the operator has decided */
@@ -88,7 +93,12 @@ static void machine_claim_cpus(struct machine *machine, const struct topology *t
 
 int64_t machine_default_memory(void)
 {
-    return container_memory() / MEMORY_SHARE;
+    return machine_default_memory_within(INT64_MAX);
+}
+
+int64_t machine_default_memory_within(int64_t limit_bytes)
+{
+    return MIN(container_memory(), limit_bytes) / MEMORY_SHARE;
 }
 
 static enum err plan_layout(struct machine *machine, size_t memory_bytes)
@@ -97,8 +107,9 @@ static enum err plan_layout(struct machine *machine, size_t memory_bytes)
     struct layout_request request = {.data_shards = options->data_shards,
                                      .job_threads = options->slow_lane_threads,
                                      .may_pin = options->pin,
+                                     .control = options->control,
                                      .memory_bytes = (int64_t)memory_bytes};
-    struct topology topology = {.allowed.words = {1}};
+    struct topology topology = {.online.words = {1}, .allowed.words = {1}};
     struct arena arena;
     struct sysfs sysfs = {.root = options->root == NULL ? "" : options->root, .arena = &arena};
     arena_init(&arena, machine->shared, TOPOLOGY_BYTES);
@@ -109,6 +120,8 @@ static enum err plan_layout(struct machine *machine, size_t memory_bytes)
     arena_fini(&arena);
     if (!is_whole)
         return ERR_NO_MEMORY;
+    machine->allowed_cpus = threads_allowed_cpus();
+    machine->isolated_cpus = topology.isolated;
     layout_plan(&topology, &request, &machine->layout);
     if (machine->layout.why_unpinned == NULL)
         machine_claim_cpus(machine, &topology, request);
@@ -119,6 +132,11 @@ static enum err plan_layout(struct machine *machine, size_t memory_bytes)
 const struct layout *machine_layout(const struct machine *machine)
 {
     return &machine->layout;
+}
+
+struct cpus machine_forbidden_isolated_cpus(const struct machine *machine)
+{
+    return cpus_without(&machine->isolated_cpus, &machine->allowed_cpus);
 }
 
 enum cpu_sharing machine_cpu_sharing(const struct machine *machine)
@@ -221,6 +239,7 @@ static enum err open_shard(struct machine *machine, int index, char why[WHY_SIZE
     io_init(&loop->io, &loop_backend, mem, &machine->fs, index, machine->shards);
     loop->without = machine->options.without;
     loop->peers = machine->shard;
+    loop->cpu = layout_cpu_of(&machine->layout, index);
     loop->helper_cpus = &group->helper_cpus;
     cutoff_open(&loop->io);
     loop->machine = machine;
@@ -266,6 +285,18 @@ static enum err open_slow_lanes(struct machine *machine, char why[WHY_SIZE])
     return ERR_OK;
 }
 
+static void machine_choose_transport(struct machine *machine)
+{
+    char *refused = machine->features.refused_calls;
+    size_t length = strlen(refused);
+    if (machine->options.transport != MACHINE_ZERO_COPY || machine->features.has_send_zc)
+        return;
+    machine->options.transport = MACHINE_SPLICE;
+    if (machine->options.backend == MACHINE_IO_URING)
+        snprintf(refused + length, sizeof machine->features.refused_calls - length, "%sIORING_OP_SEND_ZC: %s",
+                 length == 0 ? "" : "; ", strerror(EOPNOTSUPP));
+}
+
 static enum err open_parts(struct machine *machine, char why[WHY_SIZE])
 {
     why_set(why, "not enough memory to start");
@@ -274,6 +305,7 @@ static enum err open_parts(struct machine *machine, char why[WHY_SIZE])
         err = uring_probe(&machine->features, machine->options.without, why);
     if (err != ERR_OK)
         return err;
+    machine_choose_transport(machine);
     size_t limit = machine->options.memory_limit > 0 ? machine->options.memory_limit : (size_t)machine_default_memory();
     machine->shared = mem_real_open(SIZE_MAX);
     if (machine->shared == NULL || plan_layout(machine, limit) != ERR_OK)
@@ -301,7 +333,7 @@ static enum err open_parts(struct machine *machine, char why[WHY_SIZE])
 uint32_t machine_features_named(const char *list)
 {
     static const char *const names[] = {"msg_ring", "registered_ring", "large_ring", "worker_limits", "nowait_read",
-                                        "sendfile", "preallocation",   "no_iowait"}; /* in order of the bits */
+                                        "sendfile", "preallocation",   "no_iowait",  "buffer_ring"}; /* by bit */
     uint32_t features = 0;
     for (const char *at = list; *at != '\0';) {
         size_t length = strcspn(at, ", ");
@@ -351,8 +383,6 @@ static enum err open_with(const struct machine_options *options, enum machine_ba
     }
     machine->options = *options;
     machine->options.backend = backend;
-    if (backend == MACHINE_EPOLL && options->transport == MACHINE_ZERO_COPY)
-        machine->options.transport = MACHINE_SPLICE;
     pthread_mutex_init(&machine->start, NULL);
     machine->fs.backend = &fs_posix_backend;
     machine->signal_fd = IO_NONE;
@@ -373,8 +403,12 @@ static enum err open_with(const struct machine_options *options, enum machine_ba
  * failure that has nothing to do with io_uring happens again and is reported then. */
 enum err machine_open(const struct machine_options *options, struct machine **out, char why[WHY_SIZE])
 {
-    if (options->backend != MACHINE_AUTO)
-        return open_with(options, options->backend, out, why);
+    if (options->backend != MACHINE_AUTO) {
+        enum err err = open_with(options, options->backend, out, why);
+        if (err == ERR_UNSUPPORTED && options->backend == MACHINE_IO_URING)
+            why_set(why, "%s. With ringmain.io.backend=auto, the broker runs on epoll instead", why);
+        return err;
+    }
     char reason[WHY_SIZE];
     if (open_with(options, MACHINE_IO_URING, out, reason) == ERR_OK) {
         why[0] = '\0';
@@ -396,10 +430,23 @@ const char *machine_fallback_reason(const struct machine *machine)
     return machine->fallback_reason[0] == '\0' ? NULL : machine->fallback_reason;
 }
 
+const char *machine_refused_calls(const struct machine *machine)
+{
+    return machine->features.refused_calls[0] == '\0' ? NULL : machine->features.refused_calls;
+}
+
+bool machine_probe_io_uring(uint32_t without, char why[WHY_SIZE])
+{
+    struct uring_features features;
+    if (uring_probe(&features, without, why) != ERR_OK)
+        return false;
+    why_set(why, "%s", features.refused_calls);
+    return true;
+}
+
 bool machine_has_io_uring(char why[WHY_SIZE])
 {
-    struct uring_features features = {0};
-    return uring_probe(&features, 0, why) == ERR_OK;
+    return machine_probe_io_uring(0, why);
 }
 
 /* Also of a machine that is half open. */
@@ -472,16 +519,37 @@ static void *run_shard(void *argument)
 static bool start_shard(struct machine *machine, int index)
 {
     struct loop *loop = machine->shard[index];
-    pthread_attr_t attributes;
-    pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, 1024 * 1024);
-    struct cpus cpus = {0};
-    if (machine->layout.cpu_of[index] >= 0)
-        cpus_add(&cpus, machine->layout.cpu_of[index]);
-    affinity_set(&attributes, &cpus);
-    int result = pthread_create(&machine->threads[index], &attributes, run_shard, loop);
-    pthread_attr_destroy(&attributes);
-    return result == 0;
+    const struct thread_options options = {.cpus = &loop->cpu, .stack_bytes = SHARD_STACK_BYTES};
+    return thread_start(&machine->threads[index], &options, run_shard, loop);
+}
+
+/* Joins the first shard's thread. */
+static void *machine_watch(void *argument)
+{
+    struct machine *machine = argument;
+    struct affinity_watch affinity;
+    pthread_setname_np(pthread_self(), "watch");
+    affinity_watch_begin(&affinity, &machine->allowed_cpus);
+    stall_watch_open(&machine->shard[0]->stall_watch);
+    do
+        affinity_watch_check(&affinity, machine->shard, machine->shards);
+    while (stall_watch_step(machine->threads[0], machine->shard, machine->shards));
+    return NULL;
+}
+
+/* The main thread cannot do the watching: it keeps all allowed CPUs (threads.h), so it would disturb the shards. */
+static void machine_join_watched(struct machine *machine)
+{
+    const struct thread_options options = {.cpus = machine->shard[machine->shards - 1]->helper_cpus,
+                                           .stack_bytes = WATCH_STACK_BYTES};
+    static const struct diag_site site = {.message = "stalls and changes of the CPU affinity are not watched",
+                                          .level = DIAG_WARN};
+    pthread_t watch;
+    bool is_watched = thread_start(&watch, &options, machine_watch, machine);
+    if (!is_watched)
+        loop_log_from_thread(machine->shard[machine->shards - 1], &site, 0, "reason=\"%s\" advice=\"%s\"",
+                             "no thread can be created", MACHINE_MORE_THREADS);
+    pthread_join(is_watched ? watch : machine->threads[0], NULL);
 }
 
 enum err machine_run(struct machine *machine)
@@ -493,8 +561,8 @@ enum err machine_run(struct machine *machine)
     machine->short_of_threads = started < machine->shards; /* without one of them the node is nothing */
     pthread_mutex_unlock(&machine->start);
     for (int i = 0; i < started; i++) {
-        if (i == 0 && machine->layout.data_shards > 0)
-            stall_watch_join(machine->threads[i], machine->shard, started);
+        if (i == 0 && machine->layout.data_shards > 0 && !machine->short_of_threads)
+            machine_join_watched(machine);
         else
             pthread_join(machine->threads[i], NULL);
     }

@@ -23,6 +23,7 @@ struct machine;
     "raise the limit (ulimit -u, TasksMax=, the container's pids.max), or lower ringmain.shards"
 
 int64_t machine_default_memory(void); /* what a memory_limit of 0 means */
+int64_t machine_default_memory_within(int64_t limit_bytes); /* the same for a process whose cgroup has this limit */
 int64_t machine_descriptors(void); /* that this process may have open, behind machine_open; 0: no limit */
 
 /* The kernel interface of the event loops. AUTO is io_uring, or epoll where a ring cannot be set up. */
@@ -41,11 +42,13 @@ enum machine_feature {
     FEATURE_SENDFILE = 32,       /* or splice: file to socket without our memory; else what is sent is read first */
     FEATURE_PREALLOCATION = 64,  /* fallocate; else files grow as they are written */
     FEATURE_NO_IOWAIT = 128,     /* waiting in the ring is not iowait; else an idle shard waits on an eventfd */
+    FEATURE_BUFFER_RING = 256,   /* receive buffers are returned through shared memory; else with an operation each */
 };
 
 struct machine_options {
     int data_shards;       /* or LAYOUT_DEFAULT_SHARDS; 0 makes only the control shard (command line clients) */
     bool pin;              /* place threads and memory as io/base/layout.h describes */
+    enum layout_control control;
     bool yields_cpus;      /* pin nothing if another broker has pinned a shard to one of the same CPUs */
     const char *const *directories; /* shards are placed on the NUMA nodes of their drives first */
     int directory_count;
@@ -70,13 +73,17 @@ enum err machine_open(const struct machine_options *options, struct machine **ma
 enum machine_backend machine_backend(const struct machine *machine); /* the one in use, never MACHINE_AUTO */
 /* Why MACHINE_AUTO has chosen epoll, and how to allow io_uring, in one line. NULL: it has not. */
 const char *machine_fallback_reason(const struct machine *machine);
-/* Whether this process can use io_uring now. If not, `why` is the same line. */
-bool machine_has_io_uring(char why[WHY_SIZE]);
+/* The calls of io_uring that the kernel has refused, and for which a slower alternative is in use. NULL: none. */
+const char *machine_refused_calls(const struct machine *machine);
+/* Whether this process can use io_uring now. `why` gets the fallback's reason, or else those calls, or is empty. */
+bool machine_probe_io_uring(uint32_t without, char why[WHY_SIZE]);
+bool machine_has_io_uring(char why[WHY_SIZE]); /* the same with all features */
 /* The locked memory that the kernel accounts for one shard's io_uring instance of full size, at most. */
 size_t machine_ring_locked_bytes(void);
 struct io *machine_io(struct machine *machine, int shard);
 int machine_shards(const struct machine *machine);
 const struct layout *machine_layout(const struct machine *machine);
+struct cpus machine_forbidden_isolated_cpus(const struct machine *machine); /* those outside its affinity mask */
 enum cpu_sharing machine_cpu_sharing(const struct machine *machine); /* of its pinned shards, when it was opened */
 int machine_directory_node(const struct machine *machine, int directory); /* of the options; or NUMA_NODE_NONE */
 /* ERR_LIMIT: there was no thread for every shard, nothing has run. */
@@ -90,7 +97,7 @@ void machine_begin_background(struct machine *machine);
 void machine_end_background(struct machine *machine);
 void machine_close(struct machine *machine);
 /* Bits of enum machine_feature: msg_ring, registered_ring, large_ring, worker_limits, nowait_read, sendfile,
- * preallocation, no_iowait, separated by commas. Other words mean nothing. */
+ * preallocation, no_iowait, buffer_ring, separated by commas. Other words mean nothing. */
 uint32_t machine_features_named(const char *list);
 /* The features found at start, one line of key=value, e.g. for `ringmain doctor` and the start-up log line. */
 const char *machine_features(const struct machine *machine);

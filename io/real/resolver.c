@@ -1,13 +1,12 @@
 #include "io/real/resolver.h"
 
-#include "io/real/host/affinity.h"
+#include "io/real/host/threads.h"
 #include "io/real/fs_posix.h"
 #include "io/real/loop/loop.h"
 
 #include <errno.h>
 #include <netdb.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -58,21 +57,11 @@ static void *resolver_run(void *argument)
     return NULL;
 }
 
-/* The thread takes no signals, since it may outlive the machine that handles them, and stays off the data shards. */
 static bool resolver_start_thread(struct resolver_entry *entry, const struct cpus *cpus)
 {
-    pthread_attr_t attributes;
+    const struct thread_options options = {.cpus = cpus, .stack_bytes = RESOLVER_STACK_BYTES, .is_detached = true};
     pthread_t thread;
-    sigset_t all;
-    sigfillset(&all);
-    pthread_attr_init(&attributes);
-    pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    pthread_attr_setstacksize(&attributes, RESOLVER_STACK_BYTES);
-    pthread_attr_setsigmask_np(&attributes, &all);
-    affinity_set(&attributes, cpus);
-    bool is_started = pthread_create(&thread, &attributes, resolver_run, entry) == 0;
-    pthread_attr_destroy(&attributes);
-    return is_started;
+    return thread_start(&thread, &options, resolver_run, entry);
 }
 
 /* NULL: there is no memory, or every entry has a look-up running. */

@@ -456,6 +456,10 @@ static int run(struct process *process)
     if (machine_fallback_reason(process->machine) != NULL)
         DIAG(ios[shards - 1], DIAG_WARN, "io_uring is not available; using epoll, which needs more CPU time",
              "reason=\"%s\" silence=ringmain.io.backend=epoll", machine_fallback_reason(process->machine));
+    if (machine_refused_calls(process->machine) != NULL)
+        DIAG(ios[shards - 1], DIAG_WARN, "the kernel refuses some calls of io_uring; using slower alternatives",
+             "calls=\"%s\" advice=\"%s\"", machine_refused_calls(process->machine),
+             "use another release of the kernel, or name the feature in ringmain.io.without to silence this");
     placement_announce(process->machine, process->broker);
     supervisor_start(&process->supervisor, process->broker);
     start_attach_http(process, broker_control(process->broker));
@@ -571,6 +575,7 @@ static int run_machine(struct process *process)
                                       .directories = process->config->log_dirs_parsed,
                                       .directory_count = process->config->log_dir_count,
                                       .pin = process->config->ringmain_pin_threads,
+                                      .control = layout_control_named(process->config->ringmain_control_core),
                                       .yields_cpus = !config_is_chosen(&process->settings, "ringmain.pin.threads"),
                                       .slow_lane_threads = process->config->ringmain_slow_lane_threads,
                                       .spin_us = process->config->ringmain_spin_us,

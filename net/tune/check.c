@@ -31,6 +31,12 @@ void check_add_message(struct checker *checker, enum tune_level level, const cha
     check_add(checker, (struct tune_finding){.level = level, .setting = setting, .message = message, .fix = fix});
 }
 
+const char *check_cpus(struct checker *checker, const struct cpus *cpus)
+{
+    char text[CPUS_TEXT_SIZE];
+    return sysfs_format(checker->sysfs, "%s", cpus_format_list(cpus, text));
+}
+
 /* For a step that differs from the profile. `differing` of the rule's `count` files do. */
 static const char *check_describe(struct sysfs *sysfs, const struct tune_step *step, int differing, int count)
 {
@@ -162,7 +168,7 @@ bool tune_check(struct arena *arena, const struct tune_options *options, struct 
     struct tune_record record;
     struct tune_profile profile;
     struct tune_plan plan;
-    *report = (struct tune_report){.layout = &host->layout};
+    *report = (struct tune_report){.layout = &host->placements[0].layout};
     if (!tune_record_read(&host->sysfs, &record, why))
         check_add_message(&checker, TUNE_CHANGE, "profile", CHECK_UNKNOWN_FIX, "%s", why);
     if (options->config_error != NULL)
@@ -175,6 +181,7 @@ bool tune_check(struct arena *arena, const struct tune_options *options, struct 
                       profile.name);
     check_system(&checker);
     check_topology(&checker);
+    check_threads(&checker);
     check_storage(&checker);
     check_plan(&checker, &plan);
     check_drift(&checker, &record);

@@ -113,8 +113,9 @@ void check_storage(struct checker *checker)
         check_mount_options(checker, &host->directories[i]);
         check_volume(checker, &host->directories[i]);
     }
-    if (checker->options->metadata_directory != NULL)
-        check_metadata_directory(checker, checker->options->metadata_directory);
+    for (int i = 0; i < checker->options->broker_count; i++)
+        if (checker->options->brokers[i].metadata_directory != NULL)
+            check_metadata_directory(checker, checker->options->brokers[i].metadata_directory);
     for (int i = 0; i < host->drives.count; i++)
         check_drive(checker, host->drives.items[i]);
 }

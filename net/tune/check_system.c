@@ -11,12 +11,17 @@
 
 enum { CHECK_OPEN_FILES_MIN = 65536, CHECK_GROUPS_BYTES = 4 << 20 };
 
-/* Without io_uring the packaged service does not start. A broker that checks its own host is evidently running. */
+/* A broker falls back to epoll, unless its configuration forbids that. One that checks its own host is running. */
 static enum tune_level check_level_without_io_uring(const struct checker *checker)
 {
-    return checker->options->is_broker ? TUNE_CHANGE : TUNE_BROKEN;
+    const struct tune_host *host = checker->host;
+    for (int i = 0; i < host->placement_count && !checker->options->is_broker; i++)
+        if (host->placements[i].broker->needs_io_uring)
+            return TUNE_BROKEN;
+    return TUNE_CHANGE;
 }
 
+/* The probe decides about io_uring. The number counts only for what no call reveals, and on a described machine. */
 static void check_kernel(struct checker *checker)
 {
     const char *release = sysfs_value(checker->sysfs, "/proc/sys/kernel/osrelease");
@@ -24,10 +29,15 @@ static void check_kernel(struct checker *checker)
     if (release == NULL || sscanf(release, "%u.%u", &major, &minor) != 2)
         check_add_message(checker, TUNE_CHANGE, "kernel", CHECK_UNKNOWN_FIX,
                           "The kernel version '%s' cannot be parsed.", release == NULL ? "" : release);
-    else if (major < 6 || (major == 6 && minor < 1))
-        check_add_message(checker, check_level_without_io_uring(checker), "kernel",
-                          "io_uring, which the packaged service requires, needs Linux 6.1 or newer.",
+    else if (major < 5 || (major == 5 && minor < 8))
+        check_add_message(checker, TUNE_BROKEN, "kernel",
+                          "Before Linux 5.8, syncfs(2) does not report failed writes. Use Linux 6.1 or newer.",
                           "The kernel is %s.", release);
+    else if (checker->options->ring == TUNE_RING_UNKNOWN && (major < 6 || (major == 6 && minor < 1)))
+        check_add_message(checker, TUNE_NOTE, "kernel", NULL,
+                          "The kernel is %s. io_uring needs Linux 6.1 or newer, or a backport, which only a check on "
+                          "the machine itself can find.",
+                          release);
     else
         check_add_message(checker, TUNE_OK, "kernel", NULL, "The kernel is %s.", release);
 }
@@ -72,7 +82,7 @@ static bool check_is_in_io_uring_group(struct checker *checker, long long group)
     return names_contain(&own, id) || names_contain(&others, id) || check_has_capability(checker, CAP_SYS_ADMIN);
 }
 
-static void check_io_uring(struct checker *checker)
+static void check_io_uring_sysctl(struct checker *checker)
 {
     static const char key[] = "kernel.io_uring_disabled";
     static const char for_group[] =
@@ -84,7 +94,8 @@ static void check_io_uring(struct checker *checker)
         check_add_message(checker, TUNE_CHANGE, key, CHECK_UNKNOWN_FIX, "%s cannot be read.", key);
     else if (is_absent || strcmp(disabled, "0") == 0)
         check_add_message(checker, TUNE_OK, key, NULL,
-                          checker->options->lacks_io_uring ? "No sysctl forbids io_uring." : "io_uring is allowed.");
+                          checker->options->ring_problem != NULL ? "No sysctl forbids io_uring."
+                                                                 : "io_uring is allowed.");
     else if (strcmp(disabled, "1") != 0)
         check_add_message(checker, check_level_without_io_uring(checker), key, for_group,
                           "io_uring is forbidden by kernel.io_uring_disabled.");
@@ -95,15 +106,24 @@ static void check_io_uring(struct checker *checker)
             checker, check_level_without_io_uring(checker), key,
             group < 0 ? for_group : sysfs_format(checker->sysfs, "usermod -a -G %lld " CHECK_SERVICE_USER, group),
             "io_uring is allowed only for the group in kernel.io_uring_group, and the broker's user is not in it.");
-    if (checker->options->lacks_io_uring)
-        check_add_message(
-            checker, TUNE_CHANGE, "ringmain.io.backend",
-            "Use Linux 6.1 or newer, allow io_uring in kernel.io_uring_disabled and in the seccomp profile "
-            "(/usr/share/ringmain/seccomp.json), raise ulimit -l, and do not set ringmain.io.backend=epoll.",
-            checker->options->is_broker
-                ? "The broker runs on epoll, which needs more CPU time than io_uring."
-                : "io_uring is not available here. A broker falls back to epoll, which needs more CPU time, or "
-                  "does not start with ringmain.io.backend=io_uring.");
+}
+
+static void check_io_uring_probe(struct checker *checker)
+{
+    const struct tune_options *options = checker->options;
+    if (options->ring == TUNE_RING_FAILS && options->is_broker)
+        check_add_message(checker, TUNE_CHANGE, "ringmain.io.backend",
+                          "Its log says why io_uring is not available, unless ringmain.io.backend is epoll.",
+                          "The broker runs on epoll, which needs more CPU time than io_uring.");
+    else if (options->ring == TUNE_RING_FAILS)
+        check_add_message(checker, check_level_without_io_uring(checker), "ringmain.io.backend", options->ring_problem,
+                          "io_uring is not available here. A broker falls back to epoll, which needs more CPU time, or "
+                          "does not start with ringmain.io.backend=io_uring.");
+    else if (options->ring_problem != NULL)
+        check_add_message(checker, TUNE_CHANGE, "io_uring",
+                          "Use another release of the kernel, or name the feature in ringmain.io.without to accept it.",
+                          "The kernel refuses some calls of io_uring, so a broker uses slower alternatives: %s.",
+                          options->ring_problem);
     else if (sysfs_exists(checker->sysfs, "/.dockerenv") || sysfs_exists(checker->sysfs, "/run/.containerenv"))
         check_add_message(checker, TUNE_NOTE, "seccomp", NULL,
                           "This is a container. Its seccomp profile must allow io_uring_setup, io_uring_enter and "
@@ -143,7 +163,9 @@ static void check_locked_memory(struct checker *checker)
 {
     int64_t kib = check_read_limit(checker, checker->options->locked_kib, "Max locked memory", 1024);
     bool is_exempt = checker->options->locked_kib == NULL && check_has_capability(checker, CAP_IPC_LOCK);
-    int shards = checker->host->layout.data_shards, ring_kib = (int)(machine_ring_locked_bytes() / 1024);
+    int shards = 0, ring_kib = (int)(machine_ring_locked_bytes() / 1024);
+    for (int i = 0; i < checker->host->placement_count; i++) /* the kernel counts by user */
+        shards += checker->host->placements[i].layout.data_shards;
     if (kib < 0)
         check_add_message(checker, TUNE_CHANGE, "memlock", CHECK_UNKNOWN_FIX,
                           "The locked memory limit is not visible.");
@@ -181,7 +203,8 @@ static void check_idle_states(struct checker *checker)
 void check_system(struct checker *checker)
 {
     check_kernel(checker);
-    check_io_uring(checker);
+    check_io_uring_sysctl(checker);
+    check_io_uring_probe(checker);
     check_open_files(checker);
     check_locked_memory(checker);
     check_idle_states(checker);

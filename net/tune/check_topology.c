@@ -1,4 +1,4 @@
-/* The checks of interrupts, NIC queues and NUMA nodes, and the broker's layout as notes. */
+/* The checks of interrupts, NIC queues and NUMA nodes. */
 #include "io/base/prefix.h"
 #include "net/tune/check_internal.h"
 
@@ -22,37 +22,125 @@ static const char *check_irq_device(struct checker *checker, const struct tune_i
     return NULL;
 }
 
-static bool check_is_helper_cpu(const struct checker *checker, int cpu)
+/* The CPUs that the plan keeps free of NIC interrupts. The profile latency puts them on any helper CPU. */
+static struct cpus check_protected_cpus(const struct tune_host *host)
 {
-    struct cpus helpers = tune_host_helper_cpus(checker->host, NULL);
-    return cpus_contain(&helpers, cpu);
+    struct cpus open = tune_host_all_interrupt_cpus(host), pinned = host->roles.shards;
+    cpus_unite(&open, &host->roles.helpers);
+    cpus_unite(&pinned, &host->roles.control);
+    struct cpus cores = topology_with_siblings(&host->topology, &pinned);
+    return cpus_without(&cores, &open);
+}
+
+/* The kernel picks the effective CPUs from the mask. After a change, it may do that only at the next interrupt. */
+static struct cpus check_irq_cpus(struct checker *checker, const struct tune_irq *irq)
+{
+    struct cpus mask, effective;
+    cpus_parse_list(sysfs_value(checker->sysfs, "/proc/irq/%s/smp_affinity_list", irq->number), &mask);
+    cpus_parse_list(sysfs_value(checker->sysfs, "/proc/irq/%s/effective_affinity_list", irq->number), &effective);
+    return cpus_prefer(&mask, &effective);
+}
+
+struct check_irq_counts {
+    struct cpus used;
+    int all, on_protected, on_control_cores, on_shards;
+};
+
+static bool check_overlap(const struct cpus *a, const struct cpus *b)
+{
+    struct cpus common = cpus_common(a, b);
+    return cpus_count(&common) > 0;
 }
 
 /* `owners` has the device of each interrupt. */
-static void check_device_irqs(struct checker *checker, const char *device, const char *const *owners)
+static struct check_irq_counts check_count_irqs(struct checker *checker, const char *device, const char *const *owners)
 {
-    struct cpus used = {0}, affinity;
-    int count = 0;
-    for (int i = 0; i < checker->host->irq_count; i++) {
+    const struct tune_host *host = checker->host;
+    struct check_irq_counts counts = {0};
+    struct cpus protected = check_protected_cpus(host);
+    struct cpus shard_cores = topology_with_siblings(&host->topology, &host->roles.shards);
+    for (int i = 0; i < host->irq_count; i++) {
         if (owners[i] == NULL || strcmp(owners[i], device) != 0)
             continue;
-        const char *number = checker->host->irqs[i].number;
-        cpus_parse_list(sysfs_value(checker->sysfs, "/proc/irq/%s/smp_affinity_list", number), &affinity);
-        cpus_unite(&used, &affinity);
-        count++;
+        struct cpus cpus = check_irq_cpus(checker, &host->irqs[i]);
+        cpus_unite(&counts.used, &cpus);
+        counts.all++;
+        counts.on_protected += check_overlap(&cpus, &protected);
+        counts.on_control_cores += check_overlap(&cpus, &host->roles.control_cores);
+        counts.on_shards += check_overlap(&cpus, &shard_cores);
     }
-    int cpu = cpus_nth(&used, 0);
+    return counts;
+}
+
+/* Those of drives, which the kernel places itself, and of devices whose queues `tune apply` does not know. */
+static void check_other_irqs(struct checker *checker, const char *device, const struct check_irq_counts *counts)
+{
     bool is_nvme = string_starts_with(device, "nvme");
-    bool is_intended = !is_nvme && check_is_helper_cpu(checker, cpu); /* as the latency profile places them */
-    if (count == 1 || cpus_count(&used) != 1 || is_intended)
-        check_add_message(checker, TUNE_OK, device, NULL,
-                          "The interrupts of %s (%d) do not compete for a shard's core.", device, count);
+    bool is_intended = !is_nvme && cpus_include(&checker->host->roles.helpers, &counts->used);
+    if (counts->all > 1 && cpus_count(&counts->used) == 1 && !is_intended)
+        check_add_message(checker, TUNE_CHANGE, device,
+                          is_nvme ? "The kernel places NVMe interrupts itself. Check its parameters isolcpus and "
+                                    "irqaffinity."
+                                  : "Give each interrupt its own core in /proc/irq/N/smp_affinity_list.",
+                          "All %d interrupts of %s go to core %d.", counts->all, device, cpus_nth(&counts->used, 0));
     else
-        check_add_message(
-            checker, TUNE_CHANGE, device,
-            is_nvme ? "The kernel places NVMe interrupts itself. Check its parameters isolcpus and irqaffinity."
-                    : "Run irqbalance, or give each interrupt its own core in /proc/irq/N/smp_affinity_list.",
-            "All %d interrupts of %s go to core %d.", count, device, cpu);
+        check_add_message(checker, TUNE_OK, device, NULL, "The interrupts of %s (%d) are on CPUs %s%s.", device,
+                          counts->all, check_cpus(checker, &counts->used),
+                          is_nvme ? ", where the kernel has put them" : "");
+}
+
+/* irqbalance avoids isolated CPUs only while its list is not set. */
+static const char *check_nic_irq_fix(struct checker *checker)
+{
+    struct cpus banned = check_protected_cpus(checker->host);
+    cpus_unite(&banned, &checker->host->topology.isolated);
+    if (!checker->host->has_irqbalance)
+        return "ringmain tune apply";
+    if (cpus_count(&banned) == 0)
+        return "Stop irqbalance, and run `ringmain tune apply`.";
+    return sysfs_format(checker->sysfs,
+                        "Set IRQBALANCE_BANNED_CPULIST=%s in /etc/%s/irqbalance and restart irqbalance. Or stop it, "
+                        "and run `ringmain tune apply`.",
+                        check_cpus(checker, &banned),
+                        sysfs_exists(checker->sysfs, "/etc/sysconfig/irqbalance") ? "sysconfig" : "default");
+}
+
+static void check_nic_irqs(struct checker *checker, const char *device, const struct check_irq_counts *counts)
+{
+    const struct tune_host *host = checker->host;
+    struct cpus planned = tune_host_all_interrupt_cpus(host);
+    bool is_intended = cpus_count(&planned) == 1 || cpus_include(&host->roles.helpers, &counts->used) ||
+                       (host->has_irqbalance && counts->on_shards == 0);
+    if (counts->on_control_cores > 0)
+        check_add_message(checker, TUNE_CHANGE, device, check_nic_irq_fix(checker),
+                          "%d of the %d interrupts of %s go to the cores of shards, %d of them to the control shard's.",
+                          counts->on_protected, counts->all, device, counts->on_control_cores);
+    else if (counts->on_protected > 0)
+        check_add_message(checker, TUNE_CHANGE, device, check_nic_irq_fix(checker),
+                          "%d of the %d interrupts of %s go to the cores of shards, although other CPUs are free.",
+                          counts->on_protected, counts->all, device);
+    else if (counts->all > 1 && cpus_count(&counts->used) == 1 && !is_intended)
+        check_add_message(checker, TUNE_CHANGE, device, check_nic_irq_fix(checker),
+                          "All %d interrupts of %s go to core %d.", counts->all, device, cpus_nth(&counts->used, 0));
+    else if (counts->on_shards > 0)
+        check_add_message(checker, TUNE_OK, device, NULL,
+                          "%d of the %d interrupts of %s share a core with a data shard, since no core is free.",
+                          counts->on_shards, counts->all, device);
+    else
+        check_add_message(checker, TUNE_OK, device, NULL,
+                          "The interrupts of %s (%d) do not compete for a data shard's core.", device, counts->all);
+}
+
+static void check_device_irqs(struct checker *checker, const char *device, const char *const *owners)
+{
+    struct check_irq_counts counts = check_count_irqs(checker, device, owners);
+    bool is_planned = false;
+    for (int i = 0; i < checker->host->nic_count; i++)
+        is_planned |= checker->host->nics[i].irqs.count > 0 && strcmp(checker->host->nics[i].name, device) == 0;
+    if (is_planned)
+        check_nic_irqs(checker, device, &counts);
+    else
+        check_other_irqs(checker, device, &counts);
 }
 
 static void check_irqs(struct checker *checker)
@@ -149,39 +237,10 @@ static void check_numa(struct checker *checker)
     }
 }
 
-static void check_layout(struct checker *checker)
-{
-    const struct layout *layout = &checker->host->layout;
-    char shard_text[CPUS_TEXT_SIZE], helper_text[CPUS_TEXT_SIZE];
-    struct cpus all_shards = {0};
-    if (layout->why_unpinned != NULL) {
-        check_add_message(checker, TUNE_NOTE, "layout", NULL, "Layout: %d data shards, not pinned because %s.",
-                          layout->data_shards, layout->why_unpinned);
-        return;
-    }
-    for (const struct layout_group *group = layout->groups; group < layout->groups + layout->group_count; group++) {
-        const char *node = group->node == NUMA_NODE_NONE ? "" : sysfs_format(checker->sysfs, " of node%d", group->node);
-        cpus_unite(&all_shards, &group->shard_cpus);
-        check_add_message(checker, TUNE_NOTE, "layout", NULL,
-                          "Layout%s: data shards on CPUs %s (%d), helper threads on CPUs %s.", node,
-                          cpus_format_list(&group->shard_cpus, shard_text), group->shard_count,
-                          cpus_format_list(&group->helper_cpus, helper_text));
-    }
-    check_add_message(checker, TUNE_NOTE, "layout", NULL, "Layout: the control shard is on CPU %d.",
-                      layout->cpu_of[layout->data_shards]);
-    cpus_format_list(&all_shards, shard_text);
-    if (strcmp(checker->report->profile, "latency") == 0)
-        check_add_message(checker, TUNE_NOTE, "kernel parameters", NULL,
-                          "Shards that busy-poll (ringmain.spin.us) also gain from the kernel parameters nohz_full=%s "
-                          "rcu_nocbs=%s, which need a reboot.",
-                          shard_text, shard_text);
-}
-
 void check_topology(struct checker *checker)
 {
     check_irqs(checker);
     for (int i = 0; i < checker->host->nic_count; i++)
         check_nic_queues(checker, &checker->host->nics[i]);
     check_numa(checker);
-    check_layout(checker);
 }

@@ -1,21 +1,78 @@
 #include "net/tune/host.h"
 
+#include "io/base/prefix.h"
 #include "io/real/machine.h"
 
 enum { HOST_INTERRUPTS_BYTES = 16 << 20 };
 
-static void host_read_storage(struct tune_host *host, const struct tune_options *options, uint64_t *drive_nodes)
+void tune_broker_configure(struct tune_broker *broker, const struct broker_config *config)
+{
+    broker->directories = config->log_dirs_parsed;
+    broker->directory_count = config->log_dir_count;
+    broker->metadata_directory = config->metadata_dir;
+    broker->data_shards = (int)MIN((size_t)config->ringmain_shards, LAYOUT_SHARDS_MAX);
+    broker->job_threads = config->ringmain_slow_lane_threads;
+    broker->memory_bytes = config->ringmain_memory_bytes;
+    broker->is_unpinned = !config->ringmain_pin_threads;
+    broker->control = layout_control_named(config->ringmain_control_core);
+    broker->needs_io_uring = strcmp(config->ringmain_io_backend, "io_uring") == 0;
+    broker->unused_features = machine_features_named(config->ringmain_io_without);
+}
+
+/* Returns the NUMA nodes of the broker's drives. */
+static uint64_t host_read_storage(struct tune_host *host, const struct tune_broker *broker)
 {
     struct arena *arena = host->sysfs.arena;
-    for (int i = 0; i < options->directory_count; i++) {
+    uint64_t nodes = 0;
+    for (int i = 0; i < broker->directory_count; i++) {
         struct storage storage;
-        topology_find_storage(&host->sysfs, options->directories[i], &storage);
+        topology_find_storage(&host->sysfs, broker->directories[i], &storage);
         ARRAY_APPEND(arena, host->directories, host->directory_count, &storage);
         names_add_once(&host->volumes, arena, storage.volume);
         for (int k = 0; k < storage.drives.count; k++)
             names_add_once(&host->drives, arena, storage.drives.items[k]);
-        *drive_nodes |= storage.node == NUMA_NODE_NONE ? 0 : (uint64_t)1 << storage.node;
+        nodes |= storage.nodes;
     }
+    return nodes;
+}
+
+/* The machine as this broker sees it. Returns the memory limit of its cgroup, if that is known. */
+static int64_t host_confine(struct tune_host *host, const struct tune_broker *broker, struct topology *topology)
+{
+    struct sysfs *sysfs = &host->sysfs;
+    struct cpus allowed;
+    if (broker->pid == 0) {
+        if (broker->unit != NULL)
+            tune_unit_confine(broker->unit, topology);
+        return INT64_MAX;
+    }
+    cpus_parse_list(sysfs_field(sysfs, sysfs_format(sysfs, "/proc/%d/status", broker->pid), "Cpus_allowed_list:"),
+                    &allowed);
+    topology->allowed = cpus_prefer(&topology->online, &allowed);
+    struct container_limits limits = topology_read_limits(sysfs, sysfs_format(sysfs, "/proc/%d/cgroup", broker->pid));
+    topology->quota_cpus = topology_quota_cpus(&limits);
+    return limits.memory_bytes;
+}
+
+static void host_place(struct tune_host *host, const struct tune_broker *broker, uint64_t drive_nodes)
+{
+    struct topology topology = host->topology;
+    int64_t memory_limit = host_confine(host, broker, &topology);
+    struct layout_request request = {.data_shards =
+                                         broker->data_shards > 0 ? broker->data_shards : LAYOUT_DEFAULT_SHARDS,
+                                     .job_threads = broker->job_threads,
+                                     .may_pin = !broker->is_unpinned,
+                                     .control = broker->control,
+                                     .drive_nodes = drive_nodes,
+                                     .memory_bytes = broker->memory_bytes};
+    if (request.memory_bytes == 0 && host->sysfs.root[0] == '\0')
+        request.memory_bytes = machine_default_memory_within(memory_limit);
+    struct tune_placement *placement = &host->placements[host->placement_count++];
+    placement->broker = broker;
+    placement->name = broker->unit != NULL ? broker->unit->name : "the broker";
+    placement->allowed = topology.allowed;
+    layout_plan(&topology, &request, &placement->layout);
+    cpu_roles_add(&host->roles, &placement->layout);
 }
 
 /* " 41:  10  0  PCI-MSI 524289-edge  nvme0q1" */
@@ -102,41 +159,91 @@ static bool host_is_virtual(struct sysfs *sysfs)
     return sysfs_exists(sysfs, "/sys/hypervisor/type") || sysfs_glob(sysfs, "/sys/bus/virtio/devices/*").count > 0;
 }
 
-/* A service may be unable to see other users' processes, so the socket counts too. */
-static bool host_has_irqbalance(struct sysfs *sysfs)
+struct tune_threads tune_host_read_threads(struct tune_host *host, int pid)
 {
-    if (sysfs_glob(sysfs, "/run/irqbalance/irqbalance*.sock").count > 0)
-        return true;
+    struct sysfs *sysfs = &host->sysfs;
+    struct tune_threads threads = {0};
+    struct names tasks = sysfs_glob(sysfs, "/proc/%d/task/*", pid);
+    for (int i = 0; i < tasks.count; i++) {
+        const char *status = sysfs_format(sysfs, "%s/status", tasks.items[i]);
+        struct tune_thread thread = {.name = sysfs_field(sysfs, status, "Name:")};
+        if (strtol(sysfs_basename(tasks.items[i]), NULL, 10) == pid || thread.name == NULL ||
+            !cpus_parse_list(sysfs_field(sysfs, status, "Cpus_allowed_list:"), &thread.cpus))
+            continue;
+        thread.cpus = cpus_common(&thread.cpus, &host->topology.online);
+        if (string_starts_with(thread.name, "shard-")) {
+            thread.kind = TUNE_THREAD_SHARD;
+            thread.shard = (int)MIN(strtoul(thread.name + strlen("shard-"), NULL, 10), LAYOUT_SHARDS_MAX);
+        } else if (strcmp(thread.name, "control") == 0) {
+            thread.kind = TUNE_THREAD_CONTROL;
+        } else if (strcmp(thread.name, "file-calls") == 0) {
+            thread.kind = TUNE_THREAD_FILE_CALLS;
+        }
+        ARRAY_APPEND(sysfs->arena, threads.items, threads.count, &thread);
+    }
+    return threads;
+}
+
+/* A broker that is not planned for, such as another instance, still needs the CPUs to which it has pinned threads. */
+static void host_add_other_broker(struct tune_host *host, int pid)
+{
+    struct cpu_roles roles = {0};
+    struct tune_threads threads = tune_host_read_threads(host, pid);
+    for (int i = 0; i < threads.count; i++) {
+        const struct tune_thread *it = &threads.items[i];
+        if (it->kind == TUNE_THREAD_SHARD && cpus_count(&it->cpus) > 1)
+            return;
+        if (it->kind != TUNE_THREAD_FILE_CALLS)
+            cpus_unite(it->kind == TUNE_THREAD_SHARD     ? &roles.shards
+                       : it->kind == TUNE_THREAD_CONTROL ? &roles.control
+                                                         : &roles.helpers,
+                       &it->cpus);
+    }
+    if (cpus_count(&roles.shards) == 0)
+        return;
+    if (!cpus_include(&roles.helpers, &roles.control))
+        roles.control_cores = topology_with_siblings(&host->topology, &roles.control);
+    cpu_roles_unite(&host->roles, &roles);
+}
+
+/* A service may be unable to see other users' processes, so the socket of irqbalance counts too. */
+static void host_read_processes(struct tune_host *host)
+{
+    struct sysfs *sysfs = &host->sysfs;
     struct names processes = sysfs_glob(sysfs, "/proc/[0-9]*");
+    host->has_irqbalance = sysfs_glob(sysfs, "/run/irqbalance/irqbalance*.sock").count > 0;
     for (int i = 0; i < processes.count; i++) {
         const char *name = sysfs_value(sysfs, "%s/comm", processes.items[i]);
-        if (name != NULL && strcmp(name, "irqbalance") == 0)
-            return true;
+        int pid = (int)strtol(sysfs_basename(processes.items[i]), NULL, 10);
+        bool is_other_broker = name != NULL && strcmp(name, "ringmain") == 0;
+        for (int k = 0; k < host->placement_count; k++)
+            is_other_broker &= host->placements[k].broker->pid != pid;
+        if (is_other_broker)
+            host_add_other_broker(host, pid);
+        host->has_irqbalance |= name != NULL && strcmp(name, "irqbalance") == 0;
     }
-    return false;
 }
 
 struct tune_host *tune_host_read(struct arena *arena, const struct tune_options *options)
 {
     struct tune_host *host = ARENA_NEW(arena, struct tune_host);
-    if (host == NULL)
+    struct tune_placement *placements = ARENA_ARRAY(arena, struct tune_placement, (size_t)options->broker_count);
+    if (host == NULL || placements == NULL)
         return NULL;
-    struct layout_request request = {.data_shards =
-                                         options->data_shards > 0 ? options->data_shards : LAYOUT_DEFAULT_SHARDS,
-                                     .job_threads = options->job_threads,
-                                     .may_pin = !options->is_unpinned,
-                                     .memory_bytes = options->memory_bytes};
-    if (request.memory_bytes == 0 && options->root == NULL)
-        request.memory_bytes = machine_default_memory();
     host->sysfs = (struct sysfs){.root = options->root == NULL ? "" : options->root, .arena = arena};
+    host->placements = placements;
     topology_read(&host->sysfs, &host->topology);
-    host_read_storage(host, options, &request.drive_nodes);
-    layout_plan(&host->topology, &request, &host->layout);
+    for (int i = 0; i < options->broker_count; i++) {
+        uint64_t drive_nodes = host_read_storage(host, &options->brokers[i]);
+        if (!options->brokers[i].is_unused)
+            host_place(host, &options->brokers[i], drive_nodes);
+    }
+    ASSERT(host->placement_count > 0);
     host_read_irqs(host);
     host_read_nics(host);
     host_read_idle_states(host);
     host->fitting_profile = host_is_virtual(&host->sysfs) ? "vm" : host->topology.node_count > 1 ? "numa" : "server";
-    host->has_irqbalance = host_has_irqbalance(&host->sysfs);
+    host_read_processes(host);
     return arena->failed ? NULL : host;
 }
 
@@ -153,10 +260,33 @@ struct cpus tune_host_local_cpus(const struct tune_host *host, const struct tune
 
 struct cpus tune_host_helper_cpus(const struct tune_host *host, const struct tune_nic *nic)
 {
-    struct cpus helpers = {0};
-    for (int i = 0; i < host->layout.group_count; i++)
-        cpus_unite(&helpers, &host->layout.groups[i].helper_cpus);
-    return host_near(host, nic, &helpers);
+    return host_near(host, nic, &host->roles.helpers);
+}
+
+struct cpus tune_host_interrupt_cpus(const struct tune_host *host, const struct tune_nic *nic)
+{
+    return cpu_roles_for_interrupts(&host->roles, &host->topology, nic == NULL ? NUMA_NODE_NONE : nic->node);
+}
+
+struct cpus tune_host_all_interrupt_cpus(const struct tune_host *host)
+{
+    struct cpus all = {0};
+    for (int i = 0; i < host->nic_count; i++) {
+        struct cpus cpus = tune_host_interrupt_cpus(host, &host->nics[i]);
+        cpus_unite(&all, &cpus);
+    }
+    return all;
+}
+
+const char *tune_placement_describe_control(const struct tune_placement *placement)
+{
+    if (cpus_count(&placement->layout.control_core) > 0)
+        return "It has that core to itself.";
+    if (placement->layout.lacks_control_core)
+        return "Helper threads share it, because the data shards leave no core for it.";
+    return placement->broker->control == LAYOUT_CONTROL_SHARED
+               ? "Helper threads share it, because ringmain.control.core is shared."
+               : "Helper threads share it, because the broker has fewer than eight cores.";
 }
 
 /* Fewer than one queue for every two CPUs of its node, which is one for each core with SMT. */

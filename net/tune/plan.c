@@ -70,6 +70,16 @@ static struct names plan_find_paths(struct tune_host *host, const struct tune_ru
     return paths;
 }
 
+static struct cpus plan_find_cpus(const struct tune_host *host, enum tune_formula formula, const struct tune_nic *nic)
+{
+    if (formula == TUNE_FORMULA_HELPER_CPU || formula == TUNE_FORMULA_HELPER_CPUS)
+        return tune_host_helper_cpus(host, nic);
+    if (formula == TUNE_FORMULA_IRQ_CPU || formula == TUNE_FORMULA_IRQ_CPUS)
+        return tune_host_interrupt_cpus(host, nic);
+    struct cpus local = tune_host_local_cpus(host, nic), others = cpus_without(&local, &host->roles.control_cores);
+    return formula == TUNE_FORMULA_QUEUE_CPUS ? local : cpus_prefer(&local, &others); /* the control shard sends too */
+}
+
 /* NULL: the formula gives no CPU here. */
 static const char *plan_compute(struct tune_host *host, enum tune_formula formula, const struct plan_file *file)
 {
@@ -80,10 +90,9 @@ static const char *plan_compute(struct tune_host *host, enum tune_formula formul
             flows /= 2;
         return sysfs_format(&host->sysfs, "%d", flows);
     }
-    bool is_helper = formula == TUNE_FORMULA_HELPER_CPU || formula == TUNE_FORMULA_HELPER_CPUS;
-    bool is_single = formula == TUNE_FORMULA_HELPER_CPU || formula == TUNE_FORMULA_LOCAL_CPU;
-    struct cpus chosen = {0}, pool = is_helper ? tune_host_helper_cpus(host, file->device->nic)
-                                               : tune_host_local_cpus(host, file->device->nic);
+    bool is_single =
+        formula == TUNE_FORMULA_HELPER_CPU || formula == TUNE_FORMULA_LOCAL_CPU || formula == TUNE_FORMULA_IRQ_CPU;
+    struct cpus chosen = {0}, pool = plan_find_cpus(host, formula, file->device->nic);
     int count = cpus_count(&pool);
     if (count == 0)
         return NULL;

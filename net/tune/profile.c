@@ -25,6 +25,7 @@ static const char *const profile_targets[] = {
 static const char *const profile_formulas[] = {
     [TUNE_FORMULA_LOCAL_CPU] = "{local_cpu}",   [TUNE_FORMULA_LOCAL_CPUS] = "{local_cpus}",
     [TUNE_FORMULA_HELPER_CPU] = "{helper_cpu}", [TUNE_FORMULA_HELPER_CPUS] = "{helper_cpus}",
+    [TUNE_FORMULA_IRQ_CPU] = "{irq_cpu}",       [TUNE_FORMULA_IRQ_CPUS] = "{irq_cpus}",
     [TUNE_FORMULA_QUEUE_CPUS] = "{queue_cpus}", [TUNE_FORMULA_FLOWS_PER_QUEUE] = "{flows_per_queue}",
 };
 

@@ -1,6 +1,7 @@
 /* net/tune/tune.h -- what `ringmain tune check` finds on a machine. It only reads.
  *
- *   host.h       the hardware: CPUs, drives, NICs, interrupts, and the broker's layout on them
+ *   host.h       the hardware: CPUs, drives, NICs, interrupts, and the brokers' layouts on them
+ *   unit.h       what a broker's systemd unit says about its CPUs
  *   profile.h    the rules of a profile, from tuning/profiles or a file
  *   plan.h       host + profile -> one step for each file of /proc and /sys
  *   apply.h      carries a plan out and undoes it, through the record of record.h
@@ -11,25 +12,43 @@
 #ifndef RINGMAIN_NET_TUNE_TUNE_H
 #define RINGMAIN_NET_TUNE_TUNE_H
 
+#include "core/config/config.h"
 #include "io/base/arena.h"
 #include "io/base/layout.h"
 #include "io/base/why.h"
+#include "net/tune/unit.h"
 
-/* Zero is the default of every field. */
-struct tune_options {
-    const char *root;               /* a directory that stands in for / */
-    const char *profile;            /* a name or a file; by default the applied profile, or else "auto" */
-    const char *const *directories; /* log.dirs */
+/* In both structs, zero is the default of every field. */
+struct tune_broker {
+    const struct tune_unit *unit; /* NULL: it has none */
+    int pid;                      /* 0: it is not running. With neither, it gets the CPUs of this process */
+    bool is_unused;               /* its drives are tuned, but it gets no CPUs */
+    bool is_hypothetical;         /* the command line has changed its settings, so the process is not compared */
+    /* Its settings: */
+    const char *const *directories;
     int directory_count;
-    const char *metadata_directory;      /* is checked, but not tuned; it may be one of those */
-    int data_shards, job_threads;        /* ringmain.shards, ringmain.slow.lane.threads */
-    int64_t memory_bytes;                /* ringmain.memory.bytes */
-    bool is_unpinned;                    /* ringmain.pin.threads is false */
-    bool is_broker;                      /* this process is the broker, whatever user the package has created */
-    bool lacks_io_uring;                 /* this process has been refused a ring, or runs on epoll */
-    const char *config_error;            /* why the broker's configuration file is not used; NULL: it is */
+    const char *metadata_directory; /* is checked, but not tuned; it may be one of those */
+    int data_shards, job_threads;
+    int64_t memory_bytes;
+    bool is_unpinned;
+    enum layout_control control;
+    bool needs_io_uring;      /* ringmain.io.backend is io_uring */
+    uint32_t unused_features; /* ringmain.io.without */
+};
+
+struct tune_options {
+    const char *root;                  /* a directory that stands in for / */
+    const char *profile;               /* a name or a file; by default the applied profile, or else "auto" */
+    const struct tune_broker *brokers; /* at least one, and not all of them unused */
+    int broker_count;
+    bool is_broker; /* this process is the broker, whatever user the package has created */
+    enum { TUNE_RING_UNKNOWN, TUNE_RING_WORKS, TUNE_RING_FAILS } ring; /* for this process */
+    const char *ring_problem;            /* why it fails, or the calls that are refused although it works; or NULL */
+    const char *config_error;            /* why a configuration file is not used; NULL: all are */
     const char *open_files, *locked_kib; /* limits to assume instead of this process's: a number or "unlimited" */
 };
+
+void tune_broker_configure(struct tune_broker *broker, const struct broker_config *config); /* it keeps pointers */
 
 enum tune_level { TUNE_OK, TUNE_NOTE, TUNE_CHANGE, TUNE_BROKEN, TUNE_LEVELS };
 
@@ -50,7 +69,7 @@ struct tune_report {
     int finding_count;
     int counts[TUNE_LEVELS];
     int drift_count;
-    const struct layout *layout;
+    const struct layout *layout; /* of the first broker */
 };
 
 bool tune_check(struct arena *arena, const struct tune_options *options, struct tune_report *report,

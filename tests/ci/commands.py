@@ -112,6 +112,7 @@ def every_run(build: str) -> Iterator[Case]:
     part = Part("tuning", Tier.CI)
     yield part.suite("tuning", 300, f"tests/tuning/run.sh {binary}")
     yield part.suite("tune", 600, f"python3 tests/tuning/tune.py {binary}")
+    yield part.suite("layout", 600, f"python3 tests/tuning/layout.py {binary}")
 
     part = Part("histories", Tier.CI)
     yield part.suite("checker of histories", 100, "python3 tests/histories/check_test.py")

@@ -11,7 +11,7 @@ work=$(mktemp -d)
 broker_pid=
 trap 'broker_stop; umount "$work/overlay" 2>/dev/null; rm -rf "$work" "$shared"' EXIT
 shared=$(mktemp -d /dev/shm/ringmain-kernel-XXXXXX)
-features=(msg_ring registered_ring large_ring worker_limits nowait_read sendfile preallocation no_iowait)
+features=(msg_ring registered_ring large_ring worker_limits nowait_read sendfile preallocation no_iowait buffer_ring)
 
 note() { # NAME RESULT
     if [ "$2" -eq 0 ]; then passed=$((passed + 1)); else failed=$((failed + 1)) && echo "FAILED kernel: $1 ($2)"; fi

@@ -26,3 +26,13 @@ def load(rules: Iterable[Mapping[str, Any]], default_errno: int) -> None:
             if (number := library.seccomp_syscall_resolve_name(name.encode())) >= 0:
                 assert library.seccomp_rule_add_array(context, action, number, len(comparisons), array) == 0, name
     assert library.seccomp_load(context) == 0
+
+
+def refuse(name: str, error: int) -> None:
+    """Only that system call."""
+    library = ctypes.CDLL("libseccomp.so.2")
+    library.seccomp_init.restype = ctypes.c_void_p
+    context = ctypes.c_void_p(library.seccomp_init(SCMP_ACT_ALLOW))
+    number = library.seccomp_syscall_resolve_name(name.encode())
+    assert number >= 0 and library.seccomp_rule_add_array(context, SCMP_ACT_ERRNO | error, number, 0, None) == 0, name
+    assert library.seccomp_load(context) == 0

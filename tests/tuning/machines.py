@@ -35,6 +35,11 @@ def cpu_list(cpus: Sequence[int]) -> str:
     return ",".join(map(str, cpus))
 
 
+def parse_cpus(text: str) -> set[int]:
+    ranges = ([int(end) for end in part.split("-")] for part in text.strip().split(",") if part)
+    return {cpu for ends in ranges for cpu in range(ends[0], ends[-1] + 1)}
+
+
 class Machine:
     """CPUs are numbered as on x86: the first threads of all cores, and then their siblings."""
 
@@ -157,6 +162,14 @@ class Machine:
             self.path(f"/sys/block/{name}/slaves/{device}").mkdir(parents=True)
         if alias:
             self.put(f"/sys/block/{name}/dm/name", alias)
+
+    def add_broker(self, pid: int, command: str, cpus: str, threads: dict[str, str]) -> None:
+        """A running process. `threads` has the CPUs of each thread but the main one."""
+        self.put(f"/proc/{pid}/comm", "ringmain")
+        self.path(f"/proc/{pid}/cmdline").write_text(command.replace(" ", "\0") + "\0")
+        self.put(f"/proc/{pid}/status", f"Name:\tringmain\nNSpid:\t{pid}\nCpus_allowed_list:\t{cpus}")
+        for thread, (name, mask) in enumerate({"ringmain": cpus, **threads}.items(), pid):
+            self.put(f"/proc/{pid}/task/{thread}/status", f"Name:\t{name}\nCpus_allowed_list:\t{mask}")
 
     def configure(self, mounts: dict[str, str]) -> None:
         """Mounts a device on each log directory, and lists them in the packaged configuration."""

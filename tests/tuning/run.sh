@@ -82,9 +82,10 @@ wrong() { # NAME EXIT-CODE TEXT PATH CONTENT: one thing is changed on the good m
     is "$1: is named" says "$3"
     [ "$2" -eq 1 ] && is "$1: alone" says ' 1 to change, 0 that keep'
 }
-wrong "an old kernel" 2 'Linux 6.1 or newer' /proc/sys/kernel/osrelease 5.15.0-91-generic
-wrong "io_uring forbidden" 2 'io_uring is forbidden' /proc/sys/kernel/io_uring_disabled 2
-wrong "io_uring for a group" 2 'only for the group' /proc/sys/kernel/io_uring_disabled 1
+wrong "a kernel that hides failed writes" 2 'Before Linux 5.8' /proc/sys/kernel/osrelease 5.4.0-91-generic
+wrong "an old kernel, which may have a backport" 0 'Linux 6.1 or newer' /proc/sys/kernel/osrelease 5.15.0-91-generic
+wrong "io_uring forbidden" 1 'io_uring is forbidden' /proc/sys/kernel/io_uring_disabled 2
+wrong "io_uring for a group" 1 'only for the group' /proc/sys/kernel/io_uring_disabled 1
 wrong "a slow clock" 1 'clock source hpet' /sys/devices/system/clocksource/clocksource0/current_clocksource hpet
 wrong "huge pages for everybody" 1 'transparent huge pages for' /sys/kernel/mm/transparent_hugepage/enabled "[always] madvise never"
 wrong "a saving governor" 1 'powersave\|performance' /sys/devices/system/cpu/cpufreq/policy0/scaling_governor powersave

@@ -16,69 +16,37 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 import urllib.request
-from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(REPOSITORY))
 
 from tests.harness.broker import Broker
-from tests.harness.results import Results
 from tests.tuning import machines
 from tests.tuning.machines import Machine
+from tests.tuning.support import (
+    binary,
+    check,
+    command,
+    expect,
+    expect_unchanged,
+    expect_values,
+    irq_cpus,
+    query,
+    results,
+    run_tests,
+    tune,
+    wait_until,
+)
 
-results = Results("tune")
-check = results.check
-binary = ""
 SWAPPINESS = "/proc/sys/vm/swappiness"
-
-
-def command(machine: Machine, *words: str) -> list[str]:
-    return [binary, "tune", *words, "--root", str(machine.root)]
-
-
-def tune(machine: Machine, *words: str, prepare: Callable[[], None] | None = None) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(command(machine, *words), capture_output=True, text=True, timeout=600, cwd="/", preexec_fn=prepare)
-
-
-def expect(machine: Machine, code: int, text: str, *words: str, prepare: Callable[[], None] | None = None) -> None:
-    done = tune(machine, *words, prepare=prepare)
-    check(f"tune {' '.join(words)} on {machine.root.name} exits with {code} and says '{text}'",
-          done.returncode == code and text in done.stdout + done.stderr, (done.returncode, done.stdout[-1500:], done.stderr))
-
-
-def query(machine: Machine, *words: str) -> Any:
-    return json.loads(tune(machine, *words, "--json").stdout)
-
-
-def expect_values(machine: Machine, values: dict[str, str]) -> None:
-    for name, value in values.items():
-        check(f"{name} of {machine.root.name} is {value}", machine.get(name) == value, machine.get(name))
-
-
-def expect_unchanged(what: str, machine: Machine, before: dict[str, str]) -> None:
-    after = machine.snapshot()
-    check(f"{what} leaves {machine.root.name} as it was", after == before, set(after.items()) ^ set(before.items()))
 
 
 def profile_file(machine: Machine, text: str | bytes) -> str:
     path = machine.root / "own.profile"
     path.write_bytes(text.encode() if isinstance(text, str) else text)
     return str(path)
-
-
-def irq_cpus(machine: Machine, nic: str) -> list[int]:
-    return [int(machine.get(f"/proc/irq/{irq}/smp_affinity_list")) for irq in machine.queue_irqs[nic]]
-
-
-def wait_until(is_true: Callable[[], object]) -> bool:
-    deadline = time.monotonic() + 120
-    while not is_true() and time.monotonic() < deadline:
-        time.sleep(0.02)
-    return time.monotonic() < deadline
 
 
 def every_machine_is_tuned_and_restored(folder: Path) -> None:
@@ -103,7 +71,7 @@ def every_machine_is_tuned_and_restored(folder: Path) -> None:
 def only_the_devices_in_use_are_tuned(folder: Path) -> None:
     machine = machines.one_socket(folder)
     expect(machine, 0, "tune measure wbt_lat_usec", "apply")
-    check("each queue interrupts a CPU of its own", irq_cpus(machine, "eno1") == list(range(16)))
+    check("the queues interrupt the two CPUs without a shard in turn", irq_cpus(machine, "eno1") == [13, 14] * 8)
     expect_values(machine, {
         "/sys/block/nvme0n1/queue/scheduler": "none", "/sys/block/nvme0n1/queue/rq_affinity": "2",
         "/sys/block/nvme0n1/queue/wbt_lat_usec": "2000", "/sys/block/nvme1n1/queue/scheduler": "mq-deadline",
@@ -132,19 +100,21 @@ def interrupts_and_shards_stay_on_their_node(folder: Path) -> None:
     layout = query(machine, "check")["layout"]
     check("each node has shards and helper CPUs",
           [(node["node"], node["shard_cpus"], node["helper_cpus"]) for node in layout["nodes"]]
-          == [(0, "0-7,20-27", "8-9,28-29"), (1, "10-17,30-37", "18-19,38-39")], layout)
+          == [(0, "0-8,20-25", "26-28"), (1, "10-19,30-35", "36-39")], layout)
     expect(machine, 1, "Layout of node1: data shards on CPUs 10-12 (3)", "check", "--shards", "3", "--data", "/nvme1")
     expect(machine, 0, "Changed", "apply")
-    check("mlx5 interrupts every CPU of node 0 once", sorted(irq_cpus(machine, "enp1s0np0")) == machine.node_cpus[0])
+    check("mlx5 interrupts the CPUs of node 0 that have no shard", set(irq_cpus(machine, "enp1s0np0")) == {26, 27, 28})
     check("ice interrupts node 1", set(irq_cpus(machine, "enp130s0f0")) < set(machine.node_cpus[1]))
-    expect_values(machine, {"/sys/class/net/enp130s0f0/queues/rx-3/rps_cpus": "ffc00ffc00",
+    expect_values(machine, {"/sys/class/net/enp130s0f0/queues/rx-3/rps_cpus": "f000000000",
                             "/sys/class/net/enp1s0np0/queues/rx-3/rps_cpus": "0"})
     expect(machine, 0, "Changed", "apply", "--profile", "latency")
-    check("latency uses the helper CPUs", set(irq_cpus(machine, "enp130s0f0")) == {18, 19, 38, 39})
-    expect_values(machine, {"/sys/devices/virtual/workqueue/cpumask": "c0300c0300"})
+    check("latency uses the helper CPUs", set(irq_cpus(machine, "enp130s0f0")) == {36, 37, 38, 39})
+    expect_values(machine, {"/sys/devices/virtual/workqueue/cpumask": "f01c000000"})
     expect(machine, 0, "restored  vm.stat_interval: 10 -> 1", "apply", "--profile", "auto")
     machine.put("/proc/self/cgroup", "0::/pod")
     machine.put("/sys/fs/cgroup/pod/cpu.max", "400000 100000")
+    expect(machine, 0, "Changed", "apply")
+    check("without pinned threads, mlx5 interrupts every CPU of node 0 once", sorted(irq_cpus(machine, "enp1s0np0")) == machine.node_cpus[0])
     expect(machine, 0, "3 data shards, not pinned because the cgroup has a CPU quota", "check")
 
 
@@ -163,10 +133,10 @@ def drives_are_found_behind_other_devices(folder: Path) -> None:
 def cloud_instances_steer_packets(folder: Path) -> None:
     machine = machines.aws_nitro(folder / "aws")
     expect(machine, 0, "Changed", "apply")
-    expect_values(machine, {"/sys/class/net/ens5/queues/rx-7/rps_cpus": "ffffffffffff",
+    expect_values(machine, {"/sys/class/net/ens5/queues/rx-7/rps_cpus": "7ffe00000000",
                             "/sys/class/net/ens5/queues/rx-7/rps_flow_cnt": "4096",
                             "/sys/class/net/ens5/queues/tx-1/xps_cpus": "20202020202"})
-    check("a mask has a comma every 32 CPUs", machine.path("/sys/class/net/ens5/queues/rx-0/rps_cpus").read_text() == "ffff,ffffffff\n")
+    check("a mask has a comma every 32 CPUs", machine.path("/sys/class/net/ens5/queues/rx-0/rps_cpus").read_text() == "7ffe,00000000\n")
     machine = machines.google_cloud(folder / "google")
     expect(machine, 0, "flow steering is not needed", "apply")
     machine = machines.small_guest(folder / "guest")
@@ -215,7 +185,9 @@ def io_uring_is_not_opened_to_more_users(folder: Path) -> None:
         machine.put(setting, value)
         expect(machine, 0, "", "apply")
         expect_values(machine, {setting: value})
-        expect(machine, 2, "kernel.io_uring_disabled=1 kernel.io_uring_group=", "check")
+        expect(machine, 1, "kernel.io_uring_disabled=1 kernel.io_uring_group=", "check")
+    own = profile_file(machine, "log.dirs=/data/log\nringmain.io.backend=io_uring")
+    expect(machine, 2, "BROKEN  io_uring is allowed only for the group", "check", "--config", own)
     for kind in ("sysctl", "tuned", "sh"):
         check(f"print --as {kind} leaves io_uring alone", "io_uring" not in tune(machine, "print", "--as", kind).stdout)
     machine.put("/proc/sys/kernel/io_uring_group", "70")
@@ -223,7 +195,7 @@ def io_uring_is_not_opened_to_more_users(folder: Path) -> None:
     expect(machine, 0, "allowed for the broker's user", "check")
     machine.put("/etc/passwd", "root:x:0:0::/root:/bin/sh\nringmain:x:70:990::/var/lib/ringmain:/usr/sbin/nologin")
     machine.put("/etc/group", "ringmain:x:990:\nrings:x:70:ringmain-rest")
-    expect(machine, 2, "usermod -a -G 70 ringmain", "check")
+    expect(machine, 1, "usermod -a -G 70 ringmain", "check")
     machine.put("/etc/group", "ringmain:x:990:\nrings:x:70:other,ringmain")
     expect(machine, 0, "allowed for the broker's user", "check")
     machine.put("/proc/sys/kernel/io_uring_group", "990")
@@ -395,21 +367,7 @@ TESTS = [every_machine_is_tuned_and_restored, only_the_devices_in_use_are_tuned,
          drive_of_the_metadata_log_is_checked_too,
          a_bad_profile_changes_nothing, an_interrupted_apply_is_undone, missing_privileges_are_explained,
          printed_profiles_match_what_apply_does, a_setting_is_measured_and_restored,
-         a_broker_logs_its_layout_and_spreads_connections, the_unit_is_valid]
-
-
-def main() -> int:
-    global binary
-    if len(sys.argv) < 2:
-        sys.exit(__doc__)
-    binary = os.path.abspath(sys.argv[1])
-    for test in TESTS:
-        if len(sys.argv) == 2 or test.__name__ in sys.argv[2:]:
-            in_memory = os.access("/dev/shm", os.W_OK) and test is not a_broker_logs_its_layout_and_spreads_connections
-            with tempfile.TemporaryDirectory(prefix=f"{test.__name__}-", dir="/dev/shm" if in_memory else None) as folder:
-                test(Path(folder))
-    return results.finish()
-
+         the_unit_is_valid]
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_tests(__doc__, TESTS, [a_broker_logs_its_layout_and_spreads_connections]))

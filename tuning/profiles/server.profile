@@ -10,8 +10,8 @@ include common
 # Writeback throttling delays writes in favor of reads, but the broker limits its dirty data itself.
 ?/sys/block/{nvme}/queue/wbt_lat_usec = 0
 
-# Give each NIC queue its own CPU on the NIC's NUMA node. NVMe interrupts are placed by the kernel and cannot be moved.
--/proc/irq/{nic_irq}/smp_affinity_list = {local_cpu}
+# Spread the NIC's queues over the cores that have no shard. NVMe interrupts are placed by the kernel and cannot be moved.
+-/proc/irq/{nic_irq}/smp_affinity_list = {irq_cpu}
 
 # Wake kswapd earlier, so that a full page cache does not make the network path reclaim memory.
 ?vm.watermark_scale_factor = 100 or more

@@ -3,6 +3,7 @@
 #include "io/base/check.h"
 
 #include <dlfcn.h>
+#include <errno.h>
 #include <limits.h>
 #include <linux/mempolicy.h>
 
@@ -24,18 +25,30 @@ cpu_set_t affinity_mask(const struct cpus *cpus)
 {
     cpu_set_t mask;
     CPU_ZERO(&mask);
-    for (int cpu = 0; cpu < CPUS_MAX; cpu++)
-        if (cpus_contain(cpus, cpu))
-            CPU_SET((size_t)cpu, &mask);
+    CPUS_EACH (cpu, cpus)
+        CPU_SET((size_t)cpu, &mask);
     return mask;
 }
 
-void affinity_set(pthread_attr_t *attributes, const struct cpus *cpus)
+struct cpus affinity_get(int thread_id)
 {
-    if (cpus_count(cpus) == 0)
-        return;
+    cpu_set_t mask;
+    struct cpus cpus = {0};
+    if (sched_getaffinity(thread_id, sizeof mask, &mask) != 0)
+        return cpus;
+    for (int cpu = 0, left = CPU_COUNT(&mask); left > 0; cpu++) {
+        if (CPU_ISSET((size_t)cpu, &mask)) {
+            cpus_add(&cpus, cpu);
+            left--;
+        }
+    }
+    return cpus;
+}
+
+int affinity_set(int thread_id, const struct cpus *cpus)
+{
     cpu_set_t mask = affinity_mask(cpus);
-    pthread_attr_setaffinity_np(attributes, sizeof mask, &mask);
+    return sched_setaffinity(thread_id, sizeof mask, &mask) == 0 ? 0 : errno;
 }
 
 static void affinity_load(void)
@@ -81,6 +94,17 @@ void affinity_prefer_no_node(void)
 {
     if (affinity_has_preference)
         affinity_has_preference = affinity_numa.set_mempolicy(MPOL_DEFAULT, NULL, 0) != 0;
+}
+
+const char *affinity_why_not_on_node(int node)
+{
+    ASSERT(!affinity_has_preference);
+    if (affinity_why_no_memory_policy() != NULL)
+        return affinity_why_no_memory_policy();
+    affinity_prefer_node(node);
+    bool is_accepted = affinity_has_preference;
+    affinity_prefer_no_node();
+    return is_accepted ? NULL : "the node has no memory that this process may use";
 }
 
 void affinity_prefer_node_for(void *pages, size_t size, int node)

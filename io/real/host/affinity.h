@@ -9,17 +9,21 @@
 #ifndef RINGMAIN_IO_REAL_HOST_AFFINITY_H
 #define RINGMAIN_IO_REAL_HOST_AFFINITY_H
 
+#include "io/base/check.h"
 #include "io/base/layout.h"
 
 #include <pthread.h>
 #include <sched.h>
 
 cpu_set_t affinity_mask(const struct cpus *cpus);
-/* For a thread that is about to be created. With an empty set it inherits its creator's CPUs. */
-void affinity_set(pthread_attr_t *attributes, const struct cpus *cpus);
+/* The thread id 0 means the caller. The result of get is empty if the kernel does not tell; that of set is an errno. */
+struct cpus affinity_get(int thread_id);
+int affinity_set(int thread_id, const struct cpus *cpus) MUST_CHECK;
 
 /* NULL: memory can be placed. Otherwise the reason why not. It loads libnuma. */
 const char *affinity_why_no_memory_policy(void);
+/* The same for one node. The calling thread must have no preference. */
+const char *affinity_why_not_on_node(int node);
 /* For what this thread allocates from now on, in the kernel too, and for the threads that it creates. */
 void affinity_prefer_node(int node);
 void affinity_prefer_no_node(void); /* undoes that */

@@ -1,12 +1,10 @@
 #include "io/real/host/topology.h"
 
-#include "io/real/host/container.h"
+#include "io/real/host/threads.h"
 
 #include <ctype.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 enum { TOPOLOGY_MOUNTS_BYTES = 8 << 20 };
 
@@ -37,14 +35,11 @@ static void topology_read_nodes(struct sysfs *sysfs, struct topology *topology)
 /* Of the main thread, because the caller may be pinned. */
 static void topology_read_allowed(struct sysfs *sysfs, struct topology *topology)
 {
-    cpu_set_t mask;
     struct cpus allowed = {0};
     if (sysfs->root[0] != '\0')
         cpus_parse_list(sysfs_field(sysfs, "/proc/self/status", "Cpus_allowed_list:"), &allowed);
-    else if (sched_getaffinity(getpid(), sizeof mask, &mask) == 0)
-        for (int cpu = 0; cpu < CPUS_MAX; cpu++)
-            if (CPU_ISSET((size_t)cpu, &mask))
-                cpus_add(&allowed, cpu);
+    else
+        allowed = threads_allowed_cpus();
     topology->allowed = cpus_count(&allowed) > 0 ? allowed : topology->online;
     if (cpus_count(&topology->allowed) == 0)
         cpus_add(&topology->allowed, 0);
@@ -55,13 +50,13 @@ static void topology_read_siblings(struct sysfs *sysfs, struct topology *topolog
 {
     struct cpus seen = {0}, siblings;
     for (int cpu = 0; cpu < CPUS_MAX; cpu++) {
-        if (!cpus_contain(&topology->allowed, cpu) || cpus_contain(&seen, cpu))
+        if (!cpus_contain(&topology->online, cpu) || cpus_contain(&seen, cpu))
             continue;
         cpus_parse_list(sysfs_value(sysfs, "/sys/devices/system/cpu/cpu%d/topology/thread_siblings_list", cpu),
                         &siblings);
         cpus_unite(&seen, &siblings);
         for (int other = cpu, thread = 0; other < CPUS_MAX; other++) {
-            if (cpus_contain(&siblings, other) && cpus_contain(&topology->allowed, other)) {
+            if (cpus_contain(&siblings, other) && cpus_contain(&topology->online, other)) {
                 topology->core_of[other] = (uint16_t)cpu;
                 topology->thread_of[other] = (uint16_t)thread++;
             }
@@ -69,18 +64,28 @@ static void topology_read_siblings(struct sysfs *sysfs, struct topology *topolog
     }
 }
 
+struct container_limits topology_read_limits(struct sysfs *sysfs, const char *cgroup_file)
+{
+    return container_limits_in(sysfs_format(sysfs, "%s%s", sysfs->root, cgroup_file),
+                               sysfs_format(sysfs, "%s/sys/fs/cgroup", sysfs->root));
+}
+
+int topology_quota_cpus(const struct container_limits *limits)
+{
+    return limits->cpu_percent < 100 * CPUS_MAX ? (int)((limits->cpu_percent + 99) / 100) : 0;
+}
+
 void topology_read(struct sysfs *sysfs, struct topology *topology)
 {
     memset(topology, 0, sizeof *topology);
     cpus_parse_list(sysfs_value(sysfs, "/sys/devices/system/cpu/online"), &topology->online);
+    cpus_parse_list(sysfs_value(sysfs, "/sys/devices/system/cpu/isolated"), &topology->isolated);
     topology_read_nodes(sysfs, topology);
     topology_read_allowed(sysfs, topology);
     if (sysfs_number(sysfs, 0, "/sys/devices/system/cpu/smt/active") == 1)
         topology_read_siblings(sysfs, topology);
-    int64_t percent = container_limits_in(sysfs_format(sysfs, "%s/proc/self/cgroup", sysfs->root),
-                                          sysfs_format(sysfs, "%s/sys/fs/cgroup", sysfs->root))
-                          .cpu_percent;
-    topology->quota_cpus = percent < 100 * CPUS_MAX ? (int)((percent + 99) / 100) : 0;
+    struct container_limits limits = topology_read_limits(sysfs, "/proc/self/cgroup");
+    topology->quota_cpus = topology_quota_cpus(&limits);
 }
 
 /* ---- drives ------------------------------------------------------------------------------------------------------ */
@@ -198,5 +203,8 @@ void topology_find_storage(struct sysfs *sysfs, const char *path, struct storage
     for (int i = 0; i < storage->drives.count; i++) {
         int node = topology_device_node(sysfs, sysfs_format(sysfs, "/sys/block/%s", storage->drives.items[i]));
         storage->node = i == 0 || node == storage->node ? node : NUMA_NODE_NONE;
+        storage->nodes |= node == NUMA_NODE_NONE ? UINT64_MAX : (uint64_t)1 << node;
     }
+    if (storage->drives.count == 0)
+        storage->nodes = UINT64_MAX;
 }

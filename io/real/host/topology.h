@@ -7,9 +7,13 @@
 #define RINGMAIN_IO_REAL_HOST_TOPOLOGY_H
 
 #include "io/base/layout.h"
+#include "io/real/host/container.h"
 #include "io/real/host/sysfs.h"
 
 void topology_read(struct sysfs *sysfs, struct topology *topology);
+/* The limits of another process, whose /proc/PID/cgroup this is, and its quota_cpus. */
+struct container_limits topology_read_limits(struct sysfs *sysfs, const char *cgroup_file);
+int topology_quota_cpus(const struct container_limits *limits);
 
 /* What a directory is stored on. */
 struct storage {
@@ -20,6 +24,7 @@ struct storage {
     const char *volume;                  /* its whole block device: nvme0n1, dm-2; NULL if it has none */
     struct names drives;                 /* the disks at the bottom of md, LVM and LUKS */
     int node;                            /* of all those drives; otherwise NUMA_NODE_NONE */
+    uint64_t nodes;                      /* a bit for each node that has one of them; all bits if that is unknown */
 };
 
 void topology_find_storage(struct sysfs *sysfs, const char *path, struct storage *storage);

@@ -1,6 +1,6 @@
 #include "io/real/http/http_lane.h"
 
-#include "io/real/host/affinity.h"
+#include "io/real/host/threads.h"
 #include "io/real/http/http_transfer.h"
 #include "io/real/loop/loop.h"
 #include "io/base/duration.h"
@@ -166,13 +166,8 @@ static enum err http_lane_open(struct http_lane *lane, const struct cpus *cpus)
     lane->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (lane->wake_fd < 0)
         return ERR_NO_DESCRIPTOR;
-    pthread_attr_t attributes;
-    pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, HTTP_LANE_STACK_BYTES);
-    affinity_set(&attributes, cpus);
-    int result = pthread_create(&lane->thread, &attributes, http_lane_run, lane);
-    pthread_attr_destroy(&attributes);
-    if (result == 0)
+    const struct thread_options options = {.cpus = cpus, .stack_bytes = HTTP_LANE_STACK_BYTES};
+    if (thread_start(&lane->thread, &options, http_lane_run, lane))
         return ERR_OK;
     close(lane->wake_fd);
     lane->wake_fd = IO_NONE;

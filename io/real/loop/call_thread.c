@@ -1,6 +1,7 @@
 #include "io/real/loop/call_thread.h"
 
 #include "io/base/duration.h"
+#include "io/real/host/threads.h"
 #include "io/real/loop/loop.h"
 
 #include <errno.h>
@@ -58,12 +59,8 @@ static struct call_thread *call_thread_start(struct io *io)
     thread->io = io;
     sem_init(&thread->submitted, 0, 0);
     sem_init(&thread->finished, 0, 0);
-    pthread_attr_t attributes;
-    pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, STACK_BYTES);
-    int error = pthread_create(&thread->id, &attributes, call_thread_main, thread);
-    pthread_attr_destroy(&attributes);
-    if (error == 0)
+    const struct thread_options options = {.cpus = &loop_of(io)->cpu, .stack_bytes = STACK_BYTES};
+    if (thread_start(&thread->id, &options, call_thread_main, thread))
         return thread;
     call_thread_free(thread);
     return NULL;

@@ -1,6 +1,6 @@
 /* io/real/loop/call_thread.h -- the thread that makes a shard's timed file calls (io/reactor/timed_fs.h).
  *
- * The first call starts it. It inherits the shard's CPU, which is free while the shard waits, so the bytes of a write
+ * The first call starts it. It runs on the shard's CPU, which is free while the shard waits, so the bytes of a write
  * are in its cache. A thread whose call is overdue ends with that call, and the next call starts another.
  */
 #ifndef RINGMAIN_IO_REAL_LOOP_CALL_THREAD_H

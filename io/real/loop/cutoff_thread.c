@@ -1,5 +1,6 @@
 #include "io/real/loop/cutoff_thread.h"
 
+#include "io/real/host/threads.h"
 #include "io/real/loop/loop.h"
 #include "io/base/duration.h"
 
@@ -219,11 +220,8 @@ void cutoff_set_policy(struct io *io, struct io_cutoff_policy policy)
     pthread_mutex_unlock(&thread->mutex);
     if (thread->is_started || (!policy.is_forced && policy.blocked_write_ms == 0))
         return;
-    pthread_attr_t attributes;
-    pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, CUTOFF_STACK_BYTES);
-    thread->is_started = pthread_create(&thread->thread, &attributes, cutoff_run, loop_of(io)) == 0;
-    pthread_attr_destroy(&attributes);
+    const struct thread_options options = {.cpus = loop_of(io)->helper_cpus, .stack_bytes = CUTOFF_STACK_BYTES};
+    thread->is_started = thread_start(&thread->thread, &options, cutoff_run, loop_of(io));
 }
 
 int64_t cutoff_take_count(struct io *io)

@@ -1,6 +1,7 @@
 /* The event loop of one shard, whichever backend it has: set-up, waking, one turn. */
 #include "io/real/loop/loop.h"
 
+#include "io/reactor/diag_change.h"
 #include "io/real/loop/call_thread.h"
 #include "io/real/loop/epoll_loop.h"
 #include "io/real/loop/page_cache.h"
@@ -16,6 +17,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 #include <sys/eventfd.h>
 #include <sys/random.h>
 #include <sys/signalfd.h>
@@ -97,6 +99,20 @@ static void print(struct io *io, const char *line, size_t length)
 static int64_t wall_ms(struct io *io)
 {
     return loop_clock_ns(CLOCK_REALTIME) / NS_PER_MS;
+}
+
+void loop_log_from_thread(struct loop *loop, const struct diag_site *site, uint32_t left_out, const char *format, ...)
+{
+    char text[DIAG_LINE_MAX], line[DIAG_LINE_MAX];
+    if (site->level < diag_level(&loop->io))
+        return;
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    size_t length = diag_format(line, wall_ms(&loop->io), loop->io.shard, site, left_out, text);
+    line[length++] = '\n';
+    systemd_log(line, length);
 }
 
 static uint64_t random_u64(struct io *io)

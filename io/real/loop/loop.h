@@ -19,6 +19,7 @@
 
 #include "io/base/why.h"
 #include "io/reactor/backend.h"
+#include "io/reactor/diag.h"
 #include "io/real/loop/cutoff_thread.h"
 #include "io/real/machine.h"
 #include "io/real/loop/mailbox.h"
@@ -68,7 +69,8 @@ struct loop {
     struct uring uring;
     bool running;                   /* on its thread */
     uint32_t without;               /* enum machine_feature: what not to use */
-    const struct cpus *helper_cpus; /* of its NUMA node; none if it is not pinned */
+    struct cpus cpu;                /* planned for its thread; none if it is not pinned */
+    const struct cpus *helper_cpus; /* likewise, those of its NUMA node */
     int spin_us;
     int64_t rest_ns; /* when it was last checked whether the shard is idle */
     uint64_t rest_busy_ns, rest_allocs;
@@ -87,6 +89,7 @@ struct loop {
         bool has_progress;        /* one has ended since the timer was started */
         bool has_cold_progress;   /* a cold buffer was released since the last check */
         bool is_reaping_lanes;    /* the operations that end now are those of loop_background.h */
+        atomic_bool has_new_cpus; /* set by affinity_watch.h: the ring must be told again where they may run */
         struct io_timer timer;
     } workers;
 
@@ -143,6 +146,9 @@ void loop_drain(struct loop *loop);                                         /* e
 void loop_wake(struct io *io);                                              /* from any thread */
 void loop_submit(struct loop *loop, struct io_op *op, enum loop_kind kind); /* starts op with its _private */
 void loop_cancel(struct loop *loop, struct io_op *op); /* it ends with -ECANCELED, unless it has a result already */
+/* A log line in the shard's name, for a thread that watches it. The caller limits their rate. */
+void loop_log_from_thread(struct loop *loop, const struct diag_site *site, uint32_t left_out, const char *format, ...)
+    PRINTF_LIKE(4, 5);
 
 /* loop_file.c: what the next system call of a file operation or of LOOP_SEND_READ covers. */
 struct loop_range {

@@ -50,8 +50,12 @@ void loop_workers_open(struct loop *loop)
 void loop_workers_begin(struct loop *loop)
 {
     loop->workers.file_ops++;
-    if (loop->workers.limit > 0)
-        workers_watch(loop);
+    if (loop->workers.limit == 0)
+        return;
+    if (UNLIKELY(atomic_load_explicit(&loop->workers.has_new_cpus, memory_order_relaxed)) &&
+        atomic_exchange(&loop->workers.has_new_cpus, false) && loop->epoll == NULL)
+        uring_place_workers(loop);
+    workers_watch(loop);
 }
 
 void loop_workers_end(struct loop *loop)

@@ -1,6 +1,6 @@
 #include "io/real/loop/slow_lane.h"
 
-#include "io/real/host/affinity.h"
+#include "io/real/host/threads.h"
 #include "io/real/mem_real.h"
 
 #include <pthread.h>
@@ -156,13 +156,8 @@ enum { LANE_STACK_BYTES = 1920 << 10 };
 
 static bool create_thread(const struct slow_lane *lane, pthread_t *thread, void *(*entry)(void *), void *argument)
 {
-    pthread_attr_t attributes;
-    pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, LANE_STACK_BYTES);
-    affinity_set(&attributes, &lane->options.cpus);
-    bool is_created = pthread_create(thread, &attributes, entry, argument) == 0;
-    pthread_attr_destroy(&attributes);
-    return is_created;
+    const struct thread_options options = {.cpus = &lane->options.cpus, .stack_bytes = LANE_STACK_BYTES};
+    return thread_start(thread, &options, entry, argument);
 }
 
 /* With the mutex held. */

@@ -2,7 +2,6 @@
 
 #include "io/base/duration.h"
 #include "io/reactor/diag_change.h"
-#include "io/real/host/systemd.h"
 #include "io/real/loop/loop.h"
 
 #include <errno.h>
@@ -61,7 +60,7 @@ static void stall_watch_describe(const struct stall_watch *watch, char text[DIAG
 static void stall_watch_report(struct loop *loop, const struct diag_site *site)
 {
     struct stall_watch *watch = &loop->stall_watch;
-    char text[DIAG_LINE_MAX], line[DIAG_LINE_MAX];
+    char text[DIAG_LINE_MAX];
     int64_t now_ns = loop_clock_ns(CLOCK_MONOTONIC);
     if (site->level < diag_level(&loop->io))
         return;
@@ -70,10 +69,7 @@ static void stall_watch_report(struct loop *loop, const struct diag_site *site)
         return;
     }
     stall_watch_describe(watch, text);
-    int64_t wall_ms = loop_clock_ns(CLOCK_REALTIME) / NS_PER_MS;
-    size_t length = diag_format(line, wall_ms, loop->io.shard, site, watch->_left_out, text);
-    line[length++] = '\n';
-    systemd_log(line, length);
+    loop_log_from_thread(loop, site, watch->_left_out, "%s", text);
     watch->_quiet_until_ns = now_ns + DIAG_WINDOW_NS;
     watch->_reported_ms = watch->_stalled_ms;
     watch->_left_out = 0;
@@ -133,18 +129,23 @@ static void stall_watch_pause_if_unused(struct stall_watch *first)
     first->_is_paused = false;
 }
 
-void stall_watch_join(pthread_t thread, struct loop *const *loops, int count)
+void stall_watch_open(struct stall_watch *first)
 {
-    sem_init(&loops[0]->stall_watch._resumed, 0, 0);
-    while (!stall_watch_try_join(thread)) {
-        bool serves_clients = false, has_stall = false;
-        for (int i = 0; i < count; i++)
-            serves_clients |= loops[i]->cutoff_table.client_listener_count > 0;
-        for (int i = 0; i < count; i++) {
-            stall_watch_sample(loops[i], serves_clients);
-            has_stall |= loops[i]->stall_watch._stalled_ms > 0;
-        }
-        if (!has_stall)
-            stall_watch_pause_if_unused(&loops[0]->stall_watch);
+    sem_init(&first->_resumed, 0, 0);
+}
+
+bool stall_watch_step(pthread_t thread, struct loop *const *loops, int count)
+{
+    bool serves_clients = false, has_stall = false;
+    if (stall_watch_try_join(thread))
+        return false;
+    for (int i = 0; i < count; i++)
+        serves_clients |= loops[i]->cutoff_table.client_listener_count > 0;
+    for (int i = 0; i < count; i++) {
+        stall_watch_sample(loops[i], serves_clients);
+        has_stall |= loops[i]->stall_watch._stalled_ms > 0;
     }
+    if (!has_stall)
+        stall_watch_pause_if_unused(&loops[0]->stall_watch);
+    return true;
 }

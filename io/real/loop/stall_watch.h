@@ -1,8 +1,8 @@
 /* io/real/loop/stall_watch.h -- logs why an event loop has not begun its next iteration for a long time.
  *
- * The main thread, which otherwise only waits for the shards to end, compares their counts of iterations ten times a
- * second. Only while one stands still does it read that thread's system call from /proc, and its CPU time. While
- * the node has no connection, it compares them only every ten seconds, so that an idle broker stays asleep.
+ * The machine's watch thread compares their counts of iterations ten times a second. Only while one stands still does
+ * it read that thread's system call from /proc, and its CPU time. While the node has no connection, it compares them
+ * only every ten seconds, so that an idle broker stays asleep.
  *
  * Time is counted in samples, so a pause of the whole process is no stall. Recovery and the shutdown block on purpose,
  * so nothing is reported unless the node has a listener for clients.
@@ -29,9 +29,9 @@ struct stall_watch {
     clockid_t cpu_clock;
     /* For the whole node, in its first shard: */
     _Atomic(int) _connection_count;
-    _Atomic(bool) _is_paused; /* the main thread waits for _resumed */
+    _Atomic(bool) _is_paused; /* the watch thread waits for _resumed */
     sem_t _resumed;
-    /* The main thread's: */
+    /* The watch thread's: */
     uint64_t _seen_iterations;
     int64_t _stalled_ms, _blocked_ms, _cpu_ns, _seen_cpu_ns;
     struct thread_call _call; /* the last one in which it slept */
@@ -42,7 +42,9 @@ struct stall_watch {
 void stall_watch_begin(struct stall_watch *watch); /* both on the shard's thread */
 void stall_watch_end(struct stall_watch *watch);
 void stall_watch_count_connection(struct loop *loop, int change); /* 1: accepted or connecting; -1: closed */
-/* Joins the thread of the first loop, and watches the loops until then. */
-void stall_watch_join(pthread_t thread, struct loop *const *loops, int count);
+/* Both on the watch thread, which opens the first loop's watch. A step waits for the next sample and takes it. It
+ * returns false once it has joined `thread`, which is that of the first loop. */
+void stall_watch_open(struct stall_watch *first);
+bool stall_watch_step(pthread_t thread, struct loop *const *loops, int count);
 
 #endif

@@ -37,6 +37,13 @@ static void uring_file_prepare(struct io_uring_sqe *sqe, struct io_op *op)
     }
 }
 
+void uring_prepare_receive(struct io_uring_sqe *sqe, int socket)
+{
+    io_uring_prep_recv_multishot(sqe, socket, NULL, 0, 0);
+    sqe->flags |= IOSQE_BUFFER_SELECT;
+    sqe->buf_group = URING_BUFFER_GROUP;
+}
+
 static void uring_socket_prepare(struct io_uring_sqe *sqe, struct io_op *op)
 {
     int fd = (int)op->_private[0];
@@ -51,9 +58,7 @@ static void uring_socket_prepare(struct io_uring_sqe *sqe, struct io_op *op)
         io_uring_prep_connect(sqe, fd, (const struct sockaddr *)&op->_private[1], (socklen_t)op->_private[5]);
         break;
     case LOOP_RECEIVE:
-        io_uring_prep_recv_multishot(sqe, fd, NULL, 0, 0);
-        sqe->flags |= IOSQE_BUFFER_SELECT;
-        sqe->buf_group = URING_BUFFER_GROUP;
+        uring_prepare_receive(sqe, fd);
         break;
     case LOOP_RECEIVE_INTO:
         io_uring_prep_recv(sqe, fd, (void *)(uintptr_t)op->_private[1], MIN(op->_private[2], 1 << 30), 0);

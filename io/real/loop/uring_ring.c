@@ -1,5 +1,6 @@
-/* The ring of one shard: what the kernel has, set-up, submission and completion. */
+/* The ring of one shard: set-up, submission and completion. */
 #include "io/real/host/affinity.h"
+#include "io/real/host/threads.h"
 #include "io/real/fs_posix.h"
 #include "io/real/loop/loop.h"
 
@@ -9,7 +10,6 @@
 #include <stdio.h>
 #include <sys/eventfd.h>
 #include <sys/resource.h>
-#include <sys/utsname.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -18,58 +18,7 @@ enum { DRAIN_MS = 5000, RING_TRIES = 25, RING_RETRY_MS = 20 };
 static const unsigned ring_flags = IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN | IORING_SETUP_SUBMIT_ALL |
                                    IORING_SETUP_TASKRUN_FLAG | IORING_SETUP_CQSIZE;
 
-/* ---- probe --------------------------------------------------------------------------------------------------------
- */
-
-/* Kernels before 6.6 have no such sysctl. */
-static bool uring_ring_is_disabled_by_sysctl(void)
-{
-    FILE *file = fopen("/proc/sys/kernel/io_uring_disabled", "re");
-    if (file == NULL)
-        return false;
-    int value = fgetc(file);
-    fclose(file);
-    return value == '1' || value == '2';
-}
-
-static enum err explain(int error, const char *kernel, char why[WHY_SIZE])
-{
-    switch (error) {
-    case EPERM:
-    case EACCES:
-        why_set(why,
-           "io_uring is not permitted (kernel %s): %s "
-           "a seccomp profile that allows io_uring_setup, io_uring_enter and io_uring_register. Ringmain's is "
-           "/usr/share/ringmain/seccomp.json: copy it to the host and add --security-opt seccomp=seccomp.json to "
-           "docker run, or security_opt: [seccomp=seccomp.json] to the Compose service",
-           kernel,
-           uring_ring_is_disabled_by_sysctl() ? "set sysctl kernel.io_uring_disabled=1 and kernel.io_uring_group to "
-                                                "the broker's group id, and in a container use"
-                                              : "a seccomp filter or a security module forbids it; in a container use");
-        return ERR_UNSUPPORTED;
-    case ENOSYS:
-        why_set(why,
-                "this kernel (%s) has no io_uring, or a sandbox blocks it: Linux 6.1 or newer with CONFIG_IO_URING is "
-                "needed, and a container needs --security-opt seccomp=FILE with a copy of "
-                "/usr/share/ringmain/seccomp.json",
-                kernel);
-        return ERR_UNSUPPORTED;
-    case EINVAL:
-        why_set(why, "this kernel (%s) is too old for io_uring: Linux 6.1 or newer is needed", kernel);
-        return ERR_UNSUPPORTED;
-    case ENOMEM:
-        why_set(why,
-                "cannot set up io_uring: out of memory; free some, or raise the limit of locked memory (ulimit -l)");
-        return ERR_NO_MEMORY;
-    case EMFILE:
-    case ENFILE:
-        why_set(why, "cannot set up io_uring: too many open files; raise the limit (ulimit -n)");
-        return ERR_NO_DESCRIPTOR;
-    default:
-        why_set(why, "cannot set up io_uring: %s", strerror(error));
-        return err_from_errno(error);
-    }
-}
+/* ---- set-up ------------------------------------------------------------------------------------------------------ */
 
 /* 0 or a positive errno. */
 static int open_ring(struct io_uring *ring, unsigned entries, unsigned completions, unsigned more_flags)
@@ -89,7 +38,7 @@ static bool try_again(int error, int *tries)
     return true;
 }
 
-static int open_ring_patiently(struct io_uring *ring, unsigned entries, unsigned completions, unsigned more_flags)
+int uring_setup_patiently(struct io_uring *ring, unsigned entries, unsigned completions, unsigned more_flags)
 {
     int error, tries = 0;
     do
@@ -98,84 +47,27 @@ static int open_ring_patiently(struct io_uring *ring, unsigned entries, unsigned
     return error;
 }
 
-static bool has_operations(struct io_uring *ring)
+int uring_register_buffers(struct io_uring *ring, struct io_uring_buf_ring *buffers, unsigned count)
 {
-    static const int needed[] = {
-        IORING_OP_READ,     IORING_OP_WRITE,        IORING_OP_FSYNC,  IORING_OP_SYNC_FILE_RANGE,
-        IORING_OP_ACCEPT,   IORING_OP_CONNECT,      IORING_OP_RECV,   IORING_OP_POLL_ADD,
-        IORING_OP_MSG_RING, IORING_OP_ASYNC_CANCEL, IORING_OP_SEND_ZC};
-    struct io_uring_probe *probe = io_uring_get_probe_ring(ring);
-    bool ok = probe != NULL;
-    for (size_t i = 0; ok && i < COUNT_OF(needed); i++)
-        ok = io_uring_opcode_supported(probe, needed[i]);
-    io_uring_free_probe(probe);
-    return ok;
+    struct io_uring_buf_reg registration = {
+        .ring_addr = (uintptr_t)buffers, .ring_entries = count, .bgid = URING_BUFFER_GROUP};
+    int result, tries = 0;
+    io_uring_buf_ring_init(buffers);
+    do
+        result = io_uring_register_buf_ring(ring, &registration, 0);
+    while (try_again(-result, &tries));
+    return -result;
 }
 
-/* Can one ring ring another one's doorbell? 6.1.y of Debian can; that it also wakes a sleeper shows mailbox_test. */
-static bool doorbell_works(struct io_uring *from, struct io_uring *to)
+/* Debian's liburing declares io_uring_enable_rings but does not export it. */
+int uring_enable_ring(struct io_uring *ring)
 {
-    struct io_uring_sqe *sqe = io_uring_get_sqe(from);
-    io_uring_prep_msg_ring(sqe, to->ring_fd, 0, URING_TAG_WAKEUP, 0);
-    if (io_uring_submit_and_get_events(from) < 0)
-        return false;
-    struct io_uring_cqe *sent, *came;
-    struct __kernel_timespec limit = {.tv_nsec = 100000000};
-    if (io_uring_wait_cqe_timeout(from, &sent, &limit) != 0 || sent->res < 0)
-        return false;
-    limit = (struct __kernel_timespec){.tv_nsec = 100000000};
-    return io_uring_wait_cqe_timeout(to, &came, &limit) == 0 && came->user_data == URING_TAG_WAKEUP;
+    return io_uring_register((unsigned)ring->ring_fd, IORING_REGISTER_ENABLE_RINGS, NULL, 0);
 }
-
-enum err uring_probe(struct uring_features *features, uint32_t without, char why[WHY_SIZE])
-{
-    struct utsname system;
-    uname(&system);
-    snprintf(features->kernel, sizeof(features->kernel), "%.60s", system.release);
-    struct io_uring first, second;
-    int error = open_ring_patiently(&first, 8, 16, 0);
-    if (error != 0)
-        return explain(error, features->kernel, why);
-    int entered = io_uring_submit_and_get_events(&first); /* a seccomp filter may forbid this call alone */
-    if (entered == -EPERM || entered == -EACCES || entered == -ENOSYS)
-        error = -entered;
-    else
-        error = has_operations(&first) ? open_ring_patiently(&second, 8, 16, 0) : EINVAL;
-    if (error != 0) {
-        io_uring_queue_exit(&first);
-        return explain(error, features->kernel, why);
-    }
-    features->has_msg_ring = (without & FEATURE_MSG_RING) == 0 && doorbell_works(&first, &second);
-    features->wait = uring_wait_probe(&first, without);
-    io_uring_queue_exit(&second);
-    io_uring_queue_exit(&first);
-    return ERR_OK;
-}
-
-/* ---- set-up --------------------------------------------------------------------------------------------------------
- */
 
 static size_t buffer_ring_size(void)
 {
     return LOOP_BUFFERS * sizeof(struct io_uring_buf);
-}
-
-static int register_buffers(struct loop *loop)
-{
-    struct io_uring_buf_reg registration = {
-        .ring_addr = (uintptr_t)loop->uring.buffer_ring, .ring_entries = LOOP_BUFFERS, .bgid = URING_BUFFER_GROUP};
-    int result, tries = 0;
-    do
-        result = io_uring_register_buf_ring(&loop->uring.ring, &registration, 0);
-    while (try_again(-result, &tries));
-    if (result < 0)
-        return -result;
-    io_uring_buf_ring_init(loop->uring.buffer_ring);
-    for (int i = 0; i < LOOP_BUFFERS; i++)
-        io_uring_buf_ring_add(loop->uring.buffer_ring, loop->buffers + (size_t)i * LOOP_BUFFER_BYTES, LOOP_BUFFER_BYTES,
-                              (unsigned short)i, io_uring_buf_ring_mask(LOOP_BUFFERS), i);
-    io_uring_buf_ring_advance(loop->uring.buffer_ring, LOOP_BUFFERS);
-    return 0;
 }
 
 struct ring_size {
@@ -233,11 +125,38 @@ static int open_fitting_ring(struct loop *loop)
         if (ring_locked_bytes(size) > share)
             continue;
         bool last = i + 1 == COUNT_OF(ring_sizes);
-        error = (last ? open_ring_patiently : open_ring)(&loop->uring.ring, size->submissions, size->completions,
-                                                         IORING_SETUP_R_DISABLED);
+        error = (last ? uring_setup_patiently : open_ring)(&loop->uring.ring, size->submissions, size->completions,
+                                                           IORING_SETUP_R_DISABLED);
         loop->uring.submissions = size->submissions;
     }
     return error;
+}
+
+static struct io_uring_sqe *uring_sqe(struct loop *loop)
+{
+    struct io_uring_sqe *sqe = io_uring_get_sqe(&loop->uring.ring);
+    while (sqe == NULL && loop->running) {
+        uring_enter(loop);
+        sqe = io_uring_get_sqe(&loop->uring.ring);
+    }
+    loop->io.stats.submissions += sqe != NULL;
+    return sqe;
+}
+
+/* Lets the kernel receive into this buffer. Without a buffer ring, that takes an entry of the submission queue. */
+static void uring_give_buffer(struct loop *loop, unsigned id)
+{
+    uint8_t *buffer = loop->buffers + (size_t)id * LOOP_BUFFER_BYTES;
+    if (LIKELY(loop->uring.features->has_buffer_ring)) {
+        io_uring_buf_ring_add(loop->uring.buffer_ring, buffer, LOOP_BUFFER_BYTES, (unsigned short)id,
+                              io_uring_buf_ring_mask(LOOP_BUFFERS), 0);
+        io_uring_buf_ring_advance(loop->uring.buffer_ring, 1);
+        return;
+    }
+    struct io_uring_sqe *sqe = uring_sqe(loop);
+    io_uring_prep_provide_buffers(sqe, buffer, LOOP_BUFFER_BYTES, 1, URING_BUFFER_GROUP, (int)id);
+    sqe->flags |= IOSQE_CQE_SKIP_SUCCESS;
+    io_uring_sqe_set_data64(sqe, URING_TAG_BUFFER | (uint64_t)id << URING_TAG_INDEX_SHIFT);
 }
 
 enum err uring_open(struct loop *loop, const struct uring_features *features, char why[WHY_SIZE])
@@ -254,11 +173,12 @@ enum err uring_open(struct loop *loop, const struct uring_features *features, ch
     memset(loop->uring.buffer_ring, 0, buffer_ring_size());
     int error = open_fitting_ring(loop);
     if (error != 0)
-        return explain(error, loop->uring.features->kernel, why);
+        return uring_explain(URING_SETUP_CALL, error, why);
     loop->uring.ring_open = true;
-    error = register_buffers(loop);
+    if (features->has_buffer_ring)
+        error = uring_register_buffers(&loop->uring.ring, loop->uring.buffer_ring, LOOP_BUFFERS);
     if (error != 0)
-        return explain(error, loop->uring.features->kernel, why);
+        return uring_explain(URING_BUFFER_RING_CALL, error, why);
     uring_wait_open(loop);
     return ERR_OK;
 }
@@ -277,19 +197,28 @@ void uring_close(struct loop *loop)
 
 void uring_enable(struct loop *loop)
 {
-    /* Makes this thread the ring's only issuer. Debian's liburing declares the call but does not export it. */
-    int result = io_uring_register((unsigned)loop->uring.ring.ring_fd, IORING_REGISTER_ENABLE_RINGS, NULL, 0);
+    int result = uring_enable_ring(&loop->uring.ring);
     ASSERT(result == 0);
+    for (unsigned id = 0; id < LOOP_BUFFERS; id++)
+        uring_give_buffer(loop, id);
     if (loop_uses(loop, FEATURE_REGISTERED_RING))
         loop->uring.is_ring_registered = io_uring_register_ring_fd(&loop->uring.ring) == 1;
-    if (loop_uses(loop, FEATURE_WORKER_LIMITS) && cpus_count(loop->helper_cpus) > 0) {
-        cpu_set_t cpus = affinity_mask(loop->helper_cpus);
-        result = io_uring_register_iowq_aff(&loop->uring.ring, sizeof(cpus), &cpus);
-        MAYBE(result < 0); /* that costs only the placement of the workers */
-    }
     loop_submit(loop, &loop->uring.wake_op, LOOP_WAKE);
     if (loop->signal_fd >= 0)
         loop_submit(loop, &loop->uring.signal_op, LOOP_SIGNAL);
+    if (!loop->uring.is_ring_registered) /* either gives this thread the kernel's state for its workers */
+        uring_enter(loop);
+    if (loop_uses(loop, FEATURE_WORKER_LIMITS))
+        uring_place_workers(loop);
+}
+
+/* Workers do not inherit an affinity, so without this they would also ignore the mask of an unpinned broker. */
+void uring_place_workers(struct loop *loop)
+{
+    struct cpus allowed = threads_allowed_cpus(), cpus = threads_fit(loop->helper_cpus, &allowed);
+    cpu_set_t mask = affinity_mask(&cpus);
+    int result = cpus_count(&cpus) == 0 ? 0 : io_uring_register_iowq_aff(&loop->uring.ring, sizeof mask, &mask);
+    MAYBE(result < 0); /* the probe has reported a refusal, and a changed cpuset leads to another call */
 }
 
 /* ---- operations ----------------------------------------------------------------------------------------------------
@@ -325,17 +254,6 @@ void uring_sleep(struct loop *loop, int64_t deadline_ns)
     int64_t left_ns = deadline_ns == INT64_MAX ? INT64_MAX : deadline_ns - loop_clock_ns(CLOCK_MONOTONIC);
     int result = uring_wait(loop, MAX(left_ns, 0));
     ASSERT(ring_goes_on(result));
-}
-
-static struct io_uring_sqe *uring_sqe(struct loop *loop)
-{
-    struct io_uring_sqe *sqe = io_uring_get_sqe(&loop->uring.ring);
-    while (sqe == NULL && loop->running) {
-        uring_enter(loop);
-        sqe = io_uring_get_sqe(&loop->uring.ring);
-    }
-    loop->io.stats.submissions += sqe != NULL;
-    return sqe;
 }
 
 void uring_submit(struct loop *loop, struct io_op *op)
@@ -384,7 +302,7 @@ void uring_wake_peer(struct loop *loop, const struct loop *peer)
     struct io_uring_sqe *sqe = uring_sqe(loop);
     io_uring_prep_msg_ring(sqe, peer->uring.ring.ring_fd, 0, URING_TAG_WAKEUP, 0);
     sqe->flags |= IOSQE_CQE_SKIP_SUCCESS;
-    io_uring_sqe_set_data64(sqe, URING_TAG_RANG | ((uint64_t)peer->io.shard << URING_TAG_SHARD_SHIFT));
+    io_uring_sqe_set_data64(sqe, URING_TAG_RANG | ((uint64_t)peer->io.shard << URING_TAG_INDEX_SHIFT));
 }
 
 /* A multishot poll completes at every write to the eventfd. Only ppoll needs its counter to be reset. */
@@ -403,7 +321,9 @@ static void drain_eventfd(struct loop *loop, bool more)
 static void complete_tag(struct loop *loop, uint64_t tag, int result)
 {
     if ((tag & 0xff) == URING_TAG_RANG && result < 0) /* for instance: no memory for the peer's completion */
-        eventfd_write(loop->peers[tag >> URING_TAG_SHARD_SHIFT]->wake_fd, 1);
+        eventfd_write(loop->peers[tag >> URING_TAG_INDEX_SHIFT]->wake_fd, 1);
+    if ((tag & 0xff) == URING_TAG_BUFFER && result < 0) /* the kernel had no memory to take it */
+        uring_give_buffer(loop, (unsigned)(tag >> URING_TAG_INDEX_SHIFT));
 }
 
 static void complete_receive(struct loop *loop, struct io_op *op, const struct io_uring_cqe *cqe)
@@ -415,11 +335,8 @@ static void complete_receive(struct loop *loop, struct io_op *op, const struct i
     }
     unsigned id = cqe->flags >> IORING_CQE_BUFFER_SHIFT;
     ASSERT((cqe->flags & IORING_CQE_F_BUFFER) != 0 && id < LOOP_BUFFERS);
-    uint8_t *buffer = loop->buffers + (size_t)id * LOOP_BUFFER_BYTES;
-    loop_socket_done(loop, op, cqe->res, more, buffer);
-    io_uring_buf_ring_add(loop->uring.buffer_ring, buffer, LOOP_BUFFER_BYTES, (unsigned short)id,
-                          io_uring_buf_ring_mask(LOOP_BUFFERS), 0);
-    io_uring_buf_ring_advance(loop->uring.buffer_ring, 1);
+    loop_socket_done(loop, op, cqe->res, more, loop->buffers + (size_t)id * LOOP_BUFFER_BYTES);
+    uring_give_buffer(loop, id);
 }
 
 static void complete(struct loop *loop, const struct io_uring_cqe *cqe)

@@ -24,7 +24,7 @@
 #define IORING_ENTER_NO_IOWAIT (1U << 7)
 #endif
 
-enum { PROBE_LIMIT_MS = 100 };
+enum { PROBE_LIMIT_MS = 100, NO_IOWAIT_FLAGS = IORING_ENTER_GETEVENTS | IORING_ENTER_EXT_ARG | IORING_ENTER_NO_IOWAIT };
 
 /* ---- set-up ------------------------------------------------------------------------------------------------------ */
 
@@ -45,9 +45,16 @@ static bool wait_probe_eventfd(struct io_uring *ring)
     return works;
 }
 
+static bool wait_probe_no_iowait(struct io_uring *ring)
+{
+    struct io_uring_getevents_arg argument = {0};
+    return (ring->features & IORING_FEAT_NO_IOWAIT) != 0 &&
+           io_uring_enter2((unsigned)ring->ring_fd, 0, 0, NO_IOWAIT_FLAGS, (sigset_t *)&argument, sizeof argument) >= 0;
+}
+
 enum uring_wait uring_wait_probe(struct io_uring *ring, uint32_t without)
 {
-    if ((ring->features & IORING_FEAT_NO_IOWAIT) != 0 && (without & FEATURE_NO_IOWAIT) == 0)
+    if ((without & FEATURE_NO_IOWAIT) == 0 && wait_probe_no_iowait(ring))
         return URING_WAIT_NO_IOWAIT;
     return wait_probe_eventfd(ring) ? URING_WAIT_EVENTFD : URING_WAIT_PLAIN;
 }
@@ -79,7 +86,7 @@ static int wait_without_iowait(struct loop *loop, int64_t timeout_ns)
     struct io_uring *ring = &loop->uring.ring;
     struct __kernel_timespec limit = wait_timespec(timeout_ns);
     struct io_uring_getevents_arg argument = {.ts = timeout_ns == INT64_MAX ? 0 : (uintptr_t)&limit};
-    unsigned flags = IORING_ENTER_GETEVENTS | IORING_ENTER_EXT_ARG | IORING_ENTER_NO_IOWAIT;
+    unsigned flags = NO_IOWAIT_FLAGS;
     if (loop->uring.is_ring_registered)
         flags |= IORING_ENTER_REGISTERED_RING;
     ring->sq.sqe_head = ring->sq.sqe_tail;

@@ -2,7 +2,7 @@
 
 #include "io/real/drive/drive_queue.h"
 #include "io/real/drive/small_folios.h"
-#include "io/real/host/affinity.h"
+#include "io/real/host/threads.h"
 #include "io/real/fs_posix.h"
 #include "io/real/loop/loop.h"
 
@@ -89,18 +89,14 @@ static void *write_lane_run(void *argument)
 static void start_thread(struct write_lane *lane)
 {
     struct write_lane_thread *thread = &lane->threads[lane->started];
-    pthread_attr_t attributes;
+    const struct thread_options options = {.cpus = &lane->cpus, .stack_bytes = 128 << 10};
     thread->lane = lane;
     thread->next = NULL;
     sem_init(&thread->wake, 0, 0);
-    pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, 128 * 1024);
-    affinity_set(&attributes, &lane->cpus);
-    if (pthread_create(&thread->thread, &attributes, write_lane_run, thread) == 0) {
+    if (thread_start(&thread->thread, &options, write_lane_run, thread)) {
         lane->started++;
         lane->idle = thread;
     }
-    pthread_attr_destroy(&attributes);
 }
 
 static void write_lane_dispatch(struct write_lane *lane)

@@ -3,6 +3,7 @@
 #include "net/tune/tune.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 enum { ARENA_BYTES = 32 << 20, TEXT_SIZE = 320 };
 #define INTERVAL_NS ((int64_t)60000000000)
@@ -36,14 +37,13 @@ static void advice_copy(struct advice_result *result, const struct tune_finding 
 static void advice_check(struct io_job *job, struct fs *fs)
 {
     struct advice *advice = CONTAINER_OF(job, struct advice, _job);
-    const struct broker_config *config = advice->_image->config;
-    const struct tune_options options = {.directories = config->log_dirs_parsed,
-                                         .directory_count = config->log_dir_count,
-                                         .metadata_directory = config->metadata_dir,
-                                         .data_shards = advice->_shard->broker->data_shards,
-                                         .is_unpinned = !config->ringmain_pin_threads,
+    struct tune_broker broker = {.pid = getpid()};
+    tune_broker_configure(&broker, advice->_image->config);
+    bool uses_epoll = io_stats(advice->_shard->io)->uses_epoll;
+    const struct tune_options options = {.brokers = &broker,
+                                         .broker_count = 1,
                                          .is_broker = true,
-                                         .lacks_io_uring = io_stats(advice->_shard->io)->uses_epoll};
+                                         .ring = uses_epoll ? TUNE_RING_FAILS : TUNE_RING_WORKS};
     struct advice_result *result = advice->_checking;
     struct tune_report report;
     struct arena arena;

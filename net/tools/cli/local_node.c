@@ -2,7 +2,6 @@
 
 #include "core/config/listener_keys.h"
 #include "io/base/host_port.h"
-#include "io/real/host/sysfs.h"
 
 #include <unistd.h>
 
@@ -25,8 +24,7 @@ static char **local_node_read_list(struct sysfs *sysfs, const char *process, con
     return list;
 }
 
-/* False: the process is not a broker. */
-static bool local_node_read_process(struct sysfs *sysfs, const char *process, struct settings_source *source)
+bool local_node_read_process(struct sysfs *sysfs, const char *process, struct settings_source *source)
 {
     size_t count, variable_count;
     char **words = local_node_read_list(sysfs, process, "cmdline", &count);

@@ -9,6 +9,7 @@
 #ifndef RINGMAIN_NET_TOOLS_CLI_LOCAL_NODE_H
 #define RINGMAIN_NET_TOOLS_CLI_LOCAL_NODE_H
 
+#include "io/real/host/sysfs.h"
 #include "net/start/settings.h"
 
 /* clang-format off */
@@ -16,6 +17,8 @@
     {"--env", NULL, "Read the node's KAFKA_* variables, as `ringmain start --env` does.", .flag = (is_given)}
 /* clang-format on */
 
+/* The file, the overrides and the variables of the process /proc/PID. False: it is not a broker. */
+bool local_node_read_process(struct sysfs *sysfs, const char *process, struct settings_source *source);
 /* Completes what the command line has put into `source`. If that names nothing at all, it becomes the source of the
  * container's node. False: there is no source. */
 bool local_node_choose(struct arena *arena, bool has_env_option, struct settings_source *source);

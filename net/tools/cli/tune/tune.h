@@ -6,7 +6,18 @@
 #include "net/tools/cli/cli.h"
 #include "net/tune/apply.h"
 
+#define TUNE_DEFAULT_CONFIG "/etc/ringmain/ringmain.properties"
+
 enum { TUNE_EXIT_PARTLY_APPLIED = 3 };
+
+/* What the command line says about the brokers. */
+struct tune_arguments {
+    const char *directories[CLI_REPEAT_MAX];
+    int directory_count;
+    const char *config, *shards;
+    bool reads_variables;
+    bool adopts_running; /* on a machine without a packaged configuration, all running brokers are meant */
+};
 
 struct tune_call {
     struct cli cli;
@@ -24,10 +35,15 @@ struct tune_call {
 
 int tune_command(int argc, char **argv);
 
+/* Sets the brokers of the options. `data_shards` replaces their number unless it is 0. False: the error is printed. */
+bool tune_find_brokers(struct tune_call *call, const struct tune_arguments *arguments, int data_shards);
 /* Reads the machine and the profile, and plans. -1: go on; otherwise the exit code, with the error printed. */
 int tune_call_plan(struct tune_call *call);
 int tune_call_failed(const struct tune_call *call, int code); /* prints `why` */
 
+struct json *tune_layout_json(const struct layout *layout);
+
+int tune_layout_action(struct tune_call *call);
 int tune_check_action(struct tune_call *call);
 int tune_apply_action(struct tune_call *call);
 int tune_undo_action(struct tune_call *call);

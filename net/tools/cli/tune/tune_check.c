@@ -4,30 +4,6 @@
 
 enum { TUNE_EXIT_SLOW = 1, TUNE_EXIT_BROKEN = 2 };
 
-static struct json *tune_cpus_json(const struct cpus *cpus)
-{
-    char text[CPUS_TEXT_SIZE];
-    return cli_json_word(cpus_format_list(cpus, text));
-}
-
-static struct json *tune_layout_json(const struct layout *layout)
-{
-    struct json *nodes = cli_json_array();
-    for (const struct layout_group *group = layout->groups; group < layout->groups + layout->group_count; group++)
-        json_push(nodes,
-                  CLI_JSON_OBJECT({"node", group->node == NUMA_NODE_NONE ? json_new_null() : cli_json_int(group->node)},
-                                  {"data_shards", cli_json_int(group->shard_count)},
-                                  {"shard_cpus", tune_cpus_json(&group->shard_cpus)},
-                                  {"helper_cpus", tune_cpus_json(&group->helper_cpus)},
-                                  {"job_threads", cli_json_int(group->job_threads)}));
-    bool is_pinned = layout->why_unpinned == NULL;
-    return CLI_JSON_OBJECT(
-        {"data_shards", cli_json_int(layout->data_shards)}, {"pinned", json_new_bool(is_pinned)},
-        {"why_unpinned", cli_json_word(layout->why_unpinned)},
-        {"control_cpu", is_pinned ? cli_json_int(layout->cpu_of[layout->data_shards]) : json_new_null()},
-        {"nodes", nodes});
-}
-
 static void tune_print_report_json(const struct tune_call *call, const struct tune_report *report)
 {
     static const char *const levels[] = {"ok", "note", "change", "broken"};
@@ -68,8 +44,11 @@ int tune_check_action(struct tune_call *call)
 {
     struct tune_report report;
     char why[WHY_SIZE];
-    bool is_this_machine = call->options.root == NULL || call->options.root[0] == '\0';
-    call->options.lacks_io_uring = is_this_machine && !machine_has_io_uring(why);
+    if (call->options.root[0] == '\0') {
+        bool works = machine_probe_io_uring(call->options.brokers[0].unused_features, why);
+        call->options.ring = works ? TUNE_RING_WORKS : TUNE_RING_FAILS;
+        call->options.ring_problem = why[0] == '\0' ? NULL : why;
+    }
     if (!tune_check(&call->arena, &call->options, &report, call->why))
         return tune_call_failed(call, CLI_USAGE);
     if (call->is_json)

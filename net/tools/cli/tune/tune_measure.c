@@ -97,8 +97,8 @@ static bool measure_bench(struct measure *measure, const char *address, struct t
 {
     struct sysfs *files = &measure->files;
     const char *log = sysfs_format(files, "%s/bench.log", measure->scratch);
-    const char *width = sysfs_format(files, "%d", 2 * measure->call->host->layout.data_shards);
-    const char *threads = sysfs_format(files, "%d", 1 + measure->call->host->layout.data_shards / 32);
+    const char *width = sysfs_format(files, "%d", 2 * measure->call->host->placements[0].layout.data_shards);
+    const char *threads = sysfs_format(files, "%d", 1 + measure->call->host->placements[0].layout.data_shards / 32);
     const char *load =
         sysfs_format(files,
                      "bench produce --json --acks all --batch-bytes 65536 --in-flight 4 --bootstrap %s "
@@ -133,7 +133,7 @@ static bool measure_run(struct measure *measure, struct tune_sample *sample)
                            "--override",
                            "ringmain.metrics.enable=false",
                            "--override",
-                           sysfs_format(files, "ringmain.shards=%d", measure->call->options.data_shards),
+                           sysfs_format(files, "ringmain.shards=%d", measure->call->options.brokers[0].data_shards),
                            "--override",
                            sysfs_format(files, "log.dirs=%s/data", measure->scratch),
                            NULL};

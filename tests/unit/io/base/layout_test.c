@@ -1,6 +1,5 @@
-/* CPU sets, and the placement of shards on described and on random topologies. */
+/* CPU sets, and the placement of shards on described topologies. layout_properties_test.c has generated ones. */
 #include "io/base/layout.h"
-#include "io/base/prng.h"
 #include "tests/support/test.h"
 
 static struct topology topology;
@@ -59,20 +58,61 @@ static void a_small_machine_has_one_helper_cpu(void **state)
     describe(1, 2, 1);
     plan(LAYOUT_DEFAULT_SHARDS, 0);
     expect_group(0, NUMA_NODE_NONE, "0", "1");
-    describe(1, 8, 1);
+    describe(1, 7, 1);
     plan(LAYOUT_DEFAULT_SHARDS, 0);
-    expect_group(0, NUMA_NODE_NONE, "0-6", "7");
-    assert_int_equal(layout.cpu_of[7], 7);
+    expect_group(0, NUMA_NODE_NONE, "0-5", "6");
+    assert_int_equal(layout.cpu_of[6], 6);
     assert_int_equal(layout.groups[0].job_threads, 2);
 }
 
-static void each_socket_has_its_own_helper_cores(void **state)
+static void expect_control(int cpu, const char *core)
+{
+    char text[CPUS_TEXT_SIZE];
+    assert_int_equal(layout.cpu_of[layout.data_shards], cpu);
+    assert_string_equal(cpus_format_list(&layout.control_core, text), core);
+}
+
+static void the_control_shard_gets_the_eighth_core(void **state)
+{
+    describe(1, 8, 1);
+    plan(LAYOUT_DEFAULT_SHARDS, 0);
+    expect_group(0, NUMA_NODE_NONE, "0-5", "6");
+    expect_control(7, "7");
+    plan(7, 0);
+    expect_group(0, NUMA_NODE_NONE, "0-6", "7");
+    expect_control(7, "");
+    describe(1, 8, 2);
+    plan(4, 0);
+    expect_group(0, NUMA_NODE_NONE, "0-3", "4-6,12-14");
+    expect_control(7, "7,15");
+}
+
+static void the_setting_overrides_the_number_of_cores(void **state)
+{
+    struct layout_request request = {.data_shards = LAYOUT_DEFAULT_SHARDS, .may_pin = true};
+    describe(1, 8, 1);
+    request.control = layout_control_named("shared");
+    layout_plan(&topology, &request, &layout);
+    expect_group(0, NUMA_NODE_NONE, "0-6", "7");
+    expect_control(7, "");
+    describe(1, 4, 1);
+    request.control = layout_control_named("dedicated");
+    layout_plan(&topology, &request, &layout);
+    expect_group(0, NUMA_NODE_NONE, "0-1", "2");
+    expect_control(3, "3");
+    describe(1, 2, 1);
+    layout_plan(&topology, &request, &layout);
+    expect_group(0, NUMA_NODE_NONE, "0", "0");
+    expect_control(1, "1");
+}
+
+static void each_socket_has_its_own_helper_cpus(void **state)
 {
     describe(2, 16, 2);
-    plan(52, 0);
-    expect_group(0, 0, "0-12,32-44", "13-15,45-47");
-    expect_group(1, 1, "16-28,48-60", "29-31,61-63");
-    assert_int_equal(layout.groups[1].first_shard, 26);
+    plan(50, 0);
+    expect_group(0, 0, "0-14,32-40", "41-46");
+    expect_group(1, 1, "16-31,48-57", "58-63");
+    assert_int_equal(layout.groups[1].first_shard, 24);
     assert_int_equal(layout.groups[1].job_threads, 7);
 }
 
@@ -81,12 +121,27 @@ static void few_shards_get_whole_cores_on_the_node_of_the_drives(void **state)
     describe(2, 16, 2);
     plan(4, 1 << 1);
     assert_int_equal(layout.group_count, 1);
-    expect_group(0, 1, "16-19", "20-31,48-63");
+    expect_group(0, 1, "16-19", "20-30,52-62");
     plan(4, 1 << 0 | 1 << 1);
-    expect_group(0, 0, "0-1", "2-15,32-47");
-    expect_group(1, 1, "16-17", "18-31,48-63");
-    plan(28, 1 << 1);
-    assert_int_equal(layout.groups[0].shard_count, 2);
+    expect_group(0, 0, "0-1", "2-14,34-46");
+    expect_group(1, 1, "16-17", "18-31,50-63");
+    plan(14, 1 << 1);
+    expect_group(0, 0, "0-1", "2-15,34-47");
+    expect_group(1, 1, "16-27", "28-30,60-62");
+}
+
+static void isolated_cpus_are_for_the_shards(void **state)
+{
+    describe(1, 16, 2);
+    assert_true(cpus_parse_list("2-15,18-31", &topology.isolated));
+    plan(LAYOUT_DEFAULT_SHARDS, 0);
+    expect_group(0, NUMA_NODE_NONE, "2-14,18-30", "0-1,16-17");
+    expect_control(15, "15,31");
+    describe(1, 16, 1);
+    assert_true(cpus_parse_list("14-15", &topology.isolated));
+    plan(3, 0);
+    expect_group(0, NUMA_NODE_NONE, "0,14-15", "1-12");
+    expect_control(13, "13");
 }
 
 static void only_the_cpus_of_the_affinity_mask_are_used(void **state)
@@ -116,60 +171,14 @@ static void a_large_machine_gets_32_shards_by_default(void **state)
     describe(2, 16, 2);
     plan(LAYOUT_DEFAULT_SHARDS, 1 << 0 | 1 << 1);
     assert_int_equal(layout.data_shards, 32);
-    expect_group(0, 0, "0-12,32-34", "13-15,35-47");
+    expect_group(0, 0, "0-14,32", "33-46");
+    expect_group(1, 1, "16-31", "48-63");
     describe(8, 48, 2);
     plan(LAYOUT_DEFAULT_SHARDS, 0xff);
     assert_int_equal(layout.data_shards, 32);
     assert_int_equal(layout.group_count, 8);
     plan(LAYOUT_SHARDS_MAX, 0xff);
     assert_int_equal(layout.data_shards, LAYOUT_SHARDS_MAX);
-}
-
-static void expect_invariants(void)
-{
-    struct cpus shard_cpus = {0};
-    int next = 0;
-    for (int i = 0; i < layout.group_count; i++) {
-        const struct layout_group *group = &layout.groups[i];
-        assert_int_equal(group->first_shard, next);
-        assert_true(group->job_threads >= 1 && cpus_count(&group->helper_cpus) >= 1);
-        for (; next < group->first_shard + group->shard_count; next++) {
-            int cpu = layout.cpu_of[next];
-            assert_int_equal(layout.group_of[next], i);
-            assert_true(cpus_contain(&topology.allowed, cpu) && !cpus_contain(&shard_cpus, cpu));
-            assert_true(group->node == NUMA_NODE_NONE || topology.node_of[cpu] == group->node);
-            cpus_add(&shard_cpus, cpu);
-        }
-    }
-    assert_int_equal(next, layout.data_shards);
-    assert_true(cpus_contain(&layout_group_of(&layout, next)->helper_cpus, layout.cpu_of[next]));
-    for (int i = 0; i < layout.group_count; i++) {
-        struct cpus all = shard_cpus, with_allowed = topology.allowed;
-        cpus_unite(&all, &layout.groups[i].helper_cpus);
-        cpus_unite(&with_allowed, &all);
-        assert_int_equal(cpus_count(&all), next + cpus_count(&layout.groups[i].helper_cpus));
-        assert_memory_equal(&with_allowed, &topology.allowed, sizeof all);
-    }
-}
-
-static void no_cpu_is_shared_on_any_topology(void **state)
-{
-    struct prng prng;
-    prng_seed(&prng, 1);
-    for (int round = 0; round < 1000; round++) {
-        int nodes = 1 + (int)prng_below(&prng, 4), cores = 1 + (int)prng_below(&prng, 12);
-        describe(nodes, cores, 1 + (int)prng_below(&prng, 2));
-        topology.allowed = (struct cpus){.words = {1}};
-        for (int cpu = 1; cpu < cpus_count(&topology.online); cpu++)
-            if (round % 2 == 0 || prng_below(&prng, 3) > 0)
-                cpus_add(&topology.allowed, cpu);
-        int cpus = cpus_count(&topology.allowed), shards = (int)prng_below(&prng, (uint64_t)cpus + 2) - 1;
-        plan(shards, prng_below(&prng, 16));
-        assert_true(shards == LAYOUT_DEFAULT_SHARDS ? layout.data_shards >= 1 : layout.data_shards == shards);
-        assert_int_equal(layout.why_unpinned != NULL, layout.data_shards >= cpus);
-        if (layout.why_unpinned == NULL)
-            expect_invariants();
-    }
 }
 
 static void each_default_shard_has_32_mib(void **state)
@@ -196,13 +205,15 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(lists_and_masks_are_read_and_written_as_the_kernel_does),
         cmocka_unit_test(a_small_machine_has_one_helper_cpu),
-        cmocka_unit_test(each_socket_has_its_own_helper_cores),
+        cmocka_unit_test(the_control_shard_gets_the_eighth_core),
+        cmocka_unit_test(the_setting_overrides_the_number_of_cores),
+        cmocka_unit_test(each_socket_has_its_own_helper_cpus),
+        cmocka_unit_test(isolated_cpus_are_for_the_shards),
         cmocka_unit_test(few_shards_get_whole_cores_on_the_node_of_the_drives),
         cmocka_unit_test(only_the_cpus_of_the_affinity_mask_are_used),
         cmocka_unit_test(a_cpu_quota_limits_the_shards_and_pins_nothing),
         cmocka_unit_test(a_large_machine_gets_32_shards_by_default),
         cmocka_unit_test(each_default_shard_has_32_mib),
-        cmocka_unit_test(no_cpu_is_shared_on_any_topology),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

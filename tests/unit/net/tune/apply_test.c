@@ -67,12 +67,14 @@ static int kernel_write(struct sysfs *sysfs, const char *path, const char *value
 
 static int begin(void **state)
 {
+    static const struct tune_broker broker;
     assert_int_equal(described_open(state), 0);
     for (size_t i = 0; i < COUNT_OF(original); i++)
         described_put(original[i][0], original[i][1]);
     described_put("/proc/sys/kernel/random/boot_id", "first");
     arena_init(&arena, test_mem(), 64 << 20);
-    host = tune_host_read(&arena, &(struct tune_options){.root = described_root});
+    host =
+        tune_host_read(&arena, &(struct tune_options){.root = described_root, .brokers = &broker, .broker_count = 1});
     host->sysfs.write = kernel_write;
     refused_path = NULL;
     moments_left = -1;
@@ -253,7 +255,8 @@ static void a_candidate_is_applied_only_after_a_gain_in_every_round(void **state
 static void a_check_without_enough_memory_fails_cleanly(void **state)
 {
     const char *directory = "/data";
-    const struct tune_options options = {.root = described_root, .directories = &directory, .directory_count = 1};
+    const struct tune_broker broker = {.directories = &directory, .directory_count = 1};
+    const struct tune_options options = {.root = described_root, .brokers = &broker, .broker_count = 1};
     struct tune_report report;
     described_put("/proc/mounts", "/dev/sda1 /data xfs rw,relatime 0 0");
     assert_true(run(everything));
