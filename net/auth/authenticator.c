@@ -157,8 +157,8 @@ static void authenticator_load_kerberos(const struct listener_load *load)
         sasl_settings_fail(settings, rules_key, "the rule '%.*s' is not valid", (int)invalid.length,
                            invalid.data != NULL ? (const char *)invalid.data : "");
     else if (!kerberos_load(NULL, why))
-        sasl_settings_fail(settings, authenticator_mechanisms_key, "GSSAPI needs the package libgssapi-krb5-2: %s",
-                           why);
+        sasl_settings_fail(settings, authenticator_mechanisms_key,
+                           "GSSAPI needs MIT Kerberos (Debian: libgssapi-krb5-2, RHEL: krb5-libs): %s", why);
     else if (!kerberos_load(&listener->kerberos, why))
         sasl_settings_fail(settings, authenticator_jaas_key, "the keytab cannot be used: %s", why);
     else if (!kerberos_default_realm(realm) && strcmp(listener->kerberos_rules, "DEFAULT") == 0)

@@ -70,7 +70,7 @@ struct registry_client *registry_client_open(struct mem *mem, const struct regis
     *why = "the URL of the schema registry must start with http:// or https://";
     if (url != NULL && !string_starts_with(url, "http://") && !string_starts_with(url, "https://"))
         return NULL;
-    *why = "a schema registry needs libcurl, which is not installed (Debian: apt-get install libcurl4)";
+    *why = "a schema registry needs libcurl, which is not installed (Debian: libcurl4, RHEL: libcurl)";
     if (url != NULL && !http_direct_load(detail))
         return NULL;
     *why = "out of memory";

@@ -124,3 +124,11 @@ def kcat_round_trip(address: str, topic: str) -> bool:
 
 def kcat_consume(address: str, topic: str) -> list[str]:
     return run("kcat", "-C", "-b", address, "-t", topic, "-e", "-q", "-X", "fetch.wait.max.ms=20").stdout.split()
+
+
+def self_signed(stem: Path) -> Path:
+    """A certificate for 127.0.0.1 in STEM.pem, with its key in STEM.key."""
+    certificate = stem.with_suffix(".pem")
+    run("openssl", *"req -x509 -newkey rsa:2048 -nodes -addext subjectAltName=IP:127.0.0.1 -subj".split(), f"/CN={stem.name}",
+        "-keyout", stem.with_suffix(".key"), "-out", certificate).check_returncode()
+    return certificate

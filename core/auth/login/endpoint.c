@@ -57,7 +57,7 @@ bool sasl_settings_endpoint(struct sasl_settings *settings, const char *key, con
     if (!is_https && strncasecmp(url, "http://", strlen("http://")) != 0)
         return sasl_settings_fail(settings, key, "the URL must begin with https://, http:// or file:");
     if (!http_direct_load(why))
-        return sasl_settings_fail(settings, key, "this URL needs libcurl (package libcurl4): %s", why);
+        return sasl_settings_fail(settings, key, "this URL needs libcurl (Debian: libcurl4, RHEL: libcurl): %s", why);
     endpoint->request.connect_timeout_ms = endpoint_timeout_ms(settings, "sasl.login.connect.timeout.ms");
     endpoint->request.timeout_ms = endpoint_timeout_ms(settings, "sasl.login.read.timeout.ms");
     if (endpoint->request.timeout_ms < endpoint->request.connect_timeout_ms)

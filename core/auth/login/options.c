@@ -30,7 +30,8 @@ static bool options_read_kerberos(struct sasl_settings *settings, struct login_o
     if (options->service_name == NULL)
         return sasl_settings_fail(settings, key, "GSSAPI needs the service name of the brokers, usually kafka");
     return kerberos_load(NULL, why) ||
-           sasl_settings_fail(settings, options_jaas_key, "GSSAPI needs the package libgssapi-krb5-2: %s", why);
+           sasl_settings_fail(settings, options_jaas_key,
+                              "GSSAPI needs MIT Kerberos (Debian: libgssapi-krb5-2, RHEL: krb5-libs): %s", why);
 }
 
 static bool options_read(struct sasl_settings *settings, const char *mechanism_key, struct login_options *options)

@@ -104,7 +104,7 @@ static void *http_lane_run(void *argument)
     lane->multi = libcurl_load(why) ? libcurl.multi_init() : NULL;
     if (lane->multi != NULL)
         libcurl.multi_setopt(lane->multi, CURLMOPT_MAXCONNECTS, (long)HTTP_LANE_IDLE_CONNECTIONS);
-    why_set(lane->why, "libcurl cannot be used (install libcurl4): %.200s", why);
+    why_set(lane->why, "libcurl cannot be used (Debian: libcurl4, RHEL: libcurl): %.200s", why);
     while (!lane->lanes->is_closing)
         http_lane_turn(lane);
     LIST_EACH (link, &lane->active)

@@ -246,11 +246,9 @@ static bool http_transfer_open(struct http_transfer *transfer)
         return false;
 #if LIBCURL_VERSION_NUM >= 0x075700
     libcurl.easy_setopt(transfer->easy, CURLOPT_QUICK_EXIT, 1L); /* ending a transfer does not wait for a name server */
-    libcurl.easy_setopt(transfer->easy, CURLOPT_REDIR_PROTOCOLS_STR, "https");
-#else
-    libcurl.easy_setopt(transfer->easy, CURLOPT_REDIR_PROTOCOLS, (long)CURLPROTO_HTTPS);
 #endif
-    return HTTP_SET(URL, transfer->request.url) && HTTP_SET(NOSIGNAL, 1L) && HTTP_SET(PRIVATE, transfer) &&
+    return HTTP_SET(REDIR_PROTOCOLS, (long)CURLPROTO_HTTPS) && /* libcurl before 7.85 lacks REDIR_PROTOCOLS_STR */
+           HTTP_SET(URL, transfer->request.url) && HTTP_SET(NOSIGNAL, 1L) && HTTP_SET(PRIVATE, transfer) &&
            HTTP_SET(USERAGENT, "ringmain/" RINGMAIN_VERSION) && HTTP_SET(ERRORBUFFER, transfer->error) &&
            HTTP_SET(WRITEFUNCTION, http_transfer_on_receive) && HTTP_SET(WRITEDATA, transfer);
 }
@@ -294,7 +292,11 @@ static bool http_transfer_set_method(struct http_transfer *transfer)
 static bool http_transfer_trust(struct http_transfer *transfer, const char *pem)
 {
     struct curl_blob blob = {.data = (void *)pem, .len = strlen(pem), .flags = CURL_BLOB_COPY};
-    return HTTP_SET(CAINFO_BLOB, &blob) && HTTP_SET(CAINFO, (char *)NULL) && HTTP_SET(CAPATH, (char *)NULL);
+    const char *path = NULL;
+    /* The option came with libcurl 7.77, and RHEL 9 has 7.76. */
+    if (!HTTP_SET(CAINFO_BLOB, &blob) && (path = libcurl_file_with(pem)) == NULL)
+        return false;
+    return HTTP_SET(CAINFO, path) && HTTP_SET(CAPATH, (char *)NULL);
 }
 
 static bool http_transfer_set_trust(struct http_transfer *transfer)

@@ -1,7 +1,17 @@
 #include "io/real/http/libcurl.h"
 
 #include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+struct libcurl_file {
+    struct libcurl_file *next;
+    char path[sizeof "/proc/self/fd/2147483647"];
+    char text[];
+};
 
 struct libcurl libcurl;
 
@@ -26,4 +36,36 @@ bool libcurl_load(char why[WHY_SIZE])
     if (!libcurl_is_loaded)
         memcpy(why, libcurl_why, WHY_SIZE);
     return libcurl_is_loaded;
+}
+
+static struct libcurl_file *libcurl_file_new(const char *text)
+{
+    size_t length = strlen(text);
+    struct libcurl_file *file = malloc(sizeof *file + length + 1);
+    int descriptor = file == NULL ? -1 : memfd_create("ringmain-certificates", MFD_CLOEXEC);
+    if (descriptor < 0 || write(descriptor, text, length) != (ssize_t)length) {
+        if (descriptor >= 0)
+            close(descriptor);
+        free(file);
+        return NULL;
+    }
+    snprintf(file->path, sizeof file->path, "/proc/self/fd/%d", descriptor);
+    memcpy(file->text, text, length + 1);
+    return file;
+}
+
+const char *libcurl_file_with(const char *text)
+{
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+    static struct libcurl_file *files;
+    pthread_mutex_lock(&mutex);
+    struct libcurl_file *file = files;
+    while (file != NULL && strcmp(file->text, text) != 0)
+        file = file->next;
+    if (file == NULL && (file = libcurl_file_new(text)) != NULL) {
+        file->next = files;
+        files = file;
+    }
+    pthread_mutex_unlock(&mutex);
+    return file == NULL ? NULL : file->path;
 }

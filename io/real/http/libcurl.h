@@ -5,7 +5,8 @@
 #include "io/base/why.h"
 #include "io/real/shared_library.h"
 
-#define CURL_DISABLE_TYPECHECK /* its macros replace the function names */
+#define CURL_DISABLE_TYPECHECK   /* its macros replace the function names */
+#define CURL_DISABLE_DEPRECATION /* the library may be older than these headers */
 #include <curl/curl.h>
 
 #define LIBCURL_FUNCTIONS(F)                                                                                           \
@@ -37,5 +38,10 @@ extern struct libcurl {
 
 /* The first call takes tens of milliseconds. False: libcurl is not installed. */
 bool libcurl_load(char why[WHY_SIZE]) MUST_CHECK;
+
+/* The path of a file in memory that has this text, for a libcurl that reads certificates only from files. The file
+ * stays until the process ends, because libcurl takes connections with the same path to have the same trust. NULL: out
+ * of memory or descriptors. */
+const char *libcurl_file_with(const char *text);
 
 #endif

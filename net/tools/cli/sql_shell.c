@@ -109,7 +109,8 @@ bool sql_shell(struct sql_console *console)
     struct client *client = console->session.client;
     struct sql_shell shell = {.editor = {sql_history_path(path), sql_shell_words}, .console = console};
     if (!terminal_editor_open(&shell.editor, why))
-        return cli_error("The shell needs libedit (Debian: libedit2): %s. A statement can be given as an argument.",
+        return cli_error("The shell needs libedit (Debian: libedit2, RHEL: libedit): %s. "
+                         "A statement can be given as an argument.",
                          why);
     arena_init(&shell.words, client->mem, SIZE_MAX / 2);
     buffer_init(&shell.text, client->mem, SQL_STATEMENT_MAX_BYTES);

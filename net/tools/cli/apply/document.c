@@ -312,7 +312,8 @@ const struct document_node *document_parse(struct slice text, struct arena *aren
     bool ok = text_file_problem(text) == NULL ||
               document_fail(problem, nowhere, "Cannot read the file: %s.", text_file_problem(text));
     ok = ok && (shared_library_load("libyaml-0.so.2", symbols, COUNT_OF(symbols), problem->why) ||
-                document_fail(problem, nowhere, "Reading YAML needs the package libyaml-0-2: %s", problem->why));
+                document_fail(problem, nowhere, "Reading YAML needs libyaml (Debian: libyaml-0-2, RHEL: libyaml): %s",
+                              problem->why));
     if (!ok || !(libyaml.parser_initialize(&reader.parser) || document_out_of_memory(&reader)))
         return NULL;
     libyaml.parser_set_input_string(&reader.parser, reader.text.data, reader.text.length);

@@ -3,11 +3,13 @@
 #include "io/real/mem_real.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -114,6 +116,25 @@ static bool is_drained(const struct load_worker *worker)
     return true;
 }
 
+/* A rate needs a finer timeout than the milliseconds of epoll_wait. epoll_pwait2 has one, but glibc has no wrapper
+ * before 2.35, and Linux before 5.11 and some seccomp filters refuse it. ppoll then waits for the epoll descriptor. */
+static int worker_wait(struct load_worker *worker, struct epoll_event events[EVENTS_MAX], int64_t wait_ns)
+{
+    static _Thread_local bool lacks_epoll_pwait2;
+    struct timespec wait = {wait_ns / 1000000000, wait_ns % 1000000000};
+    if (!lacks_epoll_pwait2) {
+        int count = (int)syscall(SYS_epoll_pwait2, worker->poller, events, EVENTS_MAX, &wait, NULL, (size_t)0);
+        if (count >= 0 || errno == EINTR)
+            return count;
+        lacks_epoll_pwait2 = true;
+    }
+    int count = epoll_wait(worker->poller, events, EVENTS_MAX, 0);
+    if (count != 0 || wait_ns == 0)
+        return count;
+    count = ppoll(&(struct pollfd){.fd = worker->poller, .events = POLLIN}, 1, &wait, NULL);
+    return count <= 0 ? count : epoll_wait(worker->poller, events, EVENTS_MAX, 0);
+}
+
 static void *run(void *argument)
 {
     struct load_worker *worker = argument;
@@ -127,10 +148,7 @@ static void *run(void *argument)
         if (phase == PHASE_OVER || (phase == PHASE_DRAIN && is_drained(worker)))
             return NULL;
         int64_t wait_ns = send_all_due(worker);
-        if (load->spin)
-            wait_ns = 0;
-        struct timespec wait = {wait_ns / 1000000000, wait_ns % 1000000000};
-        int count = epoll_pwait2(worker->poller, events, EVENTS_MAX, &wait, NULL);
+        int count = worker_wait(worker, events, load->spin ? 0 : wait_ns);
         if (count < 0 && errno != EINTR)
             load_fail("An epoll call failed: %s", strerror(errno));
         for (int i = 0; i < count; i++) {
