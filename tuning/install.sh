@@ -18,13 +18,14 @@ generate() {
 }
 with_prefix() { sed "s|/usr/local/|$PREFIX/|g" "$1"; }
 
-# One broker per NUMA node. Everything but these lines is the same as for a single broker.
+# One broker per NUMA node. Everything but these lines is the same as for a single broker. --membind would
+# fail on a node without memory, and the broker prefers the memory of its CPUs' node by itself.
 template_unit() {
     with_prefix tuning/ringmain.service | sed -E '
         1c# One broker per NUMA node: ringmain@0 runs on node 0 and reads /etc/ringmain/ringmain-0.properties.
         s|^(Description=.*)|\1, on NUMA node %i|
         s|/etc/ringmain/ringmain\.properties|/etc/ringmain/ringmain-%i.properties|
-        s|^ExecStart=|&numactl --cpunodebind=%i --membind=%i |
+        s|^ExecStart=|&numactl --all --cpunodebind=%i |
         s|^(\w+Directory=ringmain)$|\1-%i|
         s|^(\w.*=/var/\w+/ringmain)$|\1-%i|'
 }

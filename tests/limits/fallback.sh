@@ -34,7 +34,7 @@ for error in EPERM ENOSYS; do
     is "the warning says how to allow io_uring" grep -q 'level=warn.*using epoll.*--security-opt seccomp=' "$node/auto/broker.log"
     is "the broker stops cleanly" grep -q 'msg="stopped" clean=true' "$node/auto/broker.log"
 
-    # As in the systemd unit, where RINGMAIN_OPTIONS follows the packaged setting.
+    # The later setting counts, as with RINGMAIN_EXTRA_OPTIONS after the configuration.
     broker_start "$ringmain" "$node/epoll" ringmain.io.backend=io_uring ringmain.io.backend=epoll || exit 1
     broker_stop
     is "epoll is used when it is chosen" grep -q 'msg="starting".* backend=epoll' "$node/epoll/broker.log"
@@ -46,5 +46,6 @@ for error in EPERM ENOSYS; do
     is "and says why" grep -q 'level=error.*io_uring' "$work/said"
     is "tune check reports it" grep -q '^CHANGE .*epoll' <("$ringmain" tune check --data "$node")
 done
-is "the systemd unit sets io_uring" grep -q '^ExecStart=.* --override ringmain.io.backend=io_uring \$RINGMAIN_OPTIONS' tuning/ringmain.service
+is "the systemd unit leaves the backend to the configuration" \
+    grep -q '^ExecStart=[^ ]* start /etc/ringmain/ringmain.properties \$RINGMAIN_OPTIONS \$RINGMAIN_EXTRA_OPTIONS$' tuning/ringmain.service
 finish fallback

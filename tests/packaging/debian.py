@@ -164,7 +164,7 @@ def uninstall_removes_what_install_has_added(checks: Results, binary: str, work:
     checks.check("the unit has the prefix", "ExecStart=/opt/bin/ringmain " in (work / "units/ringmain.service").read_text())
     checks.check("so has the mirror's", "ExecStart=/opt/bin/ringmain mirror " in (work / "units/ringmain-mirror@.service").read_text())
     template = (work / "units/ringmain@.service").read_text()
-    for text in ("--membind=%i /opt/bin/ringmain start /etc/ringmain/ringmain-%i.properties", "StateDirectory=ringmain-%i\n"):
+    for text in ("=numactl --all --cpunodebind=%i /opt/bin/ringmain start /etc/ringmain/ringmain-%i.properties", "StateDirectory=ringmain-%i\n"):
         checks.check(f"the template has {text}", text in template)
     make("uninstall", *paths)
     left = [path for path in work.rglob("*") if path.is_file() or path.name == "ringmain"]
