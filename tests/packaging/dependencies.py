@@ -1,4 +1,4 @@
-"""tests/support/deps.sh on a system without apt."""
+"""tests/support/deps.sh on a system without apt, and on one with old libraries."""
 
 from __future__ import annotations
 
@@ -25,3 +25,20 @@ def missing_libraries_are_named_without_apt(checks: Results, binary: str, work: 
     (work / "cc").unlink()
     done = run(*command)
     checks.check("no library is named without a compiler", done.returncode == 1 and done.stderr.endswith(": cc make\n"), done.stderr)
+
+
+@test(Tier.CI)
+def old_libraries_are_named_with_and_without_apt(checks: Results, binary: str, work: Path) -> None:
+    """The headers stand in for those of Ubuntu 22.04, and the two programs for an apt that has everything installed."""
+    for program in ("sh", "cc", "ar", "make", "bash", "find", "id", "grep"):
+        (work / program).symlink_to(str(shutil.which(program)))
+    (work / "liburing.h").write_text("int io_uring_submit(void *ring);\n")
+    (work / "sqlite3.h").write_text("#define SQLITE_VERSION_NUMBER 3037002\n")
+    for system in ("without apt", "with apt"):
+        done = run("env", "-i", f"PATH={work}", f"CPATH={work}", "sh", TOP / "tests/support/deps.sh")
+        named = [line.strip() for line in done.stderr.splitlines() if line.startswith("  ")]
+        checks.check(f"exactly those are named {system}", named == ["liburing 2.3 or newer", "SQLite 3.38 or newer"], done.stderr)
+        checks.check("it fails, and names the way out", done.returncode == 1 and "make dist" in done.stderr, done.stderr)
+        for program in ("apt-get", "dpkg-query"):
+            (work / program).write_text("#!/bin/sh\necho installed\n")
+            (work / program).chmod(0o755)
