@@ -1,7 +1,8 @@
 #!/bin/bash
 # Installs the package on the hosts of node files that `ringmain secure` has written, and starts or restarts their
 # services, one host after the other. A running node is restarted only when its cluster can do without it, and must be
-# in sync again before the next. It needs SSH to a bash, and sudo without a password; see docs/deploy.md.
+# in sync again before the next. The package is a .deb or an .rpm. It needs SSH to a bash, tar, and sudo without a
+# password; see docs/deploy.md.
 set -euo pipefail
 
 usage() {
@@ -33,6 +34,24 @@ ask_cluster() {
         --command-config <(cat /etc/ringmain/ringmain.properties && printf '\n\nsecurity.protocol=SSL\n')
 }
 
+# PACKAGE FOLDER: unpacks the program, and installs the libraries that it needs. A node that runs from an RPM has them.
+unpack_program() {
+    if [[ $1 == *.rpm ]]; then
+        rpm2cpio "$1" | (cd "$2" && cpio --quiet --extract --make-directories ./usr/bin/ringmain)
+    else
+        dpkg-deb --extract "$1" "$2"
+        apt-get -qq satisfy "$(dpkg-deb --field "$1" Depends)"
+    fi
+}
+
+install_package() {
+    if [[ $1 == *.rpm ]]; then
+        dnf --quiet --assumeyes install "$1"
+    else
+        apt-get -qq install --allow-downgrades -o Dpkg::Options::=--force-confold "$1"
+    fi
+}
+
 # Standard input is an archive of the two files, and the arguments are options of `ringmain setup`.
 install_node() {
     set -euo pipefail
@@ -40,23 +59,23 @@ install_node() {
     trap 'rm -rf "$folder"' EXIT
     tar -x --no-same-owner -C "$folder"
     chmod 600 "$folder"/*.properties
-    chmod 644 "$folder"/*.deb
+    package=$(find "$folder" -name '*.deb' -o -name '*.rpm')
+    chmod 644 "$package"
     chmod 711 "$folder" # apt reads the package as its own user
     export DEBIAN_FRONTEND=noninteractive
-    apt-get -qq update
+    [[ $package == *.rpm ]] || apt-get -qq update
     address=$(internal_address)
     if [ -n "$address" ]; then
         # The installation restarts the broker, and releases up to 0.6 cannot ask. So the package's program is unpacked,
         # to a place that is not mounted with noexec.
         unpacked=$(mktemp -d -p /var/lib)
         trap 'rm -rf "$folder" "$unpacked"' EXIT
-        dpkg-deb --extract "$folder"/*.deb "$unpacked"
-        apt-get -qq satisfy "$(dpkg-deb --field "$folder"/*.deb Depends)"
+        unpack_program "$package" "$unpacked"
         program=$unpacked/usr/bin/ringmain
         [[ $("$program" cluster --help) == *ok-to-stop* ]] || cp "$(command -v ringmain)" "$program"
         ask_cluster "$program" "$address" ok-to-stop "$(node_id)"
     fi
-    apt-get -qq install --allow-downgrades -o Dpkg::Options::=--force-confold "$folder"/*.deb
+    install_package "$package"
     ringmain setup --node-file "$folder"/*.properties "$@"
     systemctl daemon-reload
     systemctl enable ringmain
@@ -67,7 +86,7 @@ install_node() {
 # The host of the listener CLIENT, without the brackets of an IPv6 address.
 host_of() { sed -nE 's|^advertised\.listeners=CLIENT://\[?([^],]*)\]?:[0-9]+,.*|\1|p' "$1" | tail -n 1; }
 
-[[ $# -ge 2 && $1 == *.deb ]] || usage
+[[ $# -ge 2 && $1 =~ \.(deb|rpm)$ ]] || usage
 package=$(realpath -e "$1") files=()
 shift
 while [[ $# -gt 0 && $1 != -- ]]; do
@@ -79,7 +98,7 @@ while [[ $# -gt 0 && $1 != -- ]]; do
     shift
 done
 [ ${#files[@]} -gt 0 ] || usage
-functions=$(declare -f setting internal_address node_id ask_cluster install_node)
+functions=$(declare -f setting internal_address node_id ask_cluster unpack_program install_package install_node)
 command=(sudo -n bash -c "$functions; install_node \"\$@\"" deploy "${@:2}")
 
 for file in "${files[@]}"; do

@@ -1,6 +1,6 @@
 #!/bin/bash
-# The steps of the Ansible role on a node. The role puts this script into a staging directory, beside ringmain.deb,
-# ringmain.properties, client.properties and files/, and sets the variables ROLE_*.
+# The steps of the Ansible role on a node. The role puts this script into a staging directory, beside ringmain.deb or
+# ringmain.rpm, ringmain.properties, client.properties and files/, and sets the variables ROLE_*.
 #
 #   prepare -> none
 #           -> update                          only certificates or the tuning differ
@@ -15,7 +15,7 @@ cd "$(dirname "$0")"
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C
 
 STAGE=$PWD CONFIG=/etc/ringmain/ringmain.properties FILES=/etc/ringmain/files
-STAGED_BINARY=$STAGE/unpacked/usr/bin/ringmain
+PACKAGE=$STAGE/ringmain.$ROLE_PACKAGE_FORMAT STAGED_BINARY=$STAGE/unpacked/usr/bin/ringmain
 TUNER_DROP_IN=/etc/systemd/system/ringmain-tune.service.d/ansible.conf
 
 fail() {
@@ -26,7 +26,6 @@ fail() {
 fail_with_journal() { fail "$1"$'\n'"$(journalctl --unit ringmain --lines 20 --output cat)"; }
 unit() { systemctl show --value --property "$1" ringmain; }
 is_serving() { [[ $(unit ActiveState) == active && $(unit StatusText) == Listening* ]]; }
-apt_get() { apt-get -qq -o DPkg::Lock::Timeout="$ROLE_WAIT_SECONDS" -o Dpkg::Options::=--force-confold "$@" >&2; }
 
 # FILE KEY
 setting() { [ ! -e "$1" ] || sed -nE "s/^\s*${2//./\\.}\s*[=:]\s*//p" "$1" | tail -n 1; }
@@ -50,6 +49,40 @@ start_options() { unit Environment | sed -nE 's/.*RINGMAIN_OPTIONS=(--(cluster|j
 
 ask_cluster() { "$STAGE/client" cluster "$@" --command-config <(with_staged_files client.properties); }
 
+# ---- the package: `package extract` also installs what its program needs ---------------------------------------------
+
+package() { "${ROLE_PACKAGE_FORMAT}_$1"; }
+
+apt_get() { apt-get -qq -o DPkg::Lock::Timeout="$ROLE_WAIT_SECONDS" -o Dpkg::Options::=--force-confold "$@" >&2; }
+deb_version() { dpkg-deb --field "$PACKAGE" Version; }
+deb_install() { apt_get install --allow-downgrades --reinstall "$PACKAGE"; }
+
+deb_is_installed() {
+    [ "$(dpkg-query --show --showformat '${db:Status-Status} ${Version}' ringmain 2>/dev/null)" = "installed $(deb_version)" ]
+}
+
+deb_extract() {
+    dpkg-deb --extract "$PACKAGE" unpacked
+    apt_get update
+    apt_get satisfy "$(dpkg-deb --field "$PACKAGE" Depends)"
+}
+
+rpm_version() { rpm --query --queryformat '%{VERSION}-%{RELEASE}' --package "$PACKAGE"; }
+rpm_install() { dnf --quiet --assumeyes install "$PACKAGE" >&2; } # also an earlier version
+rpm_is_installed() { rpm --query --quiet "ringmain-$(rpm_version)"; }
+
+# dnf gets only what is missing, because it would upgrade the rest.
+rpm_extract() {
+    local needs need missing=()
+    needs=$(rpm --query --requires --package "$PACKAGE" | sed -E '/^(rpmlib|config|user|group)\(/d' | sort -u)
+    for need in cpio $needs; do
+        rpm --query --quiet --whatprovides "$need" || missing+=("$need")
+    done
+    [ ${#missing[@]} -eq 0 ] || dnf --quiet --assumeyes install "${missing[@]}" >&2
+    mkdir unpacked
+    rpm2cpio "$PACKAGE" | (cd unpacked && cpio --quiet --extract --make-directories ./usr/bin/ringmain)
+}
+
 # ---- planning: these functions change nothing outside the staging directory ------------------------------------------
 
 # The package's own program validates the configuration before the package is installed. The program that asks the
@@ -57,12 +90,10 @@ ask_cluster() { "$STAGE/client" cluster "$@" --command-config <(with_staged_file
 unpack() {
     ! sha256sum --status --check unpacked/checksum 2>/dev/null || return 0
     rm -rf unpacked
-    dpkg-deb --extract ringmain.deb unpacked
-    apt_get update
-    apt_get satisfy "$(dpkg-deb --field ringmain.deb Depends)"
+    package extract
     if [[ $("$STAGED_BINARY" cluster --help) == *ok-to-stop* ]]; then ln -f "$STAGED_BINARY" client; fi
     [ -e client ] || fail "The role needs a package that has \`ringmain cluster wait\`, which 0.6 and earlier lack."
-    sha256sum ringmain.deb >unpacked/checksum
+    sha256sum "$PACKAGE" >unpacked/checksum
 }
 
 validate() (
@@ -98,11 +129,6 @@ check_foreign_settings() {
         "Add them to ringmain_settings, or delete them from that file."
 }
 
-is_installed() {
-    [ "$(dpkg-query --show --showformat '${db:Status-Status} ${Version}' ringmain 2>/dev/null)" = \
-        "installed $(dpkg-deb --field ringmain.deb Version)" ]
-}
-
 # Every renewed node file has new salts for the initial users, which only the cluster's first start reads.
 changed_keys() {
     comm -3 <([ ! -e $CONFIG ] || entries $CONFIG | sort) <(entries ringmain.properties | sort) | keys |
@@ -110,7 +136,7 @@ changed_keys() {
 }
 
 restart_reasons() {
-    is_installed || echo "version $(dpkg-deb --field ringmain.deb Version)"
+    package is_installed || echo "version $(package version)"
     changed_keys
     [ -n "$(start_options)" ] || echo "$ROLE_START_OPTIONS"
     [ ! -e restarting ] || echo "an unfinished change"
@@ -203,7 +229,7 @@ configure() {
     tune
 }
 
-install_package() { is_installed || apt_get install --allow-downgrades --reinstall "$STAGE/ringmain.deb"; }
+install_package() { package is_installed || package install; }
 
 # A running node would refuse certificates of another CA, and fail with them at its next start.
 update() {

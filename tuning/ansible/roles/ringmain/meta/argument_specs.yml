@@ -3,7 +3,7 @@ argument_specs:
     short_description: Install, configure and upgrade a Ringmain cluster, one node at a time
     options:
       ringmain_package:
-        description: The Debian package, on the control node.
+        description: The package, on the control node. It is an RPM if its name ends with .rpm, and otherwise a Debian package.
         type: path
         required: true
       ringmain_controllers:

@@ -6,6 +6,7 @@
 - name: Bring the cluster to the configured state
   any_errors_fatal: true
   environment:
+    ROLE_PACKAGE_FORMAT: "{{ ringmain_package_format }}"
     ROLE_START_OPTIONS: "{{ ringmain_start_options }}"
     ROLE_TUNE_PROFILE: "{{ ringmain_tune_profile }}"
     ROLE_WAIT_SECONDS: "{{ ringmain_max_wait_seconds }}"

@@ -26,7 +26,7 @@
     dest: "{{ ringmain_stage }}/{{ item.0 }}"
     mode: "{{ '0700' if item.0 == 'node.sh' else '0600' }}"
   loop: >-
-    {{ [['ringmain.deb', ringmain_package], ['node.sh', 'node.sh']]
+    {{ [['ringmain.' ~ ringmain_package_format, ringmain_package], ['node.sh', 'node.sh']]
        + ringmain_files | map('regex_replace', '^', 'files/') | zip(ringmain_files.values()) | map('list') | list }}
   diff: false
   register: ringmain_copied

@@ -1,5 +1,6 @@
 ringmain_stage: /var/lib/ringmain-ansible
 ringmain_script: "{{ ringmain_stage }}/node.sh"
+ringmain_package_format: "{{ 'rpm' if ringmain_package.endswith('.rpm') else 'deb' }}"
 ringmain_brokers: "{{ ansible_play_hosts_all | reject('in', ringmain_controllers) | list }}"
 ringmain_start_options: >-
   {{ '--cluster ' ~ ringmain_controllers | join(',') if inventory_hostname in ringmain_controllers
