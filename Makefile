@@ -11,7 +11,7 @@
 #   make CROSS=arm64   the same for another architecture in build-arm64/ (tuning/cross.mk)
 #   make SYMBOLS=-g    with variables and types for a debugger, as in the package
 #   make CCACHE=ccache   compiles through that cache
-#   make install, make uninstall, make deb   see docs/install.md
+#   make install, make uninstall, make deb, make rpm, make dist   see docs/install.md
 #   make fuzz       every libFuzzer target for FUZZ_SECONDS (default 60) each
 SHELL := /bin/bash
 .DEFAULT_GOAL := all

@@ -18,9 +18,10 @@ from tests.harness.nodes import TOP, end_with_parent, wait_for
 from tests.packaging.support import enter_private_mounts, mount, require, run
 
 # libmicrohttpd12 and libjansson4 are for the earlier release that the upgrade test installs, and python3 is for Ansible.
+# rpm, dnf and cpio are for the RPM.
 PACKAGES = ("systemd systemd-sysv dbus sudo iproute2 curl ca-certificates numactl procps openssh-server openssh-client prometheus "
             "libsnappy1v5 liblz4-1 libzstd1 zlib1g libssl3 liburing2 libjemalloc2 libexpat1 libpcre2-8-0 libnuma1 "
-            "libyaml-0-2 libmicrohttpd12 libjansson4 python3")
+            "libyaml-0-2 libmicrohttpd12 libjansson4 python3 rpm dnf cpio")
 BOOT_SECONDS = 120
 
 

@@ -5,17 +5,10 @@
 set -euo pipefail
 RINGMAIN_BINARY=$(realpath "$1") RINGMAIN_SOURCE=$(realpath "$(dirname "$0")/../..")
 export RINGMAIN_BINARY RINGMAIN_SOURCE
-version=$2 output=$3
+output=$3
+read -r version revision commit_time < <("$RINGMAIN_SOURCE/tuning/version.sh" "$2")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-
-# The time of the commit comes first, so that a later revision of one release is an upgrade.
-read -r revision commit_time < <("$RINGMAIN_SOURCE/tuning/revision.sh")
-if [ "$revision" = unknown ]; then
-    commit_time=$(date +%s)
-else
-    version+="+git$(date -u -d "@$commit_time" +%Y%m%d%H%M%S).${revision//-/.}"
-fi
 
 mkdir -p "$work/source" "$output"
 cp -r "$RINGMAIN_SOURCE/tuning/debian" "$work/source/"

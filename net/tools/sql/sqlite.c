@@ -55,13 +55,23 @@ static void sql_heap_stop(void *context)
     sql_heap = NULL;
 }
 
+static bool sql_sqlite_load(char why[WHY_SIZE])
+{
+#ifdef RINGMAIN_STATIC_SQLITE /* make dist, because the SQLite of RHEL 9 and of Ubuntu 22.04 is too old */
+#define F(name) .name = sqlite3_##name,
+    sqlite = (struct sql_sqlite){SQL_SQLITE_FUNCTIONS(F)};
+#undef F
+    return true;
+#else
+#define F(name) {"sqlite3_" #name, (void *)&sqlite.name},
+    static const struct shared_symbol symbols[] = {SQL_SQLITE_FUNCTIONS(F)};
+#undef F
+    return shared_library_load("libsqlite3.so.0", symbols, COUNT_OF(symbols), why);
+#endif
+}
+
 bool sql_sqlite_start(struct mem *mem, char why[WHY_SIZE])
 {
-    static const struct shared_symbol symbols[] = {
-#define F(name) {"sqlite3_" #name, (void *)&sqlite.name},
-        SQL_SQLITE_FUNCTIONS(F)
-#undef F
-    };
     static const sqlite3_mem_methods heap = {.xMalloc = sql_heap_alloc,
                                              .xFree = sql_heap_free,
                                              .xRealloc = sql_heap_resize,
@@ -69,7 +79,7 @@ bool sql_sqlite_start(struct mem *mem, char why[WHY_SIZE])
                                              .xRoundup = sql_heap_round_up,
                                              .xInit = sql_heap_start,
                                              .xShutdown = sql_heap_stop};
-    if (!shared_library_load("libsqlite3.so.0", symbols, COUNT_OF(symbols), why))
+    if (!sql_sqlite_load(why))
         return false;
     sql_heap = mem;
     bool is_started = sqlite.config(SQLITE_CONFIG_SINGLETHREAD) == SQLITE_OK &&
