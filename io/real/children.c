@@ -1,6 +1,7 @@
 #include "io/real/children.h"
 
 #include "io/base/duration.h"
+#include "io/real/host/affinity.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,12 +15,14 @@
 enum { WORDS_MAX = 64, POLL_MS = 20 };
 
 /* Between fork and exec: nothing but system calls. */
-static void become(char **words, int log, pid_t parent)
+static void become(char **words, const struct cpus *cpus, int log, pid_t parent)
 {
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL); /* the parent may hold signals back */
     setpgid(0, 0);
+    int error = cpus_count(cpus) > 0 ? affinity_set(0, cpus) : 0;
+    MAYBE(error != 0); /* they are outside the cpuset, so it keeps those of its parent */
     if (prctl(PR_SET_PDEATHSIG, SIGTERM) != 0 || getppid() != parent || dup2(log, STDOUT_FILENO) < 0 ||
         dup2(log, STDERR_FILENO) < 0)
         _exit(1);
@@ -28,6 +31,11 @@ static void become(char **words, int log, pid_t parent)
 }
 
 int child_start(const char *const *words, const char *log)
+{
+    return child_start_on(&(struct cpus){0}, words, log);
+}
+
+int child_start_on(const struct cpus *cpus, const char *const *words, const char *log)
 {
     char *all[WORDS_MAX + 2] = {(char *)"ringmain"};
     pid_t parent = getpid();
@@ -43,7 +51,7 @@ int child_start(const char *const *words, const char *log)
         return -1;
     pid_t process = fork();
     if (process == 0)
-        become(all, file, parent);
+        become(all, cpus, file, parent);
     int why = errno;
     close(file);
     errno = why;

@@ -6,11 +6,12 @@
 #ifndef RINGMAIN_IO_REAL_CHILDREN_H
 #define RINGMAIN_IO_REAL_CHILDREN_H
 
-#include <stdbool.h>
+#include "io/base/cpus.h"
 
 /* words: of this program, without its name; the last is NULL. What it prints goes to the end of the file `log`.
  * The process, or -1 with errno. */
 int child_start(const char *const *words, const char *log);
+int child_start_on(const struct cpus *cpus, const char *const *words, const char *log); /* an empty set: inherited */
 bool child_is_running(int process); /* false also frees what the kernel kept of it */
 void child_stop(int process);       /* SIGTERM */
 /* Waits for its end, at most so long, then it is killed; false. */

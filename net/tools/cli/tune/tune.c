@@ -11,7 +11,7 @@ enum { TUNE_MEMORY_BYTES = 256 << 20 };
 enum { TUNE_EXIT_CHECK_USAGE = 64 }; /* for `check`, 2 means that the broker cannot run */
 
 static const char tune_usage[] =
-    "ringmain tune list|layout|check|apply|drift|undo|print|measure [OPTION]...\n"
+    "ringmain tune list|layout|check|apply|drift|undo|print|measure|report [OPTION]...\n"
     "\n"
     "Tunes the kernel of this machine for a broker, by profile.\n"
     "\n"
@@ -23,6 +23,7 @@ static const char tune_usage[] =
     "  undo     Restore the recorded values, except those that have changed since.\n"
     "  print    Print a profile for sysctl.d, udev, TuneD or the shell.\n"
     "  measure  Run a benchmark with and without the setting KEY, and keep the result.\n"
+    "  report   Measure the drives, and a broker from one shard up to all. It takes about ten minutes.\n"
     "\n"
     "check exits with 0 if nothing needs to change, 1 if performance suffers or something could not be\n"
     "checked, 2 if the broker cannot run safely, and 64 for wrong usage. drift exits with 1 if it finds any.\n"
@@ -31,6 +32,7 @@ static const char tune_usage[] =
 static const char tune_examples[] = "  ringmain tune check --data /nvme0 --data /nvme1\n"
                                     "  sudo ringmain tune apply --profile latency\n"
                                     "  sudo ringmain tune measure wbt_lat_usec --data /nvme0/scratch\n"
+                                    "  ringmain tune report --data /nvme0/scratch --data /nvme1/scratch\n"
                                     "  ringmain tune print --as sysctl\n"
                                     "  sudo ringmain tune undo\n";
 
@@ -166,11 +168,15 @@ static int tune_run(struct tune_call *call, struct tune_arguments *arguments)
         int (*run)(struct tune_call *call);
         int words;
         enum { NO_BROKERS, CONFIGURED_BROKERS, ANY_BROKERS } needs;
-    } actions[] = {
-        {"list", tune_list_action, 1, NO_BROKERS},           {"layout", tune_layout_action, 1, ANY_BROKERS},
-        {"check", tune_check_action, 1, ANY_BROKERS},        {"apply", tune_apply_action, 1, CONFIGURED_BROKERS},
-        {"drift", tune_drift_action, 1, NO_BROKERS},         {"undo", tune_undo_action, 1, NO_BROKERS},
-        {"print", tune_print_action, 1, CONFIGURED_BROKERS}, {"measure", tune_measure_action, 2, CONFIGURED_BROKERS}};
+    } actions[] = {{"list", tune_list_action, 1, NO_BROKERS},
+                   {"layout", tune_layout_action, 1, ANY_BROKERS},
+                   {"check", tune_check_action, 1, ANY_BROKERS},
+                   {"apply", tune_apply_action, 1, CONFIGURED_BROKERS},
+                   {"drift", tune_drift_action, 1, NO_BROKERS},
+                   {"undo", tune_undo_action, 1, NO_BROKERS},
+                   {"print", tune_print_action, 1, CONFIGURED_BROKERS},
+                   {"measure", tune_measure_action, 2, CONFIGURED_BROKERS},
+                   {"report", tune_report_action, 1, CONFIGURED_BROKERS}};
     int64_t shards = 0;
     for (size_t i = 0; i < COUNT_OF(actions); i++) {
         if (call->cli.word_count != actions[i].words || strcmp(call->cli.words[0], actions[i].name) != 0)
@@ -178,6 +184,7 @@ static int tune_run(struct tune_call *call, struct tune_arguments *arguments)
         if (call->is_dry_run && actions[i].run != tune_apply_action)
             return cli_exit_with(CLI_USAGE,
                                  "Only apply has --dry-run. `ringmain tune drift` shows what undo would leave alone.");
+        call->has_directories = arguments->directory_count > 0;
         arguments->adopts_running = actions[i].needs == ANY_BROKERS;
         if (!tune_check_arguments(call, arguments, &shards) ||
             (actions[i].needs != NO_BROKERS && !tune_find_brokers(call, arguments, (int)shards)))
@@ -197,7 +204,7 @@ int tune_command(int argc, char **argv)
         {"--config", "FILE", "Plan for the broker with this file (default: those in /etc/ringmain).",
          .texts = &arguments.config},
         LOCAL_NODE_ENV_OPTION(&arguments.reads_variables),
-        {"--data", "DIRECTORY", "Tune the drives of this log directory instead. May be repeated.",
+        {"--data", "DIRECTORY", "Use the drives of this directory instead of those of log.dirs. May be repeated.",
          .texts = arguments.directories, .count = &arguments.directory_count},
         {"--shards", "N", "Assume N data shards.", .texts = &arguments.shards},
         {"--open-files", "N", "check: assume this limit instead of this process's.", .texts = &call.options.open_files},
@@ -205,8 +212,9 @@ int tune_command(int argc, char **argv)
         {"--quiet", NULL, "check: print only what should be changed.", .flag = &call.is_quiet},
         {"--dry-run", NULL, "apply: print the plan and change nothing.", .flag = &call.is_dry_run},
         {"--as", "FORMAT", "print: sysctl, udev, tuned or sh.", .texts = &call.format},
-        {"--rounds", "N", "measure: run N times with and without the setting (default 6).", .texts = &call.rounds},
-        {"--seconds", "S", "measure: let each run take S seconds (default 3).", .texts = &call.seconds},
+        {"--rounds", "N", "measure, report: repeat each run N times (default 6 and 3).", .texts = &call.rounds},
+        {"--seconds", "S", "measure, report: let each run take S seconds (default 3 for measure).",
+         .texts = &call.seconds},
         {"--root", "DIRECTORY", "Work on a copy of a machine's /proc and /sys in this directory.",
          .texts = &call.options.root},
         {"--json", NULL, "Print the result as one JSON document.", .flag = &call.is_json},

@@ -24,7 +24,7 @@ struct tune_call {
     struct arena arena;
     struct tune_options options;
     const char *format, *rounds, *seconds;
-    bool is_json, is_quiet, is_dry_run;
+    bool is_json, is_quiet, is_dry_run, has_directories;
     bool has_checked; /* the exit code is the result of `check` */
     char why[WHY_SIZE];
     /* After tune_call_plan: */
@@ -39,6 +39,8 @@ int tune_command(int argc, char **argv);
 bool tune_find_brokers(struct tune_call *call, const struct tune_arguments *arguments, int data_shards);
 /* Reads the machine and the profile, and plans. -1: go on; otherwise the exit code, with the error printed. */
 int tune_call_plan(struct tune_call *call);
+/* Probes io_uring, and checks the machine. False: see `why`. */
+bool tune_call_check(struct tune_call *call, struct tune_report *report);
 int tune_call_failed(const struct tune_call *call, int code); /* prints `why` */
 
 struct json *tune_layout_json(const struct layout *layout);
@@ -49,5 +51,6 @@ int tune_apply_action(struct tune_call *call);
 int tune_undo_action(struct tune_call *call);
 int tune_drift_action(struct tune_call *call);
 int tune_measure_action(struct tune_call *call);
+int tune_report_action(struct tune_call *call);
 
 #endif

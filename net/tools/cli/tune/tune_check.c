@@ -40,16 +40,21 @@ static void tune_print_report(const struct tune_call *call, const struct tune_re
            report->counts[TUNE_OK], report->counts[TUNE_CHANGE], report->counts[TUNE_BROKEN]);
 }
 
-int tune_check_action(struct tune_call *call)
+bool tune_call_check(struct tune_call *call, struct tune_report *report)
 {
-    struct tune_report report;
     char why[WHY_SIZE];
     if (call->options.root[0] == '\0') {
         bool works = machine_probe_io_uring(call->options.brokers[0].unused_features, why);
         call->options.ring = works ? TUNE_RING_WORKS : TUNE_RING_FAILS;
-        call->options.ring_problem = why[0] == '\0' ? NULL : why;
+        call->options.ring_problem = why[0] == '\0' ? NULL : arena_printf(&call->arena, "%s", why);
     }
-    if (!tune_check(&call->arena, &call->options, &report, call->why))
+    return tune_check(&call->arena, &call->options, report, call->why);
+}
+
+int tune_check_action(struct tune_call *call)
+{
+    struct tune_report report;
+    if (!tune_call_check(call, &report))
         return tune_call_failed(call, CLI_USAGE);
     if (call->is_json)
         tune_print_report_json(call, &report);
