@@ -281,7 +281,7 @@ void layout_plan(const struct topology *topology, const struct layout_request *r
 {
     ASSERT(cpus_count(&topology->allowed) > 0 && request->data_shards <= LAYOUT_SHARDS_MAX);
     struct layout_planner planner = layout_begin(topology, request->drive_nodes);
-    if (layout_wants_control_core(topology, request->control))
+    if (request->may_pin && layout_wants_control_core(topology, request->control))
         layout_reserve_control_core(&planner);
     memset(layout, 0, sizeof *layout);
     layout_count_shards(&planner, request, layout);

@@ -78,7 +78,8 @@ static bool find_directories(struct machine *machine, struct sysfs *sysfs, uint6
 static void machine_claim_cpus(struct machine *machine, const struct topology *topology, struct layout_request request)
 {
     struct cpus cpus = layout_shard_cpus(&machine->layout);
-    cpus_unite(&cpus, &machine->layout.control_core);
+    struct cpus control = cpus_common(&machine->layout.control_core, &topology->allowed);
+    cpus_unite(&cpus, &control);
     machine->sharing = cpu_claim_take(&machine->claim, &cpus);
     if (machine->sharing == CPU_SHARING_UNKNOWN && !machine->options.yields_cpus)
         machine->sharing = CPU_SHARING_NONE; /* the operator has decided */
@@ -87,6 +88,7 @@ static void machine_claim_cpus(struct machine *machine, const struct topology *t
     cpu_claim_release(&machine->claim);
     machine->sharing = CPU_SHARING_NONE;
     request.may_pin = false;
+    request.data_shards = machine->layout.data_shards; /* the number does not depend on which broker starts first */
     layout_plan(topology, &request, &machine->layout);
     machine->layout.why_unpinned = "another broker has pinned shards to the same CPUs";
 }
@@ -293,7 +295,7 @@ static void machine_choose_transport(struct machine *machine)
         return;
     machine->options.transport = MACHINE_SPLICE;
     if (machine->options.backend == MACHINE_IO_URING)
-        snprintf(refused + length, sizeof machine->features.refused_calls - length, "%sIORING_OP_SEND_ZC: %s",
+        snprintf(refused + length, sizeof machine->features.refused_calls - length, "%sIORING_OP_SEND_ZC: %s (ringmain.transport=splice)",
                  length == 0 ? "" : "; ", strerror(EOPNOTSUPP));
 }
 

@@ -459,7 +459,7 @@ static int run(struct process *process)
     if (machine_refused_calls(process->machine) != NULL)
         DIAG(ios[shards - 1], DIAG_WARN, "the kernel refuses some calls of io_uring; using slower alternatives",
              "calls=\"%s\" advice=\"%s\"", machine_refused_calls(process->machine),
-             "use another release of the kernel, or name the feature in ringmain.io.without to silence this");
+             "use another release of the kernel, or silence this with the settings in parentheses");
     placement_announce(process->machine, process->broker);
     supervisor_start(&process->supervisor, process->broker);
     start_attach_http(process, broker_control(process->broker));

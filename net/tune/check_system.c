@@ -121,7 +121,7 @@ static void check_io_uring_probe(struct checker *checker)
                           "does not start with ringmain.io.backend=io_uring.");
     else if (options->ring_problem != NULL)
         check_add_message(checker, TUNE_CHANGE, "io_uring",
-                          "Use another release of the kernel, or name the feature in ringmain.io.without to accept it.",
+                          "Use another release of the kernel, or accept this with the settings in parentheses.",
                           "The kernel refuses some calls of io_uring, so a broker uses slower alternatives: %s.",
                           options->ring_problem);
     else if (sysfs_exists(checker->sysfs, "/.dockerenv") || sysfs_exists(checker->sysfs, "/run/.containerenv"))

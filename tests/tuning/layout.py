@@ -151,6 +151,16 @@ def instances_are_planned_together(folder: Path) -> None:
     check("only an enabled one counts, within its cpuset", allowed_cpus(machine) == ["10-15"], allowed_cpus(machine))
 
 
+def unreadable_configurations_are_reported(folder: Path) -> None:
+    machine = machines.two_sockets(folder)
+    for name in (CONFIG, "/etc/ringmain/ringmain-0.properties"):
+        machine.put(name, "ringmain.shards=many")
+    for words in (("layout",), ("check",), ("print", "--as", "sysctl"), ("apply",), ("undo",)):
+        done = tune(machine, *words)
+        check(f"{words} names the file", done.returncode >= 0 and (words == ("undo",) or CONFIG in done.stdout + done.stderr), done)
+    expect(machine, 2, "with --data", "measure", "swappiness")
+
+
 def a_running_broker_is_compared_with_the_plan(folder: Path) -> None:
     machine = machines.one_socket(folder)
     threads = {"shard-0": "0", "shard-1": "1", "control": "3", "file-calls": "1", "slow-lane": "2-3", "iou-wrk-901": "2-3"}
@@ -272,7 +282,7 @@ def a_broker_that_may_not_pin_starts_and_says_so(folder: Path) -> None:
 
 DESCRIBED = [a_striped_volume_gets_both_sockets, no_profile_puts_work_on_the_control_core, the_check_says_where_interrupts_are,
              isolated_cpus_are_reported_and_used, the_unit_decides_the_cpus, instances_are_planned_together,
-             a_running_broker_is_compared_with_the_plan]
+             unreadable_configurations_are_reported, a_running_broker_is_compared_with_the_plan]
 REAL = [a_changed_affinity_is_noticed_and_handled, a_reset_does_not_widen_the_mask_of_the_start, a_broker_that_may_not_pin_starts_and_says_so]
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import signal
 import subprocess
@@ -17,7 +18,8 @@ from tests.tuning.support import binary, check, run_tests, wait_until
 
 def a_report_measures_the_drive_and_each_number_of_shards(folder: Path) -> None:
     def report(*words: str) -> subprocess.Popen[str]:
-        return subprocess.Popen([binary, "tune", "report", *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        return subprocess.Popen([binary, "tune", "report", *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+                                preexec_fn=lambda: os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[:2]))
 
     scratch, quick = folder / "scratch", ("--rounds", "1", "--seconds", "1", "--shards", "2")
     scratch.mkdir()
@@ -45,6 +47,7 @@ def a_report_measures_the_drive_and_each_number_of_shards(folder: Path) -> None:
     check("each number of shards has its runs", [row["data_shards"] for row in rows] == [1, 2] and all(
         row[run]["p50_us"] <= row[run]["p99_us"] for row in rows for run in ("small_batches", "large_batches", "half_load")), rows)
     check("records were produced", any(row["small_batches"]["bytes_per_s"] > 0 for row in rows), rows)
+    check("two CPUs are too few, and it says so", "With 1 shard, the benchmark " in text, text)
     share = 100 * rows[1]["small_batches"]["bytes_per_s"] / drive["bytes_per_s"]
     check("the text has them beside the drive's limit", re.search(rf"^ +2 +\d+ +{share:.0f}% ", text, re.M), text)
 

@@ -235,7 +235,14 @@ def another_service_resets_the_affinity(machine: Guest, service: Service) -> Non
     expect_approval(machine, "threads")
     check("it was logged once, and is no warning", service.log().count("affinity was reset") == 1 and "level=warn" not in service.log(),
           service.log())
-    machine.run("systemctl stop other")
+    machine.run(f"taskset --all-tasks --pid --cpu-list 0-3 {service.pid()}")
+    check("taskset is logged", eventually(lambda: "some threads are unpinned" in service.log()), service.log())
+    narrowed = service.masks()
+    machine.run("systemctl stop other; echo -cpuset >/sys/fs/cgroup/system.slice/cgroup.subtree_control")
+    check("a reset does not undo taskset", eventually(lambda: service.log().count("affinity was reset") > 1 and service.masks() == narrowed),
+          (service.masks(), service.log()))
+    machine.run(f"taskset --all-tasks --pid --cpu-list 0-15 {service.pid()}")
+    check("taskset with all CPUs does", eventually(lambda: service.masks() == masks), (service.masks(), service.log()))
 
 
 def the_cpuset_shrinks_and_a_cpu_goes_offline(machine: Guest, service: Service) -> None:
@@ -257,6 +264,8 @@ def the_cpuset_shrinks_and_a_cpu_goes_offline(machine: Guest, service: Service) 
     service.serves()
     machine.run(f"echo 1 >{online}")
     check("the layout returns with the CPU", eventually(lambda: service.masks() == masks), (service.masks(), masks))
+    machine.run(f"taskset --pid --cpu-list {min(left)} {service.pid()}")
+    check("all threads then follow taskset", eventually(lambda: set(service.masks().values()) == {frozenset([min(left)])}), service.masks())
     machine.run("rm -r /run/systemd/system.control; systemctl daemon-reload")
 
 

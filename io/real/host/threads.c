@@ -114,7 +114,7 @@ static bool thread_is_confined_by_operator(const struct thread_record *record, c
 static void thread_repair(struct thread_record *record, const struct cpus *allowed, struct threads_repair *repair)
 {
     struct cpus current = affinity_get(record->thread_id), wanted = threads_fit(&record->planned, allowed);
-    if (thread_is_confined_by_operator(record, &current, allowed))
+    if (!cpus_equal(&current, &wanted) && thread_is_confined_by_operator(record, &current, allowed))
         return;
     repair->unpinned_count += cpus_count(&record->planned) > 0 && !cpus_include(&record->planned, &wanted);
     if (!cpus_equal(&current, &wanted)) {

@@ -18,26 +18,61 @@ static const struct diag_site reset_site = {.message = "the CPU affinity was res
                                             .level = DIAG_INFO};
 static const struct diag_site refused_site = {.message = "threads cannot be pinned", .level = DIAG_WARN};
 
+enum affinity_outcome {
+    AFFINITY_ACCEPTED,
+    AFFINITY_RESTORED, /* the main thread has its earlier mask again */
+    AFFINITY_CHANGING, /* the mask and the cpuset may not belong together, so the next check decides */
+};
+
+static struct affinity_cpuset affinity_watch_read_cpuset(void)
+{
+    struct affinity_cpuset cpuset = {.cpus = threads_cpuset()};
+    FILE *file = fopen("/proc/self/cpuset", "re");
+    if (file == NULL)
+        return cpuset;
+    if (fgets(cpuset.cgroup, sizeof cpuset.cgroup, file) == NULL)
+        cpuset.cgroup[0] = '\0';
+    fclose(file);
+    return cpuset;
+}
+
 void affinity_watch_begin(struct affinity_watch *watch, const struct cpus *allowed)
 {
     struct cpus cpuset = threads_cpuset();
     *watch = (struct affinity_watch){._allowed = *allowed};
     if (!cpus_include(allowed, &cpuset))
-        watch->_chosen = *allowed;
+        watch->_started = watch->_chosen = *allowed;
 }
 
-/* A new mask that is the whole cpuset comes from a reset, which must not undo CPUAffinity= or isolcpus. Any other one
- * is somebody's choice. True: the mask has been restored. */
-static bool affinity_watch_restore_choice(const struct affinity_watch *watch, struct cpus *allowed)
+/* A new mask that is narrower than the cpuset is somebody's choice. The whole cpuset comes from a reset, which must not
+ * undo that choice, CPUAffinity= or isolcpus. The kernel resets only when the cpuset changes, so otherwise the operator
+ * has withdrawn the last choice, and the mask of the start applies again. */
+static enum affinity_outcome affinity_watch_keep_choice(struct affinity_watch *watch, struct cpus *allowed)
 {
-    struct cpus chosen = threads_fit(&watch->_chosen, allowed);
-    if (cpus_equal(allowed, &watch->_allowed) || cpus_equal(allowed, &chosen))
-        return false;
-    struct cpus cpuset = threads_cpuset();
-    if (!cpus_equal(allowed, &cpuset) || affinity_set(getpid(), &chosen) != 0)
-        return false;
+    bool is_new = !cpus_equal(allowed, &watch->_allowed);
+    if (!is_new && cpus_equal(&watch->_chosen, &watch->_started))
+        return AFFINITY_ACCEPTED;
+    const struct affinity_cpuset before = watch->_cpuset, cpuset = affinity_watch_read_cpuset();
+    const struct cpus again = threads_allowed_cpus();
+    if (!cpus_equal(allowed, &again))
+        return AFFINITY_CHANGING;
+    watch->_cpuset = cpuset;
+    if (!is_new)
+        return AFFINITY_ACCEPTED;
+    bool is_whole = cpus_equal(allowed, &cpuset.cpus);
+    if (is_whole && cpus_equal(&cpuset.cpus, &before.cpus) && strcmp(cpuset.cgroup, before.cgroup) == 0)
+        watch->_chosen = watch->_started;
+    struct cpus chosen = threads_fit(&watch->_chosen, &cpuset.cpus);
+    if (cpus_equal(allowed, &chosen))
+        return AFFINITY_ACCEPTED;
+    if (!is_whole) {
+        watch->_chosen = *allowed;
+        return AFFINITY_ACCEPTED;
+    }
+    if (affinity_set(getpid(), &chosen) != 0)
+        return AFFINITY_ACCEPTED;
     *allowed = chosen;
-    return true;
+    return AFFINITY_RESTORED;
 }
 
 /* The id of the thread for which this one is a worker of io_uring, or 0. */
@@ -96,8 +131,10 @@ void affinity_watch_check(struct affinity_watch *watch, struct loop *const *loop
     struct cpus allowed = threads_allowed_cpus();
     if (cpus_count(&allowed) == 0)
         return;
-    bool was_reset = affinity_watch_restore_choice(watch, &allowed);
-    bool has_changed = !cpus_equal(&allowed, &watch->_allowed);
+    enum affinity_outcome outcome = affinity_watch_keep_choice(watch, &allowed);
+    if (outcome == AFFINITY_CHANGING)
+        return;
+    bool was_reset = outcome == AFFINITY_RESTORED, has_changed = !cpus_equal(&allowed, &watch->_allowed);
     struct threads_repair repair = threads_repair(&allowed);
     if (has_changed || was_reset || repair.moved_count > 0)
         affinity_watch_move_workers(loops, count, &allowed);

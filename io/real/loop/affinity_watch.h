@@ -14,9 +14,16 @@
 
 struct loop;
 
+struct affinity_cpuset {
+    struct cpus cpus;
+    char cgroup[256]; /* the beginning of its path; empty: unknown */
+};
+
 struct affinity_watch {
-    struct cpus _allowed; /* at the last check */
-    struct cpus _chosen;  /* the mask at the start, if it was narrower than the cpuset; otherwise empty */
+    struct cpus _allowed;           /* at the last check */
+    struct cpus _started;           /* the mask at the start, if it was narrower than the cpuset; otherwise empty */
+    struct cpus _chosen;            /* the same, or a narrower mask than the cpuset that somebody has set since */
+    struct affinity_cpuset _cpuset; /* when it was last read */
     int64_t _due_ns;
     bool _has_logged_refusal;
 };

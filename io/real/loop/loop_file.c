@@ -87,7 +87,7 @@ enum err loop_read_now(struct io *io, io_file file, void *buffer, size_t length,
         if (result < 0 && errno == EINTR)
             continue;
         /* EOPNOTSUPP: a file system or kernel without RWF_NOWAIT; glibc turns ENOSYS into this too. ENOMEM: some
-         * kernels report so that they would have had to wait for memory. */
+         * kernels return it when they would have to wait for memory. */
         if (result < 0)
             return errno == EOPNOTSUPP || errno == ENOMEM ? ERR_AGAIN : err_from_errno(errno);
         if (result == 0)

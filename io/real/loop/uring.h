@@ -40,7 +40,7 @@ struct uring_features {
     bool has_buffer_ring; /* otherwise each buffer is given back with IORING_OP_PROVIDE_BUFFERS */
     bool has_send_zc;
     enum uring_wait wait;
-    char refused_calls[512]; /* those that have a slower alternative, with their errors; empty: none */
+    char refused_calls[768]; /* those that have a slower alternative, with their errors and settings; empty: none */
 };
 
 struct uring {

@@ -91,19 +91,20 @@ static bool probe_succeeds(struct probe *probe, const char *call, int result)
     return result >= 0;
 }
 
-/* For a call that has just failed, and without which the broker is only slower. */
-static void probe_note_refusal(struct probe *probe)
+/* For a call that has just failed, and without which the broker is only slower. `feature` is a value of
+ * ringmain.io.without. */
+static void probe_note_refusal(struct probe *probe, const char *feature)
 {
     char *list = probe->features->refused_calls;
     size_t length = strlen(list);
-    snprintf(list + length, sizeof probe->features->refused_calls - length, "%s%s: %s", length == 0 ? "" : "; ",
-             probe->call, strerror(probe->error));
+    snprintf(list + length, sizeof probe->features->refused_calls - length, "%s%s: %s (ringmain.io.without=%s)",
+             length == 0 ? "" : "; ", probe->call, strerror(probe->error), feature);
 }
 
-static bool probe_try_optional(struct probe *probe, const char *call, int result)
+static bool probe_try_optional(struct probe *probe, const char *feature, const char *call, int result)
 {
     if (!probe_succeeds(probe, call, result))
-        probe_note_refusal(probe);
+        probe_note_refusal(probe, feature);
     return result >= 0;
 }
 
@@ -238,9 +239,9 @@ static void probe_workers(struct probe *probe)
     unsigned unchanged[2] = {0, 0};
     struct cpus own = affinity_get(0);
     cpu_set_t mask = affinity_mask(&own);
-    probe_try_optional(probe, "io_uring_register(IORING_REGISTER_IOWQ_MAX_WORKERS)",
+    probe_try_optional(probe, "worker_limits", "io_uring_register(IORING_REGISTER_IOWQ_MAX_WORKERS)",
                        io_uring_register_iowq_max_workers(&probe->ring, unchanged));
-    probe_try_optional(probe, "io_uring_register(IORING_REGISTER_IOWQ_AFF)",
+    probe_try_optional(probe, "worker_limits", "io_uring_register(IORING_REGISTER_IOWQ_AFF)",
                        io_uring_register_iowq_aff(&probe->ring, sizeof mask, &mask));
 }
 
@@ -248,12 +249,12 @@ static void probe_optional_features(struct probe *probe)
 {
     struct uring_features *features = probe->features;
     features->has_msg_ring = (probe->without & FEATURE_MSG_RING) == 0 &&
-                             probe_try_optional(probe, "IORING_OP_MSG_RING", probe_message(probe));
+                             probe_try_optional(probe, "msg_ring", "IORING_OP_MSG_RING", probe_message(probe));
     if ((probe->without & FEATURE_WORKER_LIMITS) == 0)
         probe_workers(probe);
     features->wait = uring_wait_probe(&probe->ring, probe->without);
     if ((probe->without & FEATURE_REGISTERED_RING) == 0)
-        probe_try_optional(probe, "io_uring_register(IORING_REGISTER_RING_FDS)",
+        probe_try_optional(probe, "registered_ring", "io_uring_register(IORING_REGISTER_RING_FDS)",
                            io_uring_register_ring_fd(&probe->ring));
 }
 
@@ -297,7 +298,7 @@ enum err uring_probe(struct uring_features *features, uint32_t without, char why
     bool works = probe_once(&probe);
     if (!works && features->has_buffer_ring && strcmp(probe.call, URING_SETUP_CALL) != 0) {
         features->has_buffer_ring = false;
-        probe_note_refusal(&probe);
+        probe_note_refusal(&probe, "buffer_ring");
         works = probe_once(&probe);
     }
     munmap(page, page_bytes);

@@ -24,6 +24,7 @@ struct report_row {
     struct trial_result small, large; /* as fast as the broker accepts such batches */
     struct trial_result paced;        /* small ones, at half that rate */
     bool is_load_bound;               /* the benchmark's threads were always busy */
+    bool lacks_spare_cpu;             /* they had no CPU beyond one each, so the broker's helper threads competed */
 };
 
 struct hardware_report {

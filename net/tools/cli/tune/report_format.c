@@ -51,7 +51,7 @@ static double format_ratio(double amount, double unit)
     return unit > 0 ? amount / unit : 0;
 }
 
-/* What makes the figures less than they seem. */
+/* The conditions that may have distorted the figures. */
 static struct names format_caveats(const struct hardware_report *report)
 {
     struct sysfs *sysfs = &report->host->sysfs;
@@ -59,11 +59,11 @@ static struct names format_caveats(const struct hardware_report *report)
     bool is_pinned = true, is_direct = true;
     for (const struct report_row *row = report->rows; row < report->rows + report->row_count; row++) {
         is_pinned &= row->small.is_pinned && row->large.is_pinned && row->paced.is_pinned;
-        if (row->is_load_bound)
+        if (row->is_load_bound || row->lacks_spare_cpu)
             names_add(&caveats, sysfs->arena,
-                      sysfs_format(sysfs,
-                                   "In the row for %d, the benchmark ran out of CPU time. The broker may do more.",
-                                   row->data_shards));
+                      sysfs_format(sysfs, "With %d shard%s, the benchmark %s. The broker may do better.",
+                                   row->data_shards, row->data_shards == 1 ? "" : "s",
+                                   row->is_load_bound ? "ran out of CPU time" : "competed with the broker for CPUs"));
     }
     for (int i = 0; i < report->host->directory_count; i++)
         is_direct &= report->drives[i].single.is_direct;

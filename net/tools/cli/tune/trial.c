@@ -13,6 +13,8 @@ bool trial_init(struct trial *trial, struct tune_call *call, int count)
 {
     struct tune_host *host = call->host;
     *trial = (struct trial){.call = call, .files = {.root = "", .arena = &call->arena}};
+    if (host->directory_count < count)
+        return tune_fail(call->why, "No log directory is known. Give a directory on the drive with --data.");
     for (int i = 0; i < count; i++) {
         const char *directory = host->directories[i].path;
         const char *scratch = sysfs_format(&host->sysfs, "%s%s/ringmain-measure", host->sysfs.root, directory);
@@ -144,7 +146,7 @@ static struct cpus trial_broker_cpus(const struct trial *trial)
     return host->sysfs.root[0] == '\0' ? host->placements[0].allowed : (struct cpus){0};
 }
 
-/* It prefers what interrupts prefer, and for the same reasons. */
+/* The benchmark runs on cores without a shard, if there are any. */
 struct cpus trial_load_cpus(const struct trial *trial, int data_shards)
 {
     const struct tune_host *host = trial->call->host;

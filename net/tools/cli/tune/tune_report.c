@@ -153,6 +153,7 @@ static bool report_measure_row(struct report_run *run, struct report_row *row)
     if (!report_broker_rounds(run, &load, &row->small))
         return false;
     row->is_load_bound = MAX(row->small.load_cpus, row->large.load_cpus) >= 0.9 * load.threads;
+    row->lacks_spare_cpu = cpus_count(&cpus) <= load.threads;
     load.requests_per_s = MAX(1, (int64_t)(row->small.requests_per_s / 2));
     return report_broker_rounds(run, &load, &row->paced);
 }

@@ -282,6 +282,23 @@ static void every_cpu_has_one_role(void **state)
     on_pinned_machines(roles_match_the_layout);
 }
 
+static bool control_setting_is_ignored(void)
+{
+    struct layout_request unpinned = request;
+    struct layout other;
+    unpinned.may_pin = false;
+    layout_plan(&topology, &unpinned, &layout);
+    unpinned.control = LAYOUT_CONTROL_SHARED;
+    layout_plan(&topology, &unpinned, &other);
+    EXPECT(layout.data_shards == other.data_shards && cpus_count(&layout.control_core) == 0);
+    return true;
+}
+
+static void no_core_is_reserved_if_threads_may_not_be_pinned(void **state)
+{
+    on_pinned_machines(control_setting_is_ignored);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -293,6 +310,7 @@ int main(void)
         cmocka_unit_test(helpers_avoid_the_cores_of_shards_while_others_are_free),
         cmocka_unit_test(interrupts_avoid_the_cores_of_shards_while_others_are_free),
         cmocka_unit_test(every_cpu_has_one_role),
+        cmocka_unit_test(no_core_is_reserved_if_threads_may_not_be_pinned),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

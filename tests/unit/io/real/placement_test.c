@@ -141,6 +141,38 @@ static void only_claims_with_a_common_cpu_conflict(void **state)
     cpu_claim_release(&second);
 }
 
+/* Eight cores, whose CPUs no broker that runs beside the test has. */
+static struct machine *open_on(const char *cpus)
+{
+    const struct machine_options options = {
+        .data_shards = LAYOUT_DEFAULT_SHARDS, .pin = true, .yields_cpus = true, .root = described_root};
+    struct machine *machine;
+    char why[WHY_SIZE], path[128], text[64];
+    described_put("/sys/devices/system/cpu/online", "1000-1015");
+    described_put("/sys/devices/system/cpu/smt/active", "1");
+    for (int cpu = 1000; cpu < 1008; cpu++) {
+        snprintf(path, sizeof path, "/sys/devices/system/cpu/cpu%d/topology/thread_siblings_list", cpu);
+        snprintf(text, sizeof text, "%d,%d", cpu, cpu + 8);
+        described_put(path, text);
+    }
+    snprintf(text, sizeof text, "Cpus_allowed_list:\t%s", cpus);
+    described_put("/proc/self/status", text);
+    if (machine_open(&options, &machine, why) != ERR_OK)
+        fail_msg("%s", why);
+    return machine;
+}
+
+static void only_a_broker_with_a_common_cpu_stays_unpinned(void **state)
+{
+    struct machine *first = open_on("1000-1007"), *siblings = open_on("1008-1015"), *same = open_on("1000-1007");
+    assert_null(machine_layout(siblings)->why_unpinned);
+    assert_non_null(machine_layout(same)->why_unpinned);
+    assert_int_equal(machine_shards(same), machine_shards(first));
+    machine_close(same);
+    machine_close(siblings);
+    machine_close(first);
+}
+
 enum { DELETIONS = 3 };
 
 static struct {
@@ -193,6 +225,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_data_shard_and_its_memory_are_on_the_node_of_the_drive, described_open,
                                         described_close),
         cmocka_unit_test(only_claims_with_a_common_cpu_conflict),
+        cmocka_unit_test_setup_teardown(only_a_broker_with_a_common_cpu_stays_unpinned, described_open,
+                                        described_close),
         cmocka_unit_test(as_many_deletions_run_at_once_as_there_are_job_threads),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -114,6 +114,21 @@ static void threads_follow_a_narrower_mask_and_return(void **state)
     waiter_end(&unpinned);
 }
 
+/* Since Linux 6.2, the kernel itself returns a thread to the CPUs that it has asked for. */
+static void a_thread_that_the_kernel_has_returned_is_still_repaired(void **state)
+{
+    struct waiter pinned;
+    use_two_cpus();
+    waiter_start(&pinned, &second);
+    move(pinned.id, &first);
+    assert_int_equal(threads_repair(&first).unpinned_count, 1);
+    move(pinned.id, &second);
+    assert_int_equal(threads_repair(&both).moved_count, 0);
+    assert_int_equal(threads_repair(&first).moved_count, 1);
+    expect_on(&pinned, &first);
+    waiter_end(&pinned);
+}
+
 static void a_thread_that_the_operator_has_moved_stays_there(void **state)
 {
     struct waiter moved, narrowed;
@@ -157,6 +172,7 @@ int main(void)
         cmocka_unit_test(a_thread_whose_cpus_are_gone_starts_unpinned),
         cmocka_unit_test(a_reset_is_repaired_once),
         cmocka_unit_test(threads_follow_a_narrower_mask_and_return),
+        cmocka_unit_test(a_thread_that_the_kernel_has_returned_is_still_repaired),
         cmocka_unit_test(a_thread_that_the_operator_has_moved_stays_there),
         cmocka_unit_test(a_thread_starts_where_the_affinity_may_not_be_set),
     };

@@ -72,6 +72,15 @@ static void expect_sockets_and_files_to_work(struct machine *machine, size_t str
     turning_until(machine, &reader.is_synced);
 }
 
+static void expect_advice_to_silence(const char *report)
+{
+    char feature[32], probed[WHY_SIZE];
+    const char *advice = strstr(report, "ringmain.io.without=");
+    assert_true(advice != NULL && sscanf(advice, "ringmain.io.without=%31[a-z_]", feature) == 1);
+    assert_true(machine_probe_io_uring(machine_features_named(feature), probed));
+    assert_string_equal(probed, "");
+}
+
 static void open_despite_refusal(unsigned operation, unsigned error)
 {
     struct machine *machine;
@@ -92,6 +101,8 @@ static void open_despite_refusal(unsigned operation, unsigned error)
         assert_non_null(strstr(probed, strerror((int)error)));
         assert_null(strstr(probed, "too old"));
     }
+    if (has_ring && report != NULL)
+        expect_advice_to_silence(report);
     expect_sockets_and_files_to_work(machine, operation == IORING_REGISTER_PBUF_RING ? STREAM_BYTES : 1);
 }
 
