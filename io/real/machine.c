@@ -295,8 +295,8 @@ static void machine_choose_transport(struct machine *machine)
         return;
     machine->options.transport = MACHINE_SPLICE;
     if (machine->options.backend == MACHINE_IO_URING)
-        snprintf(refused + length, sizeof machine->features.refused_calls - length, "%sIORING_OP_SEND_ZC: %s (ringmain.transport=splice)",
-                 length == 0 ? "" : "; ", strerror(EOPNOTSUPP));
+        snprintf(refused + length, sizeof machine->features.refused_calls - length,
+                 "%sIORING_OP_SEND_ZC: %s (ringmain.transport=splice)", length == 0 ? "" : "; ", strerror(EOPNOTSUPP));
 }
 
 static enum err open_parts(struct machine *machine, char why[WHY_SIZE])

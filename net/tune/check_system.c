@@ -9,7 +9,7 @@
 
 #define CHECK_SERVICE_USER "ringmain"
 
-enum { CHECK_OPEN_FILES_MIN = 65536, CHECK_GROUPS_BYTES = 4 << 20 };
+enum { CHECK_OPEN_FILES_MIN = 65536, CHECK_GROUPS_BYTES = 4 << 20, CHECK_FIRST_DESCRIPTORS = 256 };
 
 /* A broker falls back to epoll, unless its configuration forbids that. One that checks its own host is running. */
 static enum tune_level check_level_without_io_uring(const struct checker *checker)
@@ -68,18 +68,29 @@ static bool check_service_is_in_group(struct checker *checker, const char *accou
     return false;
 }
 
-/* With kernel.io_uring_disabled=1 the kernel admits the members of one group, and CAP_SYS_ADMIN. The check is often run
- * by root, so the service's user counts where there is one. */
-static bool check_is_in_io_uring_group(struct checker *checker, long long group)
+/* With kernel.io_uring_disabled=1 the kernel admits the members of one group, and CAP_SYS_ADMIN. */
+static bool check_process_is_in_io_uring_group(struct checker *checker, long long group)
 {
     struct sysfs *sysfs = checker->sysfs;
-    const char *account = sysfs_field(sysfs, "/etc/passwd", CHECK_SERVICE_USER ":");
-    if (account != NULL && !checker->options->is_broker)
-        return check_service_is_in_group(checker, account, group);
     const char *id = sysfs_format(sysfs, "%lld", group);
     struct names own = names_split(sysfs->arena, sysfs_field(sysfs, "/proc/self/status", "Gid:"), " ");
     struct names others = names_split(sysfs->arena, sysfs_field(sysfs, "/proc/self/status", "Groups:"), " ");
     return names_contain(&own, id) || names_contain(&others, id) || check_has_capability(checker, CAP_SYS_ADMIN);
+}
+
+/* The check is often run by root, so the service's user counts where there is one. */
+static bool check_is_in_io_uring_group(struct checker *checker, long long group)
+{
+    const char *account = sysfs_field(checker->sysfs, "/etc/passwd", CHECK_SERVICE_USER ":");
+    return account != NULL && !checker->options->is_broker ? check_service_is_in_group(checker, account, group)
+                                                           : check_process_is_in_io_uring_group(checker, group);
+}
+
+static bool check_sysctl_forbids_probe(struct checker *checker)
+{
+    int64_t disabled = sysfs_number(checker->sysfs, 0, "/proc/sys/kernel/io_uring_disabled");
+    int64_t group = sysfs_number(checker->sysfs, -1, "/proc/sys/kernel/io_uring_group");
+    return disabled > 1 || (disabled == 1 && !check_process_is_in_io_uring_group(checker, group));
 }
 
 static void check_io_uring_sysctl(struct checker *checker)
@@ -104,7 +115,7 @@ static void check_io_uring_sysctl(struct checker *checker)
     else
         check_add_message(
             checker, check_level_without_io_uring(checker), key,
-            group < 0 ? for_group : sysfs_format(checker->sysfs, "usermod -a -G %lld " CHECK_SERVICE_USER, group),
+            group <= 0 ? for_group : sysfs_format(checker->sysfs, "usermod -a -G %lld " CHECK_SERVICE_USER, group),
             "io_uring is allowed only for the group in kernel.io_uring_group, and the broker's user is not in it.");
 }
 
@@ -115,6 +126,10 @@ static void check_io_uring_probe(struct checker *checker)
         check_add_message(checker, TUNE_CHANGE, "ringmain.io.backend",
                           "Its log says why io_uring is not available, unless ringmain.io.backend is epoll.",
                           "The broker runs on epoll, which needs more CPU time than io_uring.");
+    else if (options->ring == TUNE_RING_FAILS && check_sysctl_forbids_probe(checker))
+        check_add_message(checker, TUNE_NOTE, "io_uring", NULL,
+                          "kernel.io_uring_disabled keeps this command from trying io_uring. A broker without "
+                          "io_uring uses epoll, which needs more CPU time.");
     else if (options->ring == TUNE_RING_FAILS)
         check_add_message(checker, check_level_without_io_uring(checker), "ringmain.io.backend", options->ring_problem,
                           "io_uring is not available here. A broker falls back to epoll, which needs more CPU time, or "
@@ -128,6 +143,32 @@ static void check_io_uring_probe(struct checker *checker)
         check_add_message(checker, TUNE_NOTE, "seccomp", NULL,
                           "This is a container. Its seccomp profile must allow io_uring_setup, io_uring_enter and "
                           "io_uring_register, or the broker uses epoll.");
+}
+
+/* A broker opens its event loops before its logs and connections. Only root and its own user see the descriptors. */
+static bool check_runs_on_epoll(struct checker *checker, int pid)
+{
+    bool has_epoll = false;
+    for (int fd = 0; fd < CHECK_FIRST_DESCRIPTORS; fd++) {
+        const char *target = sysfs_link(checker->sysfs, sysfs_format(checker->sysfs, "/proc/%d/fd/%d", pid, fd));
+        if (target != NULL && strcmp(target, "anon_inode:[io_uring]") == 0)
+            return false;
+        has_epoll |= target != NULL && strcmp(target, "anon_inode:[eventpoll]") == 0;
+    }
+    return has_epoll;
+}
+
+/* The service may have limits that this process lacks, or may have started before io_uring was allowed. */
+static void check_running_backends(struct checker *checker)
+{
+    const struct tune_host *host = checker->host;
+    for (const struct tune_placement *it = host->placements; it < host->placements + host->placement_count; it++)
+        if (it->broker->pid != 0 && !it->broker->wants_epoll && !checker->options->is_broker &&
+            check_runs_on_epoll(checker, it->broker->pid))
+            check_add_message(checker, TUNE_CHANGE, "ringmain.io.backend",
+                              "Restart it once io_uring is allowed. Its log says why io_uring was not available.",
+                              "%s (process %d) runs on epoll, which needs more CPU time than io_uring.",
+                              it->broker->unit != NULL ? it->name : "The broker", it->broker->pid);
 }
 
 /* The assumed limit, or the hard limit of a line of /proc/self/limits in these units. INT64_MAX: none; -1: unknown. */
@@ -205,6 +246,7 @@ void check_system(struct checker *checker)
     check_kernel(checker);
     check_io_uring_sysctl(checker);
     check_io_uring_probe(checker);
+    check_running_backends(checker);
     check_open_files(checker);
     check_locked_memory(checker);
     check_idle_states(checker);

@@ -65,7 +65,11 @@ static void check_isolated_cpus_are_used(struct checker *checker)
                                    "To give them to the shards, set CPUAffinity=%s with `systemctl edit ringmain`, or "
                                    "start the broker with `taskset -c %s`.",
                                    check_cpus(checker, &wider), check_cpus(checker, &wider));
-    if (is_overlooked)
+    const struct tune_unit *unit = host->placements[0].broker->unit;
+    if (unit != NULL && cpus_count(&unit->instance_nodes) > 0)
+        check_add_message(checker, TUNE_NOTE, "isolcpus", NULL,
+                          "%s ringmain@N uses those of node N, unless AllowedCPUs= excludes them.", found);
+    else if (is_overlooked)
         check_add_message(checker, TUNE_CHANGE, "isolcpus", fix, "%s", found);
     else
         check_add_message(checker, TUNE_NOTE, "isolcpus", NULL, "%s %s", found, host->placement_count == 1 ? fix : "");

@@ -16,6 +16,7 @@ void tune_broker_configure(struct tune_broker *broker, const struct broker_confi
     broker->is_unpinned = !config->ringmain_pin_threads;
     broker->control = layout_control_named(config->ringmain_control_core);
     broker->needs_io_uring = strcmp(config->ringmain_io_backend, "io_uring") == 0;
+    broker->wants_epoll = strcmp(config->ringmain_io_backend, "epoll") == 0;
     broker->unused_features = machine_features_named(config->ringmain_io_without);
 }
 
@@ -36,22 +37,45 @@ static uint64_t host_read_storage(struct tune_host *host, const struct tune_brok
     return nodes;
 }
 
+/* Gives the topology the CPUs and the quota of a process. False: it is not visible. */
+static bool host_read_process(struct sysfs *sysfs, int pid, struct topology *topology, int64_t *memory_limit)
+{
+    struct cpus allowed;
+    cpus_parse_list(sysfs_field(sysfs, sysfs_format(sysfs, "/proc/%d/status", pid), "Cpus_allowed_list:"), &allowed);
+    if (cpus_count(&allowed) == 0)
+        return false;
+    topology->allowed = cpus_prefer(&topology->online, &allowed);
+    struct container_limits limits = topology_read_limits(sysfs, sysfs_format(sysfs, "/proc/%d/cgroup", pid));
+    topology->quota_cpus = topology_quota_cpus(&limits);
+    *memory_limit = limits.memory_bytes;
+    return true;
+}
+
+/* A service inherits the mask of systemd, but not its cpuset. The tuner's own limits may be those of another slice. */
+static void host_inherit_from_init(struct sysfs *sysfs, struct topology *topology, int64_t *memory_limit)
+{
+    struct cpus own, all;
+    if (!host_read_process(sysfs, 1, topology, memory_limit))
+        return;
+    cpus_parse_list(sysfs_value(sysfs, "/sys/fs/cgroup/init.scope/cpuset.cpus.effective"), &own);
+    cpus_parse_list(sysfs_value(sysfs, "/sys/fs/cgroup/cpuset.cpus.effective"), &all);
+    if (cpus_equal(&topology->allowed, &own))
+        topology->allowed = cpus_prefer(&topology->online, &all);
+}
+
 /* The machine as this broker sees it. Returns the memory limit of its cgroup, if that is known. */
 static int64_t host_confine(struct tune_host *host, const struct tune_broker *broker, struct topology *topology)
 {
     struct sysfs *sysfs = &host->sysfs;
-    struct cpus allowed;
-    if (broker->pid == 0) {
-        if (broker->unit != NULL)
-            tune_unit_confine(broker->unit, topology);
-        return INT64_MAX;
+    int64_t memory_limit = INT64_MAX;
+    if (broker->pid != 0 && host_read_process(sysfs, broker->pid, topology, &memory_limit)) {
+        if (broker->unit != NULL && tune_unit_has_process(sysfs, broker->unit, broker->pid))
+            tune_unit_keep_to_nodes(broker->unit, topology);
+    } else if (broker->unit != NULL) {
+        host_inherit_from_init(sysfs, topology, &memory_limit);
+        tune_unit_confine(broker->unit, topology);
     }
-    cpus_parse_list(sysfs_field(sysfs, sysfs_format(sysfs, "/proc/%d/status", broker->pid), "Cpus_allowed_list:"),
-                    &allowed);
-    topology->allowed = cpus_prefer(&topology->online, &allowed);
-    struct container_limits limits = topology_read_limits(sysfs, sysfs_format(sysfs, "/proc/%d/cgroup", broker->pid));
-    topology->quota_cpus = topology_quota_cpus(&limits);
-    return limits.memory_bytes;
+    return memory_limit;
 }
 
 static void host_place(struct tune_host *host, const struct tune_broker *broker, uint64_t drive_nodes)

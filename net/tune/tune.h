@@ -32,8 +32,8 @@ struct tune_broker {
     int64_t memory_bytes;
     bool is_unpinned;
     enum layout_control control;
-    bool needs_io_uring;      /* ringmain.io.backend is io_uring */
-    uint32_t unused_features; /* ringmain.io.without */
+    bool needs_io_uring, wants_epoll; /* ringmain.io.backend */
+    uint32_t unused_features;         /* ringmain.io.without */
 };
 
 struct tune_options {

@@ -215,3 +215,15 @@ void tune_unit_confine(const struct tune_unit *unit, struct topology *topology)
     if (unit->quota_cpus > 0)
         topology->quota_cpus = unit->quota_cpus;
 }
+
+bool tune_unit_has_process(struct sysfs *sysfs, const struct tune_unit *unit, int pid)
+{
+    const char *cgroups = sysfs_value(sysfs, "/proc/%d/cgroup", pid);
+    return cgroups != NULL && strstr(cgroups, sysfs_format(sysfs, "/%s", unit->name)) != NULL;
+}
+
+void tune_unit_keep_to_nodes(const struct tune_unit *unit, struct topology *topology)
+{
+    struct cpus cpus = unit_cpus_of_nodes(topology, &unit->instance_nodes);
+    topology->allowed = cpus_prefer(&topology->allowed, &cpus);
+}

@@ -27,5 +27,8 @@ struct tune_unit {
 const struct tune_unit *tune_unit_read(struct sysfs *sysfs, const char *instance);
 /* Replaces the allowed CPUs and the quota with those that the service gets, as far as the unit sets them. */
 void tune_unit_confine(const struct tune_unit *unit, struct topology *topology);
+bool tune_unit_has_process(struct sysfs *sysfs, const struct tune_unit *unit, int pid);
+/* For a running instance, whose mask can grow with its cpuset. Its layout and a restart keep to its nodes. */
+void tune_unit_keep_to_nodes(const struct tune_unit *unit, struct topology *topology);
 
 #endif

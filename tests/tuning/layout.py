@@ -151,6 +151,59 @@ def instances_are_planned_together(folder: Path) -> None:
     check("only an enabled one counts, within its cpuset", allowed_cpus(machine) == ["10-15"], allowed_cpus(machine))
 
 
+def a_unit_gets_the_cpus_of_systemd_and_not_those_of_the_tuner(folder: Path) -> None:
+    machine = machines.two_sockets(folder)
+    machine.put("/proc/self/status", "Cpus_allowed_list:\t0-1")
+    machine.put("/proc/self/cgroup", "0::/tuner")
+    machine.put("/sys/fs/cgroup/tuner/cpu.max", "100000 100000")
+    machine.put("/sys/fs/cgroup/cpuset.cpus.effective", "0-39")
+    machine.put("/proc/1/cgroup", "0::/init.scope")
+    for mask, own_cpuset, cpus in (("0-39", "0-39", "0-39"), ("4-19", "0-39", "4-19"), ("0-1", "0-1", "0-39")):
+        machine.put("/proc/1/status", f"Cpus_allowed_list:\t{mask}")
+        machine.put("/sys/fs/cgroup/init.scope/cpuset.cpus.effective", own_cpuset)
+        plan = query(machine, "layout")["brokers"][0]
+        check(f"with systemd on {mask} of {own_cpuset}, it is pinned on {cpus}", plan["allowed_cpus"] == cpus and plan["layout"]["pinned"], plan)
+
+
+def apply_plans_for_the_brokers_that_check_plans_for(folder: Path) -> None:
+    """Whatever is installed, enabled and running, the advice of the check works."""
+    threads = {"shard-0": "0", "shard-1": "1", "control": "7", "watch": "2-6,10-14"}
+    for state in ("absent", "installed", "enabled"):
+        machine = machines.one_socket(folder / state)
+        machine.put("/root/server.properties", f"{machine.get(CONFIG)}\nringmain.shards=2")
+        machine.add_broker(900, "ringmain start /root/server.properties", "0-15", threads)
+        if state == "absent":
+            machine.path(CONFIG).unlink()
+        if state == "enabled":
+            machine.put(f"{UNITS}/multi-user.target.wants/ringmain.service", "")
+        expect(machine, 0, "Changed", "apply")
+        expect(machine, 0, ", 0 to change", "check")
+        check(f"with the unit {state}, the running broker is planned for or avoided",
+              set(irq_cpus(machine, "eno1")) == parse_cpus("13-14" if state == "enabled" else "2-6,10-14"), irq_cpus(machine, "eno1"))
+
+
+def an_instance_keeps_to_its_node(folder: Path) -> None:
+    machine, file = machines.two_sockets(folder), "/etc/ringmain/ringmain-0.properties"
+    machine.put(file, "log.dirs=/nvme0/log")
+    machine.put("/sys/devices/system/cpu/isolated", "12-19")
+    check("no advice is about another unit", "systemctl edit ringmain`" not in tune(machine, "check").stdout)
+    machine.add_broker(900, f"ringmain start {file}", "0-39", {})
+    check("a broker that only uses the file has all its CPUs", allowed_cpus(machine) == ["0-39"], allowed_cpus(machine))
+    machine.put("/proc/900/cgroup", "0::/ringmain.slice/ringmain@0.service")
+    check("a cpuset that has grown does not widen the instance", allowed_cpus(machine) == ["0-9,20-29"], allowed_cpus(machine))
+
+
+def a_running_broker_on_epoll_is_reported(folder: Path) -> None:
+    machine = machines.small_guest(folder)
+    machine.put("/proc/900/fd/0", "")
+    for descriptor, backend, is_reported in (("eventpoll", "auto", True), ("eventpoll", "epoll", False), ("io_uring", "auto", False)):
+        machine.add_broker(900, f"ringmain start {CONFIG} --override ringmain.io.backend={backend}", "0-1", {})
+        machine.path("/proc/900/fd/7").unlink(missing_ok=True)
+        machine.path("/proc/900/fd/7").symlink_to(f"anon_inode:[{descriptor}]")
+        report = tune(machine, "check").stdout
+        check(f"{descriptor} with the backend {backend}", ("CHANGE  ringmain.service (process 900) runs on epoll" in report) == is_reported, report)
+
+
 def unreadable_configurations_are_reported(folder: Path) -> None:
     machine = machines.two_sockets(folder)
     for name in (CONFIG, "/etc/ringmain/ringmain-0.properties"):
@@ -282,7 +335,9 @@ def a_broker_that_may_not_pin_starts_and_says_so(folder: Path) -> None:
 
 DESCRIBED = [a_striped_volume_gets_both_sockets, no_profile_puts_work_on_the_control_core, the_check_says_where_interrupts_are,
              isolated_cpus_are_reported_and_used, the_unit_decides_the_cpus, instances_are_planned_together,
-             unreadable_configurations_are_reported, a_running_broker_is_compared_with_the_plan]
+             a_unit_gets_the_cpus_of_systemd_and_not_those_of_the_tuner, apply_plans_for_the_brokers_that_check_plans_for,
+             an_instance_keeps_to_its_node, a_running_broker_on_epoll_is_reported, unreadable_configurations_are_reported,
+             a_running_broker_is_compared_with_the_plan]
 REAL = [a_changed_affinity_is_noticed_and_handled, a_reset_does_not_widen_the_mask_of_the_start, a_broker_that_may_not_pin_starts_and_says_so]
 
 if __name__ == "__main__":

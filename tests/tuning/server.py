@@ -203,7 +203,8 @@ def instances_stay_on_their_nodes(machine: Guest, memory: list[str]) -> None:
     for node in (0, 1):
         settings = f"log.dirs=/nvme{node}/log listeners=PLAINTEXT://127.0.0.1:{9100 + node} ringmain.metrics.enable=false ringmain.shards=2"
         machine.run(f"printf '%s\\n' {settings} >/etc/ringmain/ringmain-{node}.properties")
-    machine.run("systemctl stop ringmain; systemctl enable ringmain@0 ringmain@1; systemctl start ringmain-tune")
+    machine.run("systemctl stop ringmain; systemctl enable ringmain@0 ringmain@1\n"
+                "systemctl set-property --runtime ringmain-tune AllowedCPUs=0 CPUQuota=100%; systemctl start ringmain-tune")
     taken: set[int] = set()
     for node, service in enumerate(services):
         drive = machine.drive("cd"[node]).removeprefix("/dev/")
@@ -318,8 +319,14 @@ def io_uring_is_enabled_as_advised(machine: Guest, service: Service) -> None:
     service.serves()
     advice = re.search(r"level=warn .*using epoll.*run `(sysctl [^`]+)`", service.log())
     if check("the service starts on epoll, and says how to enable io_uring", advice, service.log()) and advice:
+        check("tune check does not name root's group", "io_uring_group=0" not in machine.attempt("ringmain tune check")[1])
         machine.run(advice[1])
+        for user in ("root", "nobody"):
+            report = machine.attempt(f"setpriv --reuid {user} --regid $(id -g {user}) --clear-groups ringmain tune check")[1]
+            check(f"{user} is not told to change the sysctl again", "sysctl -w kernel.io_uring" not in report, report)
+        check("tune check asks for a restart", "Restart it" in str(findings(machine, "ringmain.io.backend")))
         service.restart()
+        check("and then no longer", findings(machine, "ringmain.io.backend") == [])
         check("it then uses io_uring", "backend=io_uring" in service.log() and "level=warn" not in service.log(), service.log())
 
 

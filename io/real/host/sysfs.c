@@ -181,6 +181,15 @@ struct names sysfs_glob(struct sysfs *sysfs, const char *format, ...)
     return names;
 }
 
+const char *sysfs_link(struct sysfs *sysfs, const char *path)
+{
+    char rooted[PATH_MAX], target[PATH_MAX];
+    if (snprintf(rooted, sizeof rooted, "%s%s", sysfs->root, path) >= PATH_MAX)
+        return NULL;
+    ssize_t length = readlink(rooted, target, sizeof target);
+    return length < 0 ? NULL : sysfs_format(sysfs, "%.*s", (int)length, target);
+}
+
 const char *sysfs_resolve(struct sysfs *sysfs, const char *path)
 {
     char existing[PATH_MAX], resolved[PATH_MAX];

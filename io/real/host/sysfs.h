@@ -37,6 +37,8 @@ bool sysfs_exists(struct sysfs *sysfs, const char *format, ...) PRINTF_LIKE(2, 3
 struct names sysfs_glob(struct sysfs *sysfs, const char *format, ...) PRINTF_LIKE(2, 3);
 /* The absolute path without symbolic links, as far as it exists. A described tree has no such links. */
 const char *sysfs_resolve(struct sysfs *sysfs, const char *path);
+/* What a symbolic link points to, or NULL. */
+const char *sysfs_link(struct sysfs *sysfs, const char *path);
 /* "MAJOR:MINOR" of the file system that holds the path, or NULL. */
 const char *sysfs_device_number(struct sysfs *sysfs, const char *path);
 

@@ -171,10 +171,10 @@ static int tune_run(struct tune_call *call, struct tune_arguments *arguments)
     } actions[] = {{"list", tune_list_action, 1, NO_BROKERS},
                    {"layout", tune_layout_action, 1, ANY_BROKERS},
                    {"check", tune_check_action, 1, ANY_BROKERS},
-                   {"apply", tune_apply_action, 1, CONFIGURED_BROKERS},
+                   {"apply", tune_apply_action, 1, ANY_BROKERS},
                    {"drift", tune_drift_action, 1, NO_BROKERS},
                    {"undo", tune_undo_action, 1, NO_BROKERS},
-                   {"print", tune_print_action, 1, CONFIGURED_BROKERS},
+                   {"print", tune_print_action, 1, ANY_BROKERS},
                    {"measure", tune_measure_action, 2, CONFIGURED_BROKERS},
                    {"report", tune_report_action, 1, CONFIGURED_BROKERS}};
     int64_t shards = 0;

@@ -16,7 +16,7 @@ struct tune_arguments {
     int directory_count;
     const char *config, *shards;
     bool reads_variables;
-    bool adopts_running; /* on a machine without a packaged configuration, all running brokers are meant */
+    bool adopts_running; /* where no packaged unit is running or enabled, all running brokers are meant */
 };
 
 struct tune_call {

@@ -189,17 +189,25 @@ static void brokers_tolerate_error(struct brokers_search *search, const struct t
 }
 
 /* The package always has the configuration of ringmain.service, and that of an instance may be left over. So the
- * units that are running or enabled get the CPUs. If there is none, the instances do. */
-static void brokers_mark_unused(struct brokers_search *search)
+ * units that are running or enabled get the CPUs. If there is none, other running brokers do, or else the instances. */
+static void brokers_choose_used(struct brokers_search *search, bool adopts_running)
 {
     bool has_active = false, has_instance = false;
-    for (struct tune_broker *it = search->brokers; it < search->brokers + search->broker_count; it++) {
+    for (int i = 0; i < search->broker_count; i++) {
+        struct tune_broker *it = &search->brokers[i];
         it->is_unused = it->pid == 0 && !it->unit->is_enabled;
         has_active |= !it->is_unused;
         has_instance |= cpus_count(&it->unit->instance_nodes) > 0;
     }
-    for (struct tune_broker *it = search->brokers; !has_active && it < search->brokers + search->broker_count; it++)
-        it->is_unused = has_instance && cpus_count(&it->unit->instance_nodes) == 0;
+    if (has_active)
+        return;
+    if (adopts_running && search->process_count > 0) {
+        for (int i = 0; i < search->process_count; i++)
+            ARRAY_APPEND(&search->call->arena, search->brokers, search->broker_count, &search->processes[i].broker);
+        return;
+    }
+    for (int i = 0; i < search->broker_count; i++)
+        search->brokers[i].is_unused = has_instance && cpus_count(&search->brokers[i].unit->instance_nodes) == 0;
 }
 
 static void brokers_add_packaged(struct brokers_search *search, const struct tune_arguments *arguments)
@@ -214,8 +222,8 @@ static void brokers_add_packaged(struct brokers_search *search, const struct tun
     for (int i = 0; i < files.count; i++)
         if (!brokers_add_file(search, sysfs, files.items[i]))
             brokers_tolerate_error(search, arguments);
-    if (search->broker_count > 0 && !sysfs->arena->failed)
-        brokers_mark_unused(search);
+    if (!sysfs->arena->failed)
+        brokers_choose_used(search, arguments->adopts_running && arguments->directory_count == 0);
 }
 
 /* False: the configuration that the command line names cannot be used. */
@@ -278,9 +286,6 @@ bool tune_find_brokers(struct tune_call *call, const struct tune_arguments *argu
     brokers_find_processes(&search);
     if (!brokers_add_configured(&search, arguments))
         return cli_error("%s", call->why);
-    bool adopts = search.broker_count == 0 && arguments->directory_count == 0 && arguments->adopts_running;
-    for (int i = 0; adopts && i < search.process_count; i++)
-        ARRAY_APPEND(&call->arena, search.brokers, search.broker_count, &search.processes[i].broker);
     if (search.broker_count == 0)
         ARRAY_APPEND(&call->arena, search.brokers, search.broker_count, &(struct tune_broker){0});
     if (call->arena.failed)

@@ -43,8 +43,11 @@ static void tune_print_report(const struct tune_call *call, const struct tune_re
 bool tune_call_check(struct tune_call *call, struct tune_report *report)
 {
     char why[WHY_SIZE];
+    const struct tune_broker *used = call->options.brokers;
+    while (used->is_unused)
+        used++;
     if (call->options.root[0] == '\0') {
-        bool works = machine_probe_io_uring(call->options.brokers[0].unused_features, why);
+        bool works = machine_probe_io_uring(used->unused_features, why);
         call->options.ring = works ? TUNE_RING_WORKS : TUNE_RING_FAILS;
         call->options.ring_problem = why[0] == '\0' ? NULL : arena_printf(&call->arena, "%s", why);
     }
