@@ -72,7 +72,8 @@ static int64_t host_confine(struct tune_host *host, const struct tune_broker *br
         if (broker->unit != NULL && tune_unit_has_process(sysfs, broker->unit, broker->pid))
             tune_unit_keep_to_nodes(broker->unit, topology);
     } else if (broker->unit != NULL) {
-        host_inherit_from_init(sysfs, topology, &memory_limit);
+        if (!broker->is_private)
+            host_inherit_from_init(sysfs, topology, &memory_limit);
         tune_unit_confine(broker->unit, topology);
     }
     return memory_limit;

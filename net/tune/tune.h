@@ -24,6 +24,7 @@ struct tune_broker {
     int pid;                      /* 0: it is not running. With neither, it gets the CPUs of this process */
     bool is_unused;               /* its drives are tuned, but it gets no CPUs */
     bool is_hypothetical;         /* the command line has changed its settings, so the process is not compared */
+    bool is_private;              /* this process starts a broker like it, which inherits this process's limits */
     /* Its settings: */
     const char *const *directories;
     int directory_count;

@@ -176,7 +176,7 @@ def apply_plans_for_the_brokers_that_check_plans_for(folder: Path) -> None:
             machine.path(CONFIG).unlink()
         if state == "enabled":
             machine.put(f"{UNITS}/multi-user.target.wants/ringmain.service", "")
-        expect(machine, 0, "Changed", "apply")
+        expect(machine, 0, "the plan is for process 900" if state == "installed" else "Changed", "apply")
         expect(machine, 0, ", 0 to change", "check")
         check(f"with the unit {state}, the running broker is planned for or avoided",
               set(irq_cpus(machine, "eno1")) == parse_cpus("13-14" if state == "enabled" else "2-6,10-14"), irq_cpus(machine, "eno1"))

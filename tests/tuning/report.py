@@ -13,7 +13,8 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
-from tests.tuning.support import binary, check, run_tests, wait_until
+from tests.tuning import machines
+from tests.tuning.support import binary, check, run_tests, tune, wait_until
 
 
 def a_report_measures_the_drive_and_each_number_of_shards(folder: Path) -> None:
@@ -52,5 +53,13 @@ def a_report_measures_the_drive_and_each_number_of_shards(folder: Path) -> None:
     check("the text has them beside the drive's limit", re.search(rf"^ +2 +\d+ +{share:.0f}% ", text, re.M), text)
 
 
+def a_report_keeps_to_the_cpus_of_its_caller(folder: Path) -> None:
+    machine = machines.one_socket(folder)
+    machine.put("/proc/1/status", "Cpus_allowed_list:\t0-15")
+    machine.put("/proc/self/status", "Cpus_allowed_list:\t0-1")
+    done = tune(machine, "report", "--data", "/data one", "--rounds", "1", "--seconds", "1")
+    check("it measures one shard, and names the limit", "[5/5, " in done.stderr and "could use only the CPUs 0-1." in done.stdout, done)
+
+
 if __name__ == "__main__":
-    sys.exit(run_tests(__doc__, [], [a_report_measures_the_drive_and_each_number_of_shards]))
+    sys.exit(run_tests(__doc__, [], [a_report_measures_the_drive_and_each_number_of_shards, a_report_keeps_to_the_cpus_of_its_caller]))

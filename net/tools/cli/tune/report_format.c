@@ -67,6 +67,11 @@ static struct names format_caveats(const struct hardware_report *report)
     }
     for (int i = 0; i < report->host->directory_count; i++)
         is_direct &= report->drives[i].single.is_direct;
+    char text[CPUS_TEXT_SIZE];
+    const struct cpus *allowed = &report->host->placements[0].allowed;
+    if (!cpus_equal(allowed, &report->host->topology.online))
+        names_add(&caveats, sysfs->arena,
+                  sysfs_format(sysfs, "The broker could use only the CPUs %s.", cpus_format_list(allowed, text)));
     if (!is_pinned)
         names_add(&caveats, sysfs->arena,
                   "The broker's threads were not pinned, because of another broker or a limit of this machine.");

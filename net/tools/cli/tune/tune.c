@@ -167,16 +167,13 @@ static int tune_run(struct tune_call *call, struct tune_arguments *arguments)
         const char *name;
         int (*run)(struct tune_call *call);
         int words;
-        enum { NO_BROKERS, CONFIGURED_BROKERS, ANY_BROKERS } needs;
-    } actions[] = {{"list", tune_list_action, 1, NO_BROKERS},
-                   {"layout", tune_layout_action, 1, ANY_BROKERS},
-                   {"check", tune_check_action, 1, ANY_BROKERS},
-                   {"apply", tune_apply_action, 1, ANY_BROKERS},
-                   {"drift", tune_drift_action, 1, NO_BROKERS},
-                   {"undo", tune_undo_action, 1, NO_BROKERS},
-                   {"print", tune_print_action, 1, ANY_BROKERS},
-                   {"measure", tune_measure_action, 2, CONFIGURED_BROKERS},
-                   {"report", tune_report_action, 1, CONFIGURED_BROKERS}};
+        enum { NO_BROKERS, PRIVATE_BROKER, ANY_BROKERS } needs;
+    } actions[] = {
+        {"list", tune_list_action, 1, NO_BROKERS},        {"layout", tune_layout_action, 1, ANY_BROKERS},
+        {"check", tune_check_action, 1, ANY_BROKERS},     {"apply", tune_apply_action, 1, ANY_BROKERS},
+        {"drift", tune_drift_action, 1, NO_BROKERS},      {"undo", tune_undo_action, 1, NO_BROKERS},
+        {"print", tune_print_action, 1, ANY_BROKERS},     {"measure", tune_measure_action, 2, PRIVATE_BROKER},
+        {"report", tune_report_action, 1, PRIVATE_BROKER}};
     int64_t shards = 0;
     for (size_t i = 0; i < COUNT_OF(actions); i++) {
         if (call->cli.word_count != actions[i].words || strcmp(call->cli.words[0], actions[i].name) != 0)
@@ -185,7 +182,7 @@ static int tune_run(struct tune_call *call, struct tune_arguments *arguments)
             return cli_exit_with(CLI_USAGE,
                                  "Only apply has --dry-run. `ringmain tune drift` shows what undo would leave alone.");
         call->has_directories = arguments->directory_count > 0;
-        arguments->adopts_running = actions[i].needs == ANY_BROKERS;
+        arguments->starts_private_broker = actions[i].needs == PRIVATE_BROKER;
         if (!tune_check_arguments(call, arguments, &shards) ||
             (actions[i].needs != NO_BROKERS && !tune_find_brokers(call, arguments, (int)shards)))
             return CLI_USAGE;

@@ -16,7 +16,7 @@ struct tune_arguments {
     int directory_count;
     const char *config, *shards;
     bool reads_variables;
-    bool adopts_running; /* where no packaged unit is running or enabled, all running brokers are meant */
+    bool starts_private_broker; /* otherwise all running brokers are meant, unless a unit is running or enabled */
 };
 
 struct tune_call {

@@ -202,8 +202,13 @@ static void brokers_choose_used(struct brokers_search *search, bool adopts_runni
     if (has_active)
         return;
     if (adopts_running && search->process_count > 0) {
-        for (int i = 0; i < search->process_count; i++)
+        bool has_units = search->broker_count > 0;
+        for (int i = 0; i < search->process_count; i++) {
+            if (has_units)
+                cli_error("No unit is running or enabled, so the plan is for process %d.",
+                          search->processes[i].broker.pid);
             ARRAY_APPEND(&search->call->arena, search->brokers, search->broker_count, &search->processes[i].broker);
+        }
         return;
     }
     for (int i = 0; i < search->broker_count; i++)
@@ -223,7 +228,7 @@ static void brokers_add_packaged(struct brokers_search *search, const struct tun
         if (!brokers_add_file(search, sysfs, files.items[i]))
             brokers_tolerate_error(search, arguments);
     if (!sysfs->arena->failed)
-        brokers_choose_used(search, arguments->adopts_running && arguments->directory_count == 0);
+        brokers_choose_used(search, !arguments->starts_private_broker && arguments->directory_count == 0);
 }
 
 /* False: the configuration that the command line names cannot be used. */
@@ -275,6 +280,7 @@ static void brokers_complete(struct brokers_search *search, const struct tune_ar
         }
         it->is_hypothetical = data_shards > 0 || (it->pid != 0 && arguments->directory_count > 0 &&
                                                   brokers_running_on(search, arguments->directories[0]) == NULL);
+        it->is_private = arguments->starts_private_broker;
         it->data_shards = data_shards > 0 ? data_shards : it->data_shards;
     }
 }
