@@ -149,9 +149,11 @@ def in_rotation(build: str) -> Iterator[Case]:
     for mount in ("xfs", "ext4", "ext4,lazytime"):
         yield part.suite(f"slow drive with {mount}", 1200, f"python3 tests/limits/slow_drive.py {binary} --mounts {mount}", Mode.ALONE, HELPERS)
 
-    part = Part("server", Tier.ALL)
+    part = Part("server-1", Tier.ALL)
     yield part.suite("report on the hardware", 900, f"python3 tests/tuning/report.py {binary}")
     yield part.suite("server with two sockets", 2400, f"python3 tests/tuning/server.py {binary} on_linux_6_1")
+
+    part = Part("server-2", Tier.ALL)
     for machine in ("with_a_node_without_memory", "with_isolated_cpus"):
         yield part.suite(f"server {machine.replace('_', ' ')}", 2400, f"python3 tests/tuning/server.py {binary} on_linux_6_12_{machine}")
 
