@@ -32,7 +32,9 @@ skips_only() { # NAMES COMMAND...: the suite passes, and skips the tests that ar
     diff <(sort <<<"$1") <(sed -n 's/^SKIP [^:]*: //p' <<<"$output" | sort) && return $status
 }
 export -f skips_only
-need_io_uring="auto_prefers_io_uring
+need_io_uring="a_feature_that_is_switched_off_is_not_reported
+a_refused_registration_is_named_and_does_not_prevent_the_start
+auto_prefers_io_uring
 idle_shards_are_not_in_iowait_on_kernels_without_the_flag
 rings_fit_into_little_locked_memory
 zero copy, little locked memory: mixed_pieces_in_memory_arrive_whole

@@ -239,7 +239,7 @@ def crash_logs_build_id_and_backtrace(checks: Results, binary: str, work: Path) 
         identity = f"revision={version['revision']} build_id={version['build_id']}"
         checks.check("the report names the build", re.search(f'msg="crashed" signal=SIGSEGV .*{identity}', broker.log()), broker.log())
         frames = re.findall(r"thread=shard-0 at=(\S*ringmain\S*)\(\+(0x\w+)\)", broker.log())
-        functions = run("addr2line", "-f", "-e", frames[-1][0], frames[-1][1]).stdout if frames else ""
+        functions = run("addr2line", "-f", "-e", frames[0][0], *(offset for _, offset in frames)).stdout if frames else ""
         checks.check("addr2line resolves the backtrace", "run_shard" in functions, broker.log())
     with configured(binary, work) as broker:
         broker.process.send_signal(signal.SIGABRT)
