@@ -33,6 +33,7 @@ spec:
     - {name: controller, port: 9093}
     - {name: http, port: 9404}
 ---
+# Readiness holds back evictions and updates, and a pod that serves clients can wait for it as long as another is absent.
 apiVersion: v1
 kind: Service
 metadata:
@@ -41,6 +42,7 @@ metadata:
     app.kubernetes.io/name: ringmain
     app.kubernetes.io/instance: "ringmain"
 spec:
+  publishNotReadyAddresses: true
   selector: {app: ringmain}
   ports:
     - {name: kafka, port: 9092}

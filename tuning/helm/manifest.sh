@@ -8,5 +8,5 @@ cat <<'END'
 # Replace both names of the image, and CLUSTER_ID. See docs/kubernetes.md.
 # tuning/helm/manifest.sh generates this file from the Helm chart.
 END
-helm template ringmain ringmain --no-hooks --values kubernetes-values.yaml |
+helm template ringmain ringmain --values kubernetes-values.yaml --show-only=templates/{budget,services,statefulset}.yaml |
     grep -vE '^# Source:|app\.kubernetes\.io/(managed-by|version):|ringmain/fixed:|^  annotations:$|# shellcheck|^$'

@@ -30,9 +30,14 @@ storage:
   size: 10Gi
   className: ""
 
-# Keys of docs/configuration.md, such as `log.retention.hours: 48`. They override those of the chart. The first start
-# stores min.insync.replicas in the cluster, so change that later with `ringmain config alter`.
+# Keys of docs/configuration.md, such as `num.partitions: 6`. They override those of the chart, except that the chart
+# adds what the nodes need to lists such as super.users. The first start stores min.insync.replicas in the cluster, so
+# change that later with `ringmain config alter`.
 config: {}
+# Keys whose values the chart does not check, although they appear to lock out clients or nodes.
+uncheckedConfig: []
+# Helm refuses changes that can delete records or admit somebody, and prints the value that accepts exactly those.
+acceptChanges: ""
 
 tls:
   enabled: false
@@ -54,10 +59,27 @@ topics: []
 users: []
 acls: []
 quotas: []
-# Further options of that command, such as ["--prune=users,acls"].
+# Limits pruning to names with these prefixes, such as {topics: [shop.], groups: [shop-]}.
+managedPrefixes: {}
+# The text of a file for that command, as from `--set-file applyFile=cluster.yaml`. A list can be in it or above, not in both.
+applyFile: ""
+# Further options of that command, such as ["--prune=acls,quotas"]. Pruning users or topics also needs "--yes", which
+# confirms every change that deletes records.
 applyOptions: []
 # Helm runs a hook only when all pods are ready. Set false if a parent chart's pods wait for their topics or users.
 applyAsHook: true
+
+jobs:
+  # Of all three jobs, and of their pods. A sidecar can keep a job from ending; see docs/kubernetes.md.
+  annotations: {}
+  podAnnotations: {}
+  podLabels: {}
+  # The default is a request of 50m and 64Mi, and a limit of 256Mi.
+  resources: {}
+  # Of one job, for example Argo CD's hook or sync wave. checkSize runs before an upgrade, and the other two after it.
+  checkSize: {annotations: {}}
+  apply: {annotations: {}}
+  unregister: {annotations: {}}
 
 # Mirrors into this cluster (docs/mirroring.md), such as {name: site-a, secret: site-a, processes: 2}. The default is one
 # process, and 0 pauses a mirror. The Secret has the key mirror.properties, and its other keys are files in the working
@@ -105,6 +127,17 @@ monitoring:
   labels: {}
   # With auth, the password of the user `prometheus`, which the chart creates.
   passwordSecret: {name: "", key: password}
+
+# Of the nodes, the mirrors and the jobs. Without create or a name they have the namespace's default, except that
+# zones.enabled creates one for the nodes.
+serviceAccount:
+  create: false
+  # With create, the default is the name of the other objects. Without it, the account must exist.
+  name: ""
+  # Such as the role of a cloud's workload identity.
+  annotations: {}
+  # Whether the pods get a token for the Kubernetes API. Ringmain does not need one.
+  automountToken: false
 
 # Where the cluster assigns user ids, as OpenShift does, set runAsUser and fsGroup to null.
 podSecurityContext:

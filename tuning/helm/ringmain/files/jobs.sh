@@ -44,9 +44,36 @@ unregister_surplus() {
     return 0
 }
 
+# Copies errors, and replaces their places in the file by those in the values. The chart has put them at the lines' ends.
+name_entries() {
+    local line entry lines
+    mapfile -t lines < <(cat "$@")
+    while IFS= read -r line; do
+        if [[ $line =~ ^(.*)'<stdin>:'([0-9]+)(:[0-9]+)(.*) ]]; then
+            set -- "${BASH_REMATCH[@]:1}"
+            entry=applyFile:$2$3
+            [[ ! ${lines[$2 - 1]} =~ ' # '([a-z]+\[[0-9]+\]|managedPrefixes|monitoring.passwordSecret)$ ]] || entry=${BASH_REMATCH[1]}
+            line=$1$entry$4
+        fi
+        if [[ $line =~ (.*)' already in line '([0-9]+)\.$ ]]; then
+            set -- "${BASH_REMATCH[@]:1}"
+            [[ ! ${lines[$2 - 1]} =~ ' # '([a-z]+\[[0-9]+\])$ ]] || line="$1 already in ${BASH_REMATCH[1]}."
+        fi
+        printf '%s\n' "$line"
+    done
+}
+
 # During a rolling update the cluster may be in sync only much later, and is usable meanwhile. The listener of the
 # nodes has no SCRAM, so the passwords cannot be checked and are set each time.
 apply_file() {
+    local parts options=(--reset-passwords --caller "$SUBJECT")
+    read -ra parts <<<"$PARTS"
+    # The image may be of release 0.7.
+    [[ $(ringmain apply --help) != *--node-user* ]] || options+=(--node-user "$SUBJECT")
     call cluster wait --brokers "$REPLICAS" --max-wait "$MAX_WAIT"
-    call apply - --reset-passwords --caller "$SUBJECT" "$@" <<<"$FILE"
+    set -o pipefail
+    { cat "${parts[@]}" | call apply - "${options[@]}" "$@" 2>&1 >&3 | name_entries "${parts[@]}" >&2; } 3>&1 || return
+    [[ " $* " != *" --dry-run "* ]] || options+=(--dry-run)
+    # These entries have no list of the values to join, and alone they must not prune.
+    [ -z "${MONITORING_FILE-}" ] || call apply - "${options[@]}" <<<"$MONITORING_FILE"
 }

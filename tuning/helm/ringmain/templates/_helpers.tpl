@@ -24,12 +24,36 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
-{{/* What the nodes' pods and the hooks' pods share. */}}
+{{/* Not empty if the chart creates the service account. Zones need one. With --reuse-values, newer values may be absent. */}}
+{{- define "ringmain.createsAccount" -}}
+{{- $account := .Values.serviceAccount | default dict -}}
+{{- if or $account.create (and .Values.zones.enabled (not $account.name)) }}true{{ end -}}
+{{- end }}
+
+{{/* The name of the service account, or nothing for the namespace's default. */}}
+{{- define "ringmain.account" -}}
+{{- (.Values.serviceAccount | default dict).name | default (ternary "" (include "ringmain.name" .) (empty (include "ringmain.createsAccount" .))) -}}
+{{- end }}
+
+{{/* The service account of the jobs and the mirrors. They do not get one that exists only for the zones. */}}
+{{- define "ringmain.sharedAccount" -}}
+{{- $account := .Values.serviceAccount | default dict -}}
+{{- if or $account.create $account.name }}{{ include "ringmain.account" . }}{{ end -}}
+{{- end }}
+
+{{/* What all pods share. It takes a list of the chart's context and the name of the service account. */}}
 {{- define "ringmain.pod" -}}
+{{- $v := (first .).Values -}}
 enableServiceLinks: false
-automountServiceAccountToken: false
-securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
-{{- range $key, $value := dict "imagePullSecrets" .Values.image.pullSecrets "nodeSelector" .Values.nodeSelector "tolerations" .Values.tolerations }}
+{{- with last . }}
+serviceAccountName: {{ quote . }}
+{{- end }}
+automountServiceAccountToken: {{ ($v.serviceAccount | default dict).automountToken | default false }}
+securityContext: {{- toYaml $v.podSecurityContext | nindent 2 }}
+{{- with $v.nodeSelector }}
+nodeSelector: {{- include "ringmain.strings" (list . "nodeSelector") | trim | nindent 2 }}
+{{- end }}
+{{- range $key, $value := dict "imagePullSecrets" $v.image.pullSecrets "tolerations" $v.tolerations }}
 {{- with $value }}
 {{ $key }}: {{- toYaml . | nindent 2 }}
 {{- end }}
@@ -106,9 +130,9 @@ controllers={{ .Values.controllers }} clusterId={{ include "ringmain.clusterId" 
 {{- end -}}
 {{- $mirrors = append $mirrors .name -}}
 {{- end -}}
-{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "ringmain.name" .) -}}
-{{- $fixed := dig "metadata" "annotations" "ringmain/fixed" "" $running -}}
-{{- if and $fixed (ne $fixed (include "ringmain.fixed" .)) -}}
-{{- fail (printf "These values of the running cluster cannot change: %s" $fixed) -}}
+{{- range $path, $labels := dict "podLabels" $v.podLabels "jobs.podLabels" ($v.jobs | default dict).podLabels -}}
+{{- if and $labels (hasKey $labels "app") (not (and (eq $path "podLabels") (eq (toString $labels.app) (include "ringmain.name" $)))) -}}
+{{- fail (printf "%s must not have app, by which the Services and the disruption budget select the nodes." $path) -}}
+{{- end -}}
 {{- end -}}
 {{- end }}

@@ -1,7 +1,21 @@
-{{/* A Job that runs functions of files/jobs.sh. It takes context, suffix, hooks, script, retries, and optionally env and args. */}}
+{{/*
+A Job that runs functions of files/jobs.sh. It takes context, key (in the value jobs), suffix, hooks, script and retries,
+and optionally env, args and maps, which names the ConfigMaps of the file to apply.
+*/}}
 {{- define "ringmain.job" -}}
 {{- $c := .context -}}
 {{- $name := include "ringmain.name" $c -}}
+{{- $jobs := $c.Values.jobs | default dict -}}
+{{- $annotations := dict -}}
+{{- with .hooks -}}
+{{- $annotations = dict "helm.sh/hook" . "helm.sh/hook-delete-policy" "before-hook-creation" "helm.sh/hook-output-log-policy" "hook-failed" -}}
+{{- end -}}
+{{- range list (list $jobs.annotations "jobs.annotations") (list (get $jobs .key | default dict).annotations (printf "jobs.%s.annotations" .key)) -}}
+{{- range $key, $value := include "ringmain.strings" . | fromYaml }}{{ $_ := set $annotations $key $value }}{{ end -}}
+{{- end -}}
+{{- /* This job runs before the chart's objects are created: in an upgrade that adds them, and in Argo CD's first sync. */ -}}
+{{- $isEarly := eq .key "checkSize" -}}
+{{- $account := ternary "" (include "ringmain.sharedAccount" $c) (and $isEarly (not (empty (include "ringmain.createsAccount" $c)))) -}}
 {{- $hosts := list -}}
 {{- range until (int $c.Values.controllers) }}{{ $hosts = append $hosts (printf "%s-%d.%s" $name . (include "ringmain.domain" $c)) }}{{ end -}}
 apiVersion: batch/v1
@@ -9,11 +23,8 @@ kind: Job
 metadata:
   name: {{ $name }}-{{ .suffix }}
   labels: {{- include "ringmain.labels" $c | nindent 4 }}
-  {{- if .hooks }}
-  annotations:
-    helm.sh/hook: {{ .hooks }}
-    helm.sh/hook-delete-policy: before-hook-creation
-    helm.sh/hook-output-log-policy: hook-failed
+  {{- with $annotations }}
+  annotations: {{- include "ringmain.strings" (list . "jobs.annotations") | trim | nindent 4 }}
   {{- end }}
 spec:
   backoffLimit: {{ .retries }}
@@ -22,9 +33,14 @@ spec:
   {{- end }}
   template:
     metadata:
-      labels: {app: {{ $name }}-jobs}
+      labels:
+        app: {{ $name }}-jobs
+        {{- with $jobs.podLabels }}{{ include "ringmain.strings" (list . "jobs.podLabels") | trim | nindent 8 }}{{ end }}
+      {{- with $jobs.podAnnotations }}
+      annotations: {{- include "ringmain.strings" (list . "jobs.podAnnotations") | trim | nindent 8 }}
+      {{- end }}
     spec:
-      {{- include "ringmain.pod" $c | nindent 6 }}
+      {{- include "ringmain.pod" (list $c $account) | nindent 6 }}
       restartPolicy: Never
       containers:
         - name: {{ .suffix }}
@@ -47,20 +63,25 @@ spec:
             - name: CLIENT_PROPERTIES
               value: |- {{- include "ringmain.clientProperties" (dict "context" $c "hosts" $hosts) | nindent 16 }}
             {{- with .env }}{{ toYaml . | nindent 12 }}{{ end }}
-          resources:
-            requests: {cpu: 50m, memory: 64Mi}
-            limits: {memory: 256Mi}
+          {{- $default := dict "requests" (dict "cpu" "50m" "memory" "64Mi") "limits" (dict "memory" "256Mi") }}
+          resources: {{- $jobs.resources | default $default | toYaml | nindent 12 }}
           {{- include "ringmain.containerSecurity" $c | nindent 10 }}
           {{- /* bash keeps long here-strings in /tmp. */}}
           volumeMounts:
             - {name: tmp, mountPath: /tmp}
+            {{- range $index, $_ := .maps }}
+            - {name: apply-{{ $index }}, mountPath: /etc/ringmain/apply-{{ printf "%03d" $index }}, readOnly: true}
+            {{- end }}
             {{- if $c.Values.tls.enabled }}
             - {name: tls, mountPath: /etc/kafka/tls, readOnly: true}
             {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
+        {{- range $index, $map := .maps }}
+        - {name: apply-{{ $index }}, configMap: {name: {{ $map }}}}
+        {{- end }}
         {{- if $c.Values.tls.enabled }}
         - name: tls
-          secret: {secretName: {{ include "ringmain.tlsSecret" $c | quote }}, defaultMode: 0440, optional: {{ eq .suffix "check-size" }}}
+          secret: {secretName: {{ include "ringmain.tlsSecret" $c | quote }}, defaultMode: 0440, optional: {{ $isEarly }}}
         {{- end }}
 {{- end }}

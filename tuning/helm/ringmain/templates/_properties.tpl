@@ -1,12 +1,87 @@
+{{/* The security protocols of the chart's listeners, as JSON. */}}
+{{- define "ringmain.protocols" -}}
+{{- $v := .Values -}}
+{{- $client := ternary "SASL_SSL" (ternary "SSL" "PLAINTEXT" $v.tls.enabled) $v.auth.enabled -}}
+{{- $protocols := ternary (dict "CLIENT" $client "CONTROLLER" "SSL" "INTERNAL" "SSL") (dict "PLAINTEXT" $client "CONTROLLER" $client) $v.tls.enabled -}}
+{{- if $v.external.enabled }}{{ $_ := set $protocols "EXTERNAL" $client }}{{ end -}}
+{{- toJson $protocols -}}
+{{- end }}
+
+{{/* An escaped value of config or extraEnv, with what the nodes need added. It takes a list of the chart's context, the key and the value. */}}
+{{- define "ringmain.merged" -}}
+{{- $c := first . -}}
+{{- $v := $c.Values -}}
+{{- $key := index . 1 -}}
+{{- $value := last . -}}
+{{- $subject := include "ringmain.subject" $c -}}
+{{- $separator := "," -}}
+{{- $needed := list -}}
+{{- if eq $key "listener.security.protocol.map" -}}
+{{- range $name, $protocol := include "ringmain.protocols" $c | fromJson -}}
+{{- if not (regexMatch (printf `(?i)(^|,)\s*%s\s*:|\$[({]` $name) $value) }}{{ $needed = append $needed (printf "%s:%s" $name $protocol) }}{{ end -}}
+{{- end -}}
+{{- else if not $v.tls.enabled -}}
+{{- else if eq $key "super.users" -}}
+{{- $separator = ";" -}}
+{{- $needed = prepend ($v.auth.superUsers | default list) (printf "User:%s" $subject) -}}
+{{- else if and (regexMatch `^(listener\.name\.(internal|controller)\.)?ssl\.principal\.mapping\.rules$` $key) (include "ringmain.hasAuthorizer" $c) $value -}}
+{{- $needed = list (printf "RULE:^(%s)$/$1/" (regexQuoteMeta $subject | replace "/" `\/`)) -}}
+{{- else if eq $key "config.providers" -}}
+{{- $needed = list "dir" -}}
+{{- else if and (eq $key "config.providers.dir.param.allowed.paths") $value -}}
+{{- $needed = list "/etc/kafka/tls" -}}
+{{- end -}}
+{{- $present := regexSplit (printf `\s*%s\s*` $separator) (trim $value) -1 -}}
+{{- $items := list -}}
+{{- range $needed -}}
+{{- $item := include "ringmain.escaped" . -}}
+{{- if not (has $item $present) }}{{ $items = append $items $item }}{{ end -}}
+{{- end -}}
+{{- append $items $value | compact | join $separator -}}
+{{- end }}
+
+{{/* Not empty if the nodes need their principal. */}}
+{{- define "ringmain.hasAuthorizer" -}}
+{{- if or .Values.auth.enabled (get (.Values.config | default dict) "authorizer.class.name") }}true{{ end -}}
+{{- range .Values.extraEnv }}{{ if eq (include "ringmain.keyOfVariable" (toString .name)) "authorizer.class.name" }}true{{ end }}{{ end -}}
+{{- end }}
+
+{{/* Text as the value of a properties file, within a variable. */}}
+{{- define "ringmain.escaped" -}}
+{{ regexReplaceAll `^[ \t]` (replace `\` `\\` . | replace "\n" `\n` | replace "\r" `\r`) `\${0}` | include "ringmain.literal" }}
+{{- end }}
+
+{{/* The variables of extraEnv. They override the file, so the nodes' needs are added to them too. */}}
+{{- define "ringmain.extraEnv" -}}
+{{- range $index, $variable := .Values.extraEnv -}}
+{{- $path := printf "extraEnv[%d]" $index -}}
+{{- $name := include "ringmain.text" (list .name (print $path ".name")) -}}
+{{- $value := "" -}}
+{{- if .valueFrom -}}
+{{- $value = printf "$(GIVEN_%s)" $name -}}
+{{- else if not (kindIs "invalid" .value) -}}
+{{- $value = include "ringmain.text" (list .value (print $path ".value")) -}}
+{{- end -}}
+{{- $merged := include "ringmain.merged" (list $ (include "ringmain.keyOfVariable" $name) $value) -}}
+{{- if .valueFrom }}
+- {name: {{ ternary $name (print "GIVEN_" $name) (eq $merged $value) | quote }}, valueFrom: {{ toJson .valueFrom }}}
+{{- end -}}
+{{- if or (not .valueFrom) (ne $merged $value) }}
+- {name: {{ quote $name }}, value: {{ quote $merged }}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
 {{/* The settings that all nodes share. The result is a variable's value, in which Kubernetes expands $(DOMAIN). */}}
 {{- define "ringmain.serverProperties" -}}
 {{- $v := .Values -}}
 {{- $name := include "ringmain.name" . -}}
 {{- $factor := min 3 (int $v.controllers) -}}
-{{- $client := ternary "CLIENT" "PLAINTEXT" $v.tls.enabled -}}
-{{- $protocol := ternary "SASL_SSL" (ternary "SSL" "PLAINTEXT" $v.tls.enabled) $v.auth.enabled -}}
-{{- $map := list (printf "%s:%s" $client $protocol) (ternary "CONTROLLER:SSL,INTERNAL:SSL" "CONTROLLER:PLAINTEXT" $v.tls.enabled) -}}
-{{- if $v.external.enabled }}{{ $map = append $map (printf "EXTERNAL:%s" $protocol) }}{{ end -}}
+{{- $protocols := include "ringmain.protocols" . | fromJson -}}
+{{- $map := list -}}
+{{- range $listener := list "CLIENT" "PLAINTEXT" "CONTROLLER" "INTERNAL" "EXTERNAL" -}}
+{{- with get $protocols $listener }}{{ $map = append $map (printf "%s:%s" $listener .) }}{{ end -}}
+{{- end -}}
 {{- $keys := dict
     "controller.listener.names" "CONTROLLER"
     "inter.broker.listener.name" (ternary "INTERNAL" "PLAINTEXT" $v.tls.enabled)
@@ -33,21 +108,19 @@
     "ringmain.http.listener.name" "CLIENT") -}}
 {{- end -}}
 {{- if $v.auth.enabled -}}
-{{- $node := printf "User:%s" (include "ringmain.subject" .) -}}
 {{- $keys = merge $keys (dict
     "sasl.enabled.mechanisms" "SCRAM-SHA-512,SCRAM-SHA-256"
-    "authorizer.class.name" "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
-    "super.users" (prepend $v.auth.superUsers $node | join ";")) -}}
+    "authorizer.class.name" "org.apache.kafka.metadata.authorizer.StandardAuthorizer") -}}
 {{- end -}}
+{{- if and $v.tls.enabled (include "ringmain.hasAuthorizer" .) }}{{ $_ := set $keys "super.users" "" }}{{ end -}}
 {{- range $key, $value := $v.config }}{{ $_ := set $keys $key $value }}{{ end -}}
 controller.quorum.voters={{ range $index := until (int $v.controllers) }}{{ if $index }},{{ end }}{{ $index }}@{{ $name }}-{{ $index }}.$(DOMAIN):9093{{ end }}
 {{- range $key, $value := $keys }}
-{{- $items := list }}
-{{- range ternary $value (list $value) (kindIs "slice" $value) }}
-{{- /* toJson writes a large number without an exponent. */}}
-{{- $items = append $items (ternary . (toJson .) (kindIs "string" .)) }}
+{{- $text := include "ringmain.setting" (list $value $key "config") }}
+{{- if or (regexMatch `^$|^[#!]|[\s=:\\]` $key) (regexMatch `[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\x{2028}\x{2029}\x{feff}]` (print $key $text)) }}
+{{- fail (printf "config.%s has a character that the broker's file cannot hold. Remove it." $key) }}
 {{- end }}
-{{ printf "%s=%s" $key (join "," $items | replace "\\" "\\\\" | replace "\n" "\\n") | include "ringmain.literal" }}
+{{ include "ringmain.literal" $key }}={{ include "ringmain.merged" (list $ $key (include "ringmain.escaped" $text)) }}
 {{- end }}
 {{- end }}
 

@@ -19,7 +19,7 @@ spec:
     metadata:
       labels: {{- toYaml $selector | nindent 8 }}
     spec:
-      {{- include "ringmain.pod" $ | nindent 6 }}
+      {{- include "ringmain.pod" (list $ (include "ringmain.sharedAccount" $)) | nindent 6 }}
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1

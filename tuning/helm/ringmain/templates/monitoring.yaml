@@ -1,6 +1,6 @@
 {{- $v := .Values }}
 {{- $name := include "ringmain.name" . }}
-{{- $labels := merge (deepCopy $v.monitoring.labels) (include "ringmain.labels" . | fromYaml) }}
+{{- $labels := merge (include "ringmain.strings" (list $v.monitoring.labels "monitoring.labels") | fromYaml) (include "ringmain.labels" . | fromYaml) }}
 {{- if $v.monitoring.podMonitor }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor

@@ -17,12 +17,14 @@ spec:
     {{- end }}
     - {name: http, port: 9404}
 ---
+# Readiness holds back evictions and updates, and a pod that serves clients can wait for it as long as another is absent.
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
   labels: {{- include "ringmain.labels" . | nindent 4 }}
 spec:
+  publishNotReadyAddresses: true
   selector: {app: {{ $name }}}
   ports:
     - {name: kafka, port: 9092}
@@ -35,12 +37,12 @@ kind: Service
 metadata:
   name: {{ $name }}-{{ $index }}-external
   labels: {{- include "ringmain.labels" $ | nindent 4 }}
-  {{- $annotations := deepCopy $external.annotations }}
+  {{- $annotations := deepCopy ($external.annotations | default dict) }}
   {{- if $external.domain }}
   {{- $_ := set $annotations "external-dns.alpha.kubernetes.io/hostname" (printf "%s-%d.%s" $name $index $external.domain) }}
   {{- end }}
   {{- with $annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
+  annotations: {{- include "ringmain.strings" (list . "external.annotations") | trim | nindent 4 }}
   {{- end }}
 spec:
   type: {{ $external.type }}

@@ -1,13 +1,6 @@
 {{- if .Values.zones.enabled }}
 {{- $name := include "ringmain.name" . }}
-# Only the init container has this account's token.
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: {{ $name }}
-  labels: {{- include "ringmain.labels" . | nindent 4 }}
-automountServiceAccountToken: false
----
+# The init container reads the zone of its machine.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -23,5 +16,5 @@ metadata:
   labels: {{- include "ringmain.labels" . | nindent 4 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $name }}.{{ .Release.Namespace }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }}}
+  - {kind: ServiceAccount, name: {{ include "ringmain.account" . | quote }}, namespace: {{ .Release.Namespace | quote }}}
 {{- end }}
