@@ -49,7 +49,7 @@ struct controller {
     int64_t next_offset;         /* where the records will begin; 0: right behind the image */
     struct meta_records records; /* out */
     int validated_count;         /* out, with validate_only: so many records would have been written; they are kept */
-    const struct sessions *sessions; /* only for placement: the cordons that brokers have reported; may be NULL */
+    const struct sessions *sessions; /* what the brokers' heartbeats have reported; may be NULL */
     const struct recovery *recovery; /* only for unclean elections: what the replicas have reported; may be NULL */
     const struct controller_reach *reach; /* only for the choice among eligible leaders; may be NULL */
 };

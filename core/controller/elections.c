@@ -48,6 +48,9 @@ static struct verdict elect_one(struct controller *controller, struct slice topi
         return refuse(arena, KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION, "No such partition as %s-%d", topic->name, index);
     if (is_unclean ? partition->leader >= 0 : partition->leader == partition->replicas[0])
         return (struct verdict){KAFKA_ERROR_ELECTION_NOT_NEEDED, "Leader election not needed for topic partition."};
+    if (!is_unclean && partition->leader >= 0 && controller_is_unreachable(controller, partition->replicas[0]))
+        return refuse(arena, KAFKA_ERROR_PREFERRED_LEADER_NOT_AVAILABLE,
+                      "The other brokers cannot replicate from the preferred leader, broker %d.", partition->replicas[0]);
     if (!partition_change_init(&change, controller, topic, index))
         return NO_MEMORY;
     change.election = is_unclean ? ELECT_UNCLEAN : ELECT_PREFERRED;
@@ -150,6 +153,37 @@ enum err controller_balance_leaders(struct controller *controller, bool *more)
             if (err != ERR_OK)
                 return err;
             changed += record != NULL;
+        }
+    return ERR_OK;
+}
+
+/* -1: there is none. */
+static int32_t elect_successor(const struct controller *controller, const struct image_partition *partition)
+{
+    for (const int32_t *id = partition->replicas; id < partition->replicas + partition->replica_count; id++)
+        if (*id != partition->leader && ids_contain(partition->isr, partition->isr_count, *id) &&
+            controller_is_acceptable(controller->image, partition, *id) && !controller_is_unreached(controller, *id))
+            return *id;
+    return -1;
+}
+
+enum err controller_move_leaders(struct controller *controller, int32_t broker_id)
+{
+    const struct image *image = controller->image;
+    for (int32_t t = 0; t < image->topic_count; t++)
+        for (int32_t p = 0; p < image->topics[t]->partition_count; p++) {
+            const struct image_partition *partition = &image->topics[t]->partitions[p];
+            struct partition_change change;
+            const struct partition_change_record *record;
+            int32_t successor = partition->leader == broker_id ? elect_successor(controller, partition) : -1;
+            if (successor < 0)
+                continue;
+            if (!partition_change_init(&change, controller, image->topics[t], p))
+                return ERR_NO_MEMORY;
+            change.most_complete = successor;
+            enum err err = partition_change_write(&change, controller, &record);
+            if (err != ERR_OK)
+                return err;
         }
     return ERR_OK;
 }

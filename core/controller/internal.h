@@ -69,6 +69,8 @@ enum err settle_leaders(struct controller *controller, const struct controller_r
 enum err controller_fence(struct controller *controller, const struct image_broker *broker) MUST_CHECK;
 enum err controller_unfence(struct controller *controller, const struct image_broker *broker) MUST_CHECK;
 enum err controller_let_stop(struct controller *controller, const struct image_broker *broker) MUST_CHECK;
+/* Elects other in-sync replicas where that is possible. The broker stays in the ISRs. */
+enum err controller_move_leaders(struct controller *controller, int32_t broker_id) MUST_CHECK;
 /* Fences brokers that failed together in one step, so that none of them inherits a partition from another. */
 enum err controller_fence_all(struct controller *controller, const int32_t *ids, int32_t count) MUST_CHECK;
 /* A new process registers under the broker's id. request NULL: the id was not registered. */

@@ -1,6 +1,7 @@
 #include "core/controller/partition_change.h"
 
 #include "core/controller/internal.h"
+#include "core/controller/sessions.h"
 #include "core/controller/invariants.h"
 #include "core/meta/leadership.h"
 #include "io/base/array.h"
@@ -98,9 +99,15 @@ bool controller_is_acceptable(const struct image *image, const struct image_part
     return controller_replica_is_online(broker, partition) && !broker->in_controlled_shutdown;
 }
 
+bool controller_is_unreachable(const struct controller *controller, int32_t id)
+{
+    return controller->sessions != NULL && sessions_is_unreachable(controller->sessions, id);
+}
+
 bool controller_is_unreached(const struct controller *controller, int32_t id)
 {
-    return controller->reach != NULL && controller->reach->is_pending(controller->reach, id);
+    return controller_is_unreachable(controller, id) ||
+           (controller->reach != NULL && controller->reach->is_pending(controller->reach, id));
 }
 
 /* Without the ELR feature the last member stays in the ISR. */

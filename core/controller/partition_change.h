@@ -34,7 +34,7 @@ struct partition_change {
     int32_t unclean_stop;     /* one that came back without what it had acknowledged; -1: none */
     bool has_lost_log;        /* unclean_stop is known to have another disk, or an older copy of its own */
     struct id_list also_gone; /* further brokers like `gone` */
-    int32_t most_complete;    /* the replica to prefer because of its log; -1: not known */
+    int32_t most_complete;    /* the replica to prefer, usually because of its log; -1: none */
     int8_t recovery_state;
     const struct uuid *directories; /* one for each replica that the partition has; NULL: those stay as they are */
 };
@@ -50,7 +50,9 @@ enum err partition_change_write(const struct partition_change *change, struct co
 bool controller_has_directory_of(const struct image_broker *broker, const struct image_partition *partition);
 /* Whether the broker may lead or be in sync: it is registered, not fenced or stopping, and its directory is online. */
 bool controller_is_acceptable(const struct image *image, const struct image_partition *partition, int32_t id);
-/* Whether the broker should lead only if no other replica can (struct controller_reach). */
+/* Whether the broker's heartbeats say that the other brokers cannot replicate from it. */
+bool controller_is_unreachable(const struct controller *controller, int32_t id);
+/* Whether the broker should lead only if no other replica can: for that reason, or by struct controller_reach. */
 bool controller_is_unreached(const struct controller *controller, int32_t id);
 /* Whether the replica is in the ISR, the ELR or the last known ELR. Without a leader, these are the last known ISR. */
 bool controller_was_in_sync(const struct image_partition *partition, int32_t id);

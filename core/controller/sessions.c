@@ -97,6 +97,12 @@ bool sessions_is_cordoned(const struct sessions *sessions, int32_t id)
     return session != NULL && session->is_cordoned;
 }
 
+bool sessions_is_unreachable(const struct sessions *sessions, int32_t id)
+{
+    const struct session *session = session_of(sessions, id);
+    return session != NULL && session->is_unreachable;
+}
+
 int64_t sessions_memory_bytes(const struct sessions *sessions, int32_t id)
 {
     const struct session *session = session_of(sessions, id);
@@ -243,6 +249,16 @@ static enum err enter_state(struct controller *controller, const struct image_br
     return next == BROKER_STOPPING ? controller_let_stop(controller, broker) : controller_fence(controller, broker);
 }
 
+/* If this heartbeat has other records, they may change the same partitions. The report then counts from the next. */
+static enum err session_take_reachability(struct controller *controller, struct session *session, bool is_unreachable)
+{
+    bool is_new = is_unreachable && !session->is_unreachable;
+    if (is_new && controller->records.count > 0)
+        return ERR_OK;
+    session->is_unreachable = is_unreachable;
+    return is_new ? controller_move_leaders(controller, session->id) : ERR_OK;
+}
+
 enum err controller_heartbeat(struct controller *controller, struct sessions *sessions,
                               const struct broker_heartbeat_request *request, int64_t now_ms,
                               struct broker_heartbeat_response *response)
@@ -269,6 +285,8 @@ enum err controller_heartbeat(struct controller *controller, struct sessions *se
                                           request->offline_log_dirs.count);
     if (err == ERR_OK)
         err = controller_record_cordons(controller, broker, request);
+    if (err == ERR_OK)
+        err = session_take_reachability(controller, session, request->ringmain_is_unreachable);
     session->is_cordoned = controller_cordons_cover(broker, request);
     if (next == BROKER_STOPPING && session->stops_behind < 0)
         session->stops_behind = controller_next_offset(controller) + controller->records.count - 1;

@@ -229,6 +229,14 @@ static enum err add_directories(struct controller *controller, struct partition_
     return ERR_OK;
 }
 
+static int32_t first_leader(const struct controller *controller, const int32_t *isr, int32_t count)
+{
+    for (int32_t i = 0; i < count; i++)
+        if (!controller_is_unreachable(controller, isr[i]))
+            return isr[i];
+    return isr[0];
+}
+
 static enum err add_partitions(struct controller *controller, struct uuid id, const struct placement *placement,
                                int32_t first_partition)
 {
@@ -246,7 +254,7 @@ static enum err add_partitions(struct controller *controller, struct uuid id, co
         for (int32_t r = 0; r < placement->replica_count; r++)
             if (is_active(controller->image, placement->replicas[p][r]))
                 isr[partition->isr.count++] = placement->replicas[p][r];
-        partition->leader = isr[0];
+        partition->leader = first_leader(controller, isr, partition->isr.count);
         partition->leader_epoch = 0;
         partition->partition_epoch = 0;
         if (add_directories(controller, partition) != ERR_OK)

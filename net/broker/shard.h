@@ -18,6 +18,7 @@
 #include "net/broker/fetch_session.h"
 #include "net/broker/forwardable.h"
 #include "replication/cluster/alter_partition.h"
+#include "net/broker/peer_contacts.h"
 #include "net/broker/produce_convert.h"
 #include "net/broker/producer_ids.h"
 #include "net/broker/recently_fenced.h"
@@ -83,6 +84,7 @@ struct broker {
     struct node_limits limits;  /* the data shards change these at any time */
     struct budget kept_watch_bytes; /* what consumers' connections keep between fetches (fetch_watches.c) */
     struct budget waiting_fetch_bytes; /* of consumers' fetches of many partitions (fetch_rounds.c) */
+    struct peer_contacts contacts;     /* the data shards add to these at any time */
     _Atomic bool registry_checks_produce; /* to _schemas; the control shard changes it (net/broker/registry.h) */
     /* The control shard increments this when a schema is deleted, which invalidates all schema_verdicts. */
     _Atomic(uint32_t) schema_generation;

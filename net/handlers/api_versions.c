@@ -2,6 +2,7 @@
 #include "core/meta/features.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
+#include "io/base/decimal.h"
 #include "net/conn/conn_clients.h"
 #include "net/conn/refusals.h"
 #include "net/handlers/api.h"
@@ -125,6 +126,17 @@ static bool is_somebody_else(const struct request *request, const struct api_ver
     return !slice_equal_string(asked->cluster_id, broker->cluster_id) || asked->node_id != broker->node_id;
 }
 
+/* A node names the broker that it expects. A controller's probe has the controller's id as its client id. */
+static void note_contact(const struct request *request, const struct api_versions_request *decoded)
+{
+    if (request->header.version < 5 || slice_is_null(decoded->cluster_id) ||
+        request->session->listener != request->shard->image->config->inter_broker_listener)
+        return;
+    int64_t id = decimal_parse(request->header.client_id, INT32_MAX);
+    if (id >= 0)
+        peer_contacts_add(&request->shard->broker->contacts, (int32_t)id);
+}
+
 static bool make_usual(struct request *request, struct api_versions_answer *answer)
 {
     struct api_versions_response response;
@@ -180,6 +192,7 @@ void handle_api_versions(struct request *request)
     } else if (is_somebody_else(request, &asked)) {
         response.error_code = KAFKA_ERROR_REBOOTSTRAP_REQUIRED;
     } else {
+        note_contact(request, &asked);
         answer_usual(request);
         return;
     }

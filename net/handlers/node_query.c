@@ -12,6 +12,7 @@ struct client_link {
     struct list in_client;
     struct node_client *client;
     int32_t node_id;
+    bool is_to_controller;
     struct node_link link;
 };
 
@@ -62,17 +63,18 @@ static const struct image_endpoint *node_query_endpoint(const struct image *imag
     return controller != NULL && controller->endpoint_count > 0 ? &controller->endpoints[0] : NULL;
 }
 
-static struct node_link *node_client_link(struct node_client *client, int32_t node_id)
+static struct node_link *node_client_link(struct node_client *client, int32_t node_id, bool is_to_controller)
 {
     struct io *io = client->control->shard->io;
-    for (struct list *it = client->_links.next; it != &client->_links; it = it->next)
-        if (CONTAINER_OF(it, struct client_link, in_client)->node_id == node_id)
-            return &CONTAINER_OF(it, struct client_link, in_client)->link;
+    LIST_EACH_ENTRY (struct client_link, known, &client->_links, in_client)
+        if (known->node_id == node_id && known->is_to_controller == is_to_controller)
+            return &known->link;
     struct client_link *added = MEM_NEW(io_mem(io), struct client_link);
     if (added == NULL)
         return NULL;
     added->client = client;
     added->node_id = node_id;
+    added->is_to_controller = is_to_controller;
     node_link_init(&added->link, io);
     added->link.client_id = client->client_id;
     added->link.connect_timeout_ms = CONNECT_MS;
@@ -83,22 +85,43 @@ static struct node_link *node_client_link(struct node_client *client, int32_t no
     return &added->link;
 }
 
+/* False: the node has no such address. */
+static bool node_query_find_target(const struct node_query *query, struct node_target *target)
+{
+    const struct control *control = query->_client->control;
+    const struct image *image = control->shard->image;
+    struct quorum_address address;
+    *target = (struct node_target){.node_id = query->node_id, .cluster_id = image->cluster_id};
+    if (query->route == NODE_ROUTE_VOTER) {
+        if (!quorum_address_of(metadata_quorum(control->metadata), query->node_id, &address))
+            return false;
+        target->host = address.host;
+        target->port = address.port;
+        target->security = control->shard->broker->to_controllers.protocol;
+        return true;
+    }
+    const struct image_endpoint *endpoint = node_query_endpoint(image, query->node_id);
+    if (endpoint == NULL || (query->route == NODE_ROUTE_BROKER && image_broker_by_id(image, query->node_id) == NULL))
+        return false;
+    target->host = slice_from_string(endpoint->host);
+    target->port = endpoint->port;
+    target->security = (enum stream_security)endpoint->security;
+    return true;
+}
+
 static enum err node_query_other(struct node_query *query, const struct image *image)
 {
     ASSERT(query->session == NULL);
-    const struct image_endpoint *endpoint = node_query_endpoint(image, query->node_id);
-    if (endpoint == NULL)
+    struct node_target target;
+    if (!node_query_find_target(query, &target))
         return ERR_NOT_FOUND;
-    struct node_link *link = node_client_link(query->_client, query->node_id);
+    bool is_to_controller = query->route == NODE_ROUTE_VOTER || image_broker_by_id(image, query->node_id) == NULL;
+    struct node_link *link = node_client_link(query->_client, query->node_id, is_to_controller);
     if (link == NULL)
         return ERR_NO_MEMORY;
     const struct broker *broker = query->_client->control->shard->broker;
-    link->security = image_broker_by_id(image, query->node_id) != NULL ? &broker->to_brokers : &broker->to_controllers;
-    node_link_set_target(link, &(struct node_target){.node_id = query->node_id,
-                                                     .cluster_id = image->cluster_id,
-                                                     .host = slice_from_string(endpoint->host),
-                                                     .port = endpoint->port,
-                                                     .security = (enum stream_security)endpoint->security});
+    link->security = is_to_controller ? &broker->to_controllers : &broker->to_brokers;
+    node_link_set_target(link, &target);
     query->_call = (struct node_call){.done = node_query_call_done,
                                       .api_key = query->api_key,
                                       .version_min = query->version,
@@ -110,28 +133,33 @@ static enum err node_query_other(struct node_query *query, const struct image *i
     return ERR_OK;
 }
 
+static bool node_query_is_internal(const struct node_query *query)
+{
+    return query->route == NODE_ROUTE_ANY && query->node_id == query->_client->control->shard->broker->node_id;
+}
+
 enum err node_query_start(struct node_client *client, struct node_query *query)
 {
     struct shard *shard = client->control->shard;
     if (client->_is_stopping)
         return ERR_CANCELED;
     query->_client = client;
-    enum err err = query->node_id == shard->broker->node_id ? node_query_self(query, shard)
-                                                            : node_query_other(query, shard->image);
+    enum err err =
+        node_query_is_internal(query) ? node_query_self(query, shard) : node_query_other(query, shard->image);
     client->_open_count += err == ERR_OK;
     return err;
 }
 
 void node_query_close(struct node_query *query)
 {
-    if (query->node_id == query->_client->control->shard->broker->node_id)
+    if (node_query_is_internal(query))
         internal_request_close(&query->_internal);
     query->_client->_open_count--;
 }
 
 void node_query_abandon(struct node_query *query)
 {
-    if (query->node_id == query->_client->control->shard->broker->node_id)
+    if (node_query_is_internal(query))
         internal_request_abandon(&query->_internal);
 }
 

@@ -4,7 +4,8 @@
  * at the first request. A request for this node passes the pipeline in this process. Nothing is retried.
  *
  * Threads: control shard. Memory: the response is in `arena` or in the query, until node_query_close.
- * Errors: ERR_NOT_FOUND: the node is not registered, or is fenced; ERR_CANCELED: this node is stopping; those of links.
+ * Errors: ERR_NOT_FOUND: the node is not registered, is fenced, or lacks the route; ERR_CANCELED: this node is
+ * stopping; those of links.
  */
 #ifndef RINGMAIN_NET_HANDLERS_NODE_QUERY_H
 #define RINGMAIN_NET_HANDLERS_NODE_QUERY_H
@@ -24,6 +25,13 @@ struct node_client {
     bool _is_stopping;
 };
 
+enum node_route {
+    NODE_ROUTE_ANY,
+    /* These two use a connection also to this node. */
+    NODE_ROUTE_BROKER, /* to the inter-broker listener */
+    NODE_ROUTE_VOTER,  /* to the address that the quorum uses */
+};
+
 /* Zero-initialise, then set the first six. */
 struct node_query {
     void (*done)(struct node_query *query); /* never inside node_query_start */
@@ -31,7 +39,8 @@ struct node_query {
     int16_t api_key, version;
     const void *request; /* stays as it is until done() */
     struct arena *arena;
-    int32_t wait_ms; /* optional: how long the other node may hold the request */
+    int32_t wait_ms;       /* optional: how long the other node may hold the request */
+    enum node_route route; /* optional */
     /* Optional, and only for a request to this node: it has the rights and quotas of this session instead. */
     const struct request_session *session;
 

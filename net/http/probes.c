@@ -49,7 +49,7 @@ void probes_add_reasons(const struct probes_node *node, const char *path, struct
     else if (strcmp(path, "/health") != 0 || node->monitor == NULL)
         probes_add_readiness(node, page);
     if (strcmp(path, "/in-sync") == 0 && node->monitor != NULL)
-        in_sync_add_reasons(&node->monitor->in_sync, page);
+        in_sync_add_reasons(&node->monitor->reachability, page);
 }
 
 void probes_respond_to(const struct probes_node *node, struct http_exchange *exchange, const char *path)

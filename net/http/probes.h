@@ -19,7 +19,7 @@ struct probes_node {
 enum { PROBES_BODY_BYTES = 16 << 10 };
 
 bool probes_has_route(const char *path); /* the health checks */
-/* One line for each reason why that check fails. For /in-sync, a node with a monitor has called in_sync_start. */
+/* One line for each reason why that check fails. For /in-sync, a node with a monitor has called reachability_start. */
 void probes_add_reasons(const struct probes_node *node, const char *path, struct page *page);
 void probes_respond(const struct probes_node *node, struct http_exchange *exchange);
 void probes_respond_to(const struct probes_node *node, struct http_exchange *exchange, const char *path);

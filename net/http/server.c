@@ -20,7 +20,7 @@ struct http_request {
     struct http *http;
     bool hides_names;
     struct scrape_request scrape;
-    struct in_sync_check in_sync;
+    struct reachability_check in_sync;
     struct buffer kept; /* the series without names */
     struct api_query *query;
     struct action *action;
@@ -108,7 +108,7 @@ static void http_start_metrics(struct http_request *request)
     scrape_start(request->http->monitor->scrape, &request->scrape);
 }
 
-static void http_probe_done(struct in_sync_check *check)
+static void http_probe_done(struct reachability_check *check)
 {
     struct http_request *request = CONTAINER_OF(check, struct http_request, in_sync);
     probes_respond(&request->http->node, &request->base);
@@ -119,7 +119,7 @@ static void http_start_probe(struct http_request *request)
     struct monitor *monitor = request->http->monitor;
     request->in_sync.done = http_probe_done;
     if (monitor == NULL || strcmp(request->base.path, "/in-sync") != 0 ||
-        in_sync_start(&monitor->in_sync, &request->in_sync))
+        reachability_start(&monitor->reachability, &request->in_sync))
         http_probe_done(&request->in_sync);
 }
 

@@ -197,6 +197,7 @@ static void active_run(struct io_hook *hook)
     arena_init(&active->_arena, io_mem(active_io(active)), ACTIVE_ARENA_BYTES);
     struct controller controller = {.image = image,
                                     .arena = &active->_arena,
+                                    .sessions = has_sessions ? &active->_sessions : NULL,
                                     .reach = &active->_probes.reach,
                                     .next_offset = quorum_end_offset(metadata_quorum(metadata))};
     enum err err = has_sessions ? active_decide(active, &controller, now_ms) : ERR_NO_MEMORY;

@@ -234,6 +234,7 @@ static void lifecycle_build_heartbeat(struct lifecycle *lifecycle)
     beat->broker_epoch = lifecycle->epoch;
     beat->current_metadata_offset = applied >= 0 ? applied : quorum_committed_offset(metadata_quorum(metadata));
     beat->ringmain_memory_bytes = (int64_t)mem_node_bytes(io_mem(lifecycle->channel->node->io));
+    beat->ringmain_is_unreachable = lifecycle->is_unreachable;
     beat->want_fence = !lifecycle->_wants_to_serve || lifecycle->_watchdog.wants_fence;
     beat->want_shut_down = lifecycle->state == LIFECYCLE_LEAVING;
     beat->offline_log_dirs.items = lifecycle->_offline;

@@ -44,6 +44,7 @@ struct lifecycle {
     int64_t epoch; /* of this broker; -1: not registered yet */
     int16_t error; /* REFUSED: the controller's error code, and the reason as text */
     char why[WHY_SIZE];
+    bool is_unreachable; /* set by net/http/status/in_sync.c, for the heartbeats */
 
     const struct broker_registration_request *_registration;
     struct broker_heartbeat_request _beat;

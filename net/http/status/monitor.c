@@ -14,7 +14,7 @@ static void monitor_stop(struct control_monitor *hooks)
     node_client_stop(&monitor->client);
     node_client_stop(&monitor->action_client);
     advice_stop(&monitor->advice);
-    in_sync_stop(&monitor->in_sync);
+    reachability_stop(&monitor->reachability);
 }
 
 static bool monitor_is_idle(const struct control_monitor *hooks)
@@ -22,7 +22,7 @@ static bool monitor_is_idle(const struct control_monitor *hooks)
     const struct monitor *monitor = CONTAINER_OF(hooks, const struct monitor, hooks);
     return node_client_is_idle(&monitor->client) && lag_is_idle(&monitor->lags) && advice_is_idle(&monitor->advice) &&
            monitor->client_report_count == 0 && node_client_is_idle(&monitor->action_client) &&
-           monitor->action_count == 0 && in_sync_is_idle(&monitor->in_sync);
+           monitor->action_count == 0 && reachability_is_idle(&monitor->reachability);
 }
 
 static enum err monitor_open_metrics(struct monitor *monitor)
@@ -49,7 +49,7 @@ enum err monitor_open(struct control *control, struct monitor **opened)
     monitor->action_client.client_id = SLICE_LITERAL("ringmain-console");
     monitor->action_client.purpose = "console";
     advice_init(&monitor->advice, control->shard);
-    in_sync_init(&monitor->in_sync, control);
+    reachability_init(&monitor->reachability, control);
     lag_init(&monitor->lags, &monitor->client);
     enum err err = control->shard->image->config->ringmain_metrics_enable ? monitor_open_metrics(monitor) : ERR_OK;
     if (err != ERR_OK) {
@@ -73,7 +73,7 @@ void monitor_close(struct monitor *monitor)
         scrape_close(monitor->scrape);
     history_close(monitor->history);
     advice_fini(&monitor->advice);
-    in_sync_fini(&monitor->in_sync);
+    reachability_fini(&monitor->reachability);
     lag_fini(&monitor->lags);
     node_client_fini(&monitor->client);
     node_client_fini(&monitor->action_client);

@@ -27,7 +27,7 @@ struct monitor {
     struct node_client action_client; /* its requests may wait, and must not delay the reports */
     struct lag_tracker lags;
     struct advice advice;
-    struct in_sync in_sync;
+    struct reachability reachability;
     struct history *history; /* both are NULL with ringmain.metrics.enable=false */
     struct scrape *scrape;
     _Atomic(bool) is_stopping; /* for the jobs of searches */

@@ -25,7 +25,8 @@ static const struct report_view views[] = {
     {"balancer", ACL_CLUSTER, .start = report_balancer},
     {"balancer-dry-run", ACL_CLUSTER, .start = report_dry_run},
     {IN_SYNC_VIEW, ACL_CLUSTER, .start = report_in_sync},
-    {IN_SYNC_REACHABLE_VIEW, ACL_CLUSTER, .start = report_reachable, .needs_cluster_action = true},
+    {REACHABILITY_BROKER_VIEW, ACL_CLUSTER, .start = report_reachable, .needs_cluster_action = true},
+    {REACHABILITY_VOTER_VIEW, ACL_CLUSTER, .start = report_reachable, .needs_cluster_action = true},
 };
 
 static const struct report_view *report_find_view(struct slice name)
@@ -167,11 +168,12 @@ struct served_report {
     struct request *request;
 };
 
-static void report_respond(struct request *request, int16_t error, struct slice body)
+static void report_respond(struct request *request, int16_t error, struct slice message, struct slice body)
 {
     struct describe_cluster_response response;
     WIRE_DEFAULTS(describe_cluster_response_schema, &response);
     response.error_code = error;
+    response.error_message = message;
     response.cluster_id = slice_from_string(request->shard->broker->cluster_id);
     response.ringmain_report = error == KAFKA_ERROR_NONE ? body : SLICE_NULL;
     request_answer(request, &response);
@@ -181,7 +183,7 @@ static void report_serve_done(struct report *report)
 {
     struct served_report *served = CONTAINER_OF(report, struct served_report, report);
     struct report finished = *report; /* the original goes with the request */
-    report_respond(served->request, finished.error, finished.body);
+    report_respond(served->request, finished.error, finished.message, finished.body);
     report_fini(&finished);
 }
 
@@ -204,7 +206,7 @@ void report_serve(struct monitor *monitor, struct request *request)
                                      .node_id = request->shard->broker->node_id};
     int16_t error = node_query_session(request, &decoded, &served->viewer.session);
     if (error != KAFKA_ERROR_NONE)
-        report_respond(request, error, SLICE_NULL);
+        report_respond(request, error, SLICE_NULL, SLICE_NULL);
     else if (report_start(&served->report))
         report_serve_done(&served->report);
 }

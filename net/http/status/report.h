@@ -18,7 +18,8 @@
  *   balancer            the balancer's status, which any node gets from the active controller, also without metrics
  *   balancer-dry-run    the same for a new plan, with all of its moves
  *   in-sync             the reasons of /in-sync as text, also without metrics
- *   reachable a node    nothing, or BROKER_NOT_AVAILABLE if this node does not reach it; needs ClusterAction
+ *   reachable a node    BROKER_NOT_AVAILABLE unless this node can use its inter-broker listener; needs ClusterAction
+ *   reachable-voter     the same for its controller listener
  *
  * A report has only what the viewer may describe. Naming another principal needs ClusterAction.
  *
@@ -41,13 +42,14 @@ struct report {
     struct slice view, subject;
     int32_t node_id; /* whose report it is */
 
-    int16_t error;     /* when it has finished */
-    struct slice body; /* without an error; null if that node has no such report */
+    int16_t error;        /* when it has finished */
+    struct slice body;    /* without an error; null if that node has no such report */
+    struct slice message; /* of this node's error; may be null */
 
     struct json_writer json;
     struct scrape_request _scrape;
     struct balancer_dry_run _dry_run;
-    struct in_sync_check _in_sync;
+    struct reachability_check _in_sync;
     struct arena _arena; /* the rest is for a request to another node */
     struct node_query _call;
     struct describe_cluster_request _request;

@@ -1,4 +1,5 @@
-/* The two views of in_sync.h: this node's reasons for `ringmain cluster wait`, and the confirmation for a broker. */
+/* The views of in_sync.h and reachability.h: the reasons for `ringmain cluster wait`, and an attempt for another node.
+ * */
 #include "core/wire/error.h"
 #include "io/base/decimal.h"
 #include "net/http/probes.h"
@@ -18,7 +19,7 @@ static bool report_in_sync_write(struct report *report)
     return true;
 }
 
-static void report_in_sync_done(struct in_sync_check *check)
+static void report_in_sync_done(struct reachability_check *check)
 {
     struct report *report = CONTAINER_OF(check, struct report, _in_sync);
     report_in_sync_write(report);
@@ -28,29 +29,34 @@ static void report_in_sync_done(struct in_sync_check *check)
 bool report_in_sync(struct report *report)
 {
     report->_in_sync.done = report_in_sync_done;
-    return in_sync_start(&report->monitor->in_sync, &report->_in_sync) && report_in_sync_write(report);
+    return reachability_start(&report->monitor->reachability, &report->_in_sync) && report_in_sync_write(report);
 }
 
 static void report_reachable_done(struct node_query *query)
 {
     struct report *report = CONTAINER_OF(query, struct report, _call);
-    report->error = query->err == ERR_OK ? KAFKA_ERROR_NONE : KAFKA_ERROR_BROKER_NOT_AVAILABLE;
+    const char *failure = reachability_attempt_failure(query);
+    report->error = failure == NULL ? KAFKA_ERROR_NONE : KAFKA_ERROR_BROKER_NOT_AVAILABLE;
+    if (failure != NULL && query->err != ERR_CANCELED && query->err != ERR_NO_MEMORY) /* those are this node's own */
+        report->message = slice_from_string(failure);
     node_query_close(query);
     report->done(report);
 }
 
-/* The connection verifies the node id and the cluster id, so any response will do. */
+/* The connection verifies the node id and the cluster id. A controller that is not a voter is not contacted by any
+ * node. */
 bool report_reachable(struct report *report)
 {
-    enum { WITHOUT_TOPICS = 1 }; /* in this version, an empty list means none */
-    static const struct metadata_request request;
+    bool is_of_voter = slice_equal_string(report->view, REACHABILITY_VOTER_VIEW);
     int64_t id = decimal_parse(report->subject, INT32_MAX);
-    report->_call = (struct node_query){.done = report_reachable_done,
-                                        .node_id = (int32_t)id,
-                                        .api_key = API_METADATA,
-                                        .version = WITHOUT_TOPICS,
-                                        .request = &request,
-                                        .arena = &report->_arena};
-    report->error = id < 0 ? KAFKA_ERROR_INVALID_REQUEST : KAFKA_ERROR_BROKER_NOT_AVAILABLE;
-    return id < 0 || node_query_start(&report->monitor->in_sync.confirming, &report->_call) != ERR_OK;
+    report->error = slice_is_null(report->subject) ? KAFKA_ERROR_NONE : KAFKA_ERROR_INVALID_REQUEST;
+    if (id < 0)
+        return true;
+    report->body = SLICE_LITERAL(REACHABILITY_CONFIRMED);
+    report->_call = (struct node_query){.done = report_reachable_done, .arena = &report->_arena};
+    reachability_prepare_attempt(&report->_call, &report->_request, (int32_t)id,
+                                 is_of_voter ? NODE_ROUTE_VOTER : NODE_ROUTE_BROKER);
+    enum err err = node_query_start(&report->monitor->reachability.confirming, &report->_call);
+    report->error = is_of_voter && err == ERR_NOT_FOUND ? KAFKA_ERROR_NONE : KAFKA_ERROR_BROKER_NOT_AVAILABLE;
+    return err != ERR_OK;
 }

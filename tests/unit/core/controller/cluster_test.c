@@ -598,6 +598,46 @@ static void leaders_go_back_where_they_are_preferred(void **state)
     assert_string_equal(told(cluster, "t"), "1 231 - -");
 }
 
+static void report_reachability(struct cluster *cluster, int32_t id, bool is_unreachable)
+{
+    struct controller controller = cluster_controller(cluster);
+    struct broker_heartbeat_response response;
+    const struct broker_heartbeat_request request = {.broker_id = id,
+                                                     .broker_epoch = image_broker_by_id(cluster->image, id)->epoch,
+                                                     .current_metadata_offset = cluster->image->offset,
+                                                     .ringmain_is_unreachable = is_unreachable};
+    controller.sessions = &cluster->sessions;
+    assert_int_equal(controller_heartbeat(&controller, &cluster->sessions, &request, cluster->now_ms, &response),
+                     ERR_OK);
+    cluster_commit(cluster, &controller.records);
+}
+
+static const char *told_after_balancing(struct cluster *cluster, const char *name)
+{
+    struct controller controller = cluster_controller(cluster);
+    bool more;
+    controller.sessions = &cluster->sessions;
+    assert_int_equal(controller_balance_leaders(&controller, &more), ERR_OK);
+    cluster_commit(cluster, &controller.records);
+    return told(cluster, name);
+}
+
+/* Kafka has no such report. */
+static void an_unreachable_broker_leads_only_what_no_other_can(void **state)
+{
+    struct cluster *cluster = *state;
+    create(cluster, "three", (int32_t[]){1, 2, 3}, 3);
+    create(cluster, "two", (int32_t[]){1, 2}, 2);
+    create(cluster, "one", (int32_t[]){1}, 1);
+    report_reachability(cluster, 2, true);
+    report_reachability(cluster, 1, true);
+    assert_string_equal(told_after_balancing(cluster, "three"), "3 123 - -");
+    assert_string_equal(told(cluster, "two"), "1 12 - -");
+    assert_string_equal(told(cluster, "one"), "1 1 - -");
+    report_reachability(cluster, 1, false);
+    assert_string_equal(told_after_balancing(cluster, "three"), "1 123 - -");
+}
+
 static void replicas_are_spread_over_racks(void **state)
 {
     struct cluster *cluster = *state;
@@ -757,6 +797,7 @@ int main(void)
         CLUSTER_TEST(a_replaced_reassignment_drops_the_replica_that_it_was_adding),
         CLUSTER_TEST(new_partitions_get_the_factor_that_the_first_has_after_its_reassignment),
         CLUSTER_TEST(leaders_go_back_where_they_are_preferred),
+        CLUSTER_TEST(an_unreachable_broker_leads_only_what_no_other_can),
         CLUSTER_TEST(replicas_are_spread_over_racks),
         CLUSTER_TEST(leaders_and_replicas_are_even),
         CLUSTER_TEST(who_has_stopped_keeps_its_share_of_new_topics),
