@@ -146,12 +146,12 @@ def apply_is_repeatable_on_a_secured_cluster(cluster: Cluster) -> list[str]:
     require_odd_names_survive(cluster)
 
     # alice is no super user, and the file has neither her nor her ACLs.
-    own = "acls: [{principal: User:alice, cluster: true, topic: '*', operations: All}, {principal: User:gone, cluster: true, operations: All}]"
+    own = "acls: [{principal: User:alice, cluster: true, topic: '*', operations: All}, {principal: User:gone, cluster: true, operations: Alter}]"
     require_equal("granted", len(changes(cluster, own)), 3)
     text = text.replace("users:\n", "users:\n  - name: node\n  - name: admin\n")
     changes(cluster, "users: [{name: gone, passwordEnv: APP_PASSWORD}]")
     for expected in (2 * len(ODD_NAMES) + 2, 0):
-        done = security.run(security.client("alice"), "apply", "-", "--json", "--yes", *EVERYTHING, text=text)
+        done = security.run(security.client("alice"), "apply", "-", "--json", "--yes", "--node-user", "node", *EVERYTHING, text=text)
         require(done.returncode == 0 and "ACLs of User:alice are kept" in done.stderr, f"alice keeps her access: {done}")
         require_equal("pruned", [change["action"] for change in json.loads(done.stdout)["changes"]], ["delete"] * expected)
     require_equal("the users", [user["name"] for user in exported(cluster, "users")], ["admin", "alice", "app", "node"])
@@ -165,17 +165,58 @@ def apply_is_repeatable_on_a_secured_cluster(cluster: Cluster) -> list[str]:
     return security.leaks()
 
 
-@scenario(Tier.ALL, nodes="Rbc")
-def apply_takes_thousands_of_topics(cluster: Cluster) -> list[str]:
-    def text(retention: str) -> str:
-        return f"x-all: &all {{partitions: 1, config: {{retention.ms: {retention}}}}}\ntopics:\n" + "".join(
-            f"- {{<<: *all, name: t{number}}}\n" for number in range(2200)
-        )
+def run_in_the_jobs_memory(cluster: Cluster, *words: str, text: str = "") -> str:
+    """The chart's job has 256 MiB, of which its shell and the file take some."""
+    paths = [cluster.folder / name for name in ("input", "output", "errors")]
+    paths[0].write_text(text)
+    with paths[0].open() as source, paths[1].open("w") as output, paths[2].open("w") as errors:
+        command = [cluster.binary, *words, "--bootstrap", cluster.bootstrap]
+        _, status, usage = os.wait4(subprocess.Popen(command, stdin=source, stdout=output, stderr=errors).pid, 0)
+    require_equal(f"the status and the messages of {words}", (status, paths[2].read_text()), (0, ""))
+    require(usage.ru_maxrss < 200 * 1024, f"{words} takes {usage.ru_maxrss} KiB, which is below 200 MiB")
+    return paths[1].read_text()
 
-    require_equal("created", len(changes(cluster, text("7d"))), 2200)
-    require_stable(cluster, must(cluster, "export"), *EVERYTHING)
-    require_equal("altered", len(changes(cluster, text("1d"), "--timeout", "60000")), 2200)
-    require_equal("deleted", len(changes(cluster, "topics: [{name: t0}]", "--prune", "topics", "--yes")), 2199)
+
+@scenario(Tier.ALL, nodes="Rbc", seconds=900)
+def apply_takes_thousands_of_topics(cluster: Cluster) -> list[str]:
+    def text(retention: str, count: int = 5000) -> str:
+        config = {"retention.ms": retention, "cleanup.policy": "compact", "segment.bytes": "64MiB", "max.message.bytes": "2MiB"}
+        config |= {"segment.ms": "1d", "flush.ms": "1h", "compression.type": "zstd", "min.insync.replicas": "1"}
+        return json.dumps({"topics": [{"name": f"t{n}", "partitions": 1, "config": config} for n in range(count)]}, indent=2)
+
+    def change_count(file: str, *options: str) -> int:
+        return len(json.loads(run_in_the_jobs_memory(cluster, "apply", "-", "--json", *options, text=file))["changes"])
+
+    require_equal("created", change_count(text("7d")), 5000)
+    require_equal("applied again", change_count(text("7d")), 0)
+    require_equal("the export", change_count(run_in_the_jobs_memory(cluster, "export"), "--prune", "topics,configs"), 0)
+    require_equal("altered", change_count(text("1d")), 5000)
+    require_equal("deleted", change_count(text("1d", 1), "--prune", "topics", "--yes"), 4999)
+    return []
+
+
+@scenario(Tier.CI, nodes="Rbc", settings={"controller.quota.window.num": "1"})
+@scenario(Tier.ALL, nodes="Abc", settings={"controller.quota.window.num": "2"})
+def apply_waits_for_the_mutation_quota(cluster: Cluster) -> list[str]:
+    def text(partitions: int) -> str:
+        return json.dumps({"topics": [{"name": f"t{number}", "partitions": partitions} for number in range(12)]})
+
+    changes(cluster, "quotas: [{userDefaults: true, controllerMutationRate: 50}]")
+    count = 5 if cluster.nodes[0].plan.kind == "R" else 12
+    done = cluster.run("apply", "-", "--dry-run", text=text(count))
+    require(done.returncode == 0 and "Waiting" in done.stderr, f"the validation is throttled: {done}")
+    require_equal("created", len(changes(cluster, text(1))), 12)
+    require_equal("grown", len(changes(cluster, text(3))), 12)
+    require_equal("deleted", len(changes(cluster, "topics: [{name: t0}]", "--prune", "topics", "--yes")), 11)
+    return []
+
+
+@scenario(Tier.ALL, nodes="Rbc", settings={"controller.quota.window.num": "1"})
+def apply_names_the_timeout_that_a_quota_needs(cluster: Cluster) -> list[str]:
+    changes(cluster, "quotas: [{userDefaults: true, controllerMutationRate: 5}]")
+    text = "topics: [{name: a, partitions: 25}, {name: b}]"
+    message = require_refused(cluster, text, 1, "THROTTLING_QUOTA_EXCEEDED", "--timeout", "2s")
+    require_equal("with the advice", len(changes(cluster, text, *message.split("`")[1].split())), 2)
     return []
 
 

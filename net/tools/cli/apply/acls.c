@@ -2,6 +2,7 @@
  * admits nobody whom both the old and the new ACLs exclude. */
 #include "core/meta/acl_host.h"
 #include "core/wire/error.h"
+#include "net/tools/cli/apply/doubts.h"
 #include "net/tools/cli/apply/plan.h"
 #include "net/tools/cli/cluster/features.h"
 #include "net/tools/cli/security/acl.h"
@@ -9,31 +10,30 @@
 
 /* ---- the plan ---------------------------------------------------------------------------------------------------- */
 
-/* Only new ACLs are checked, because an export has whatever another tool has stored. */
-static void acls_check_new(struct plan *plan, const struct inventory_acl *wanted)
+/* What the cluster already has is not refused. The operations of an entry share their warning. */
+static void acls_check(struct plan *plan, const struct inventory_acl *wanted, bool exists, char last[WHY_SIZE])
 {
-    const struct acl_binding *acl = &wanted->binding;
-    struct acl_network network;
-    char why[WHY_SIZE];
-    if (((acl_supported_operations(acl->resource) | 1U << ACL_ALL) >> acl->operation & 1) == 0)
-        plan_fail(plan, wanted->place, "The operation %s does not apply to '%s'.", acl_operation_name(acl->operation),
-                  inventory_resource_keys[acl->resource]);
-    else if (!slice_equal_string(acl->host, "*") && !acl_network_parse(acl->host, &network, why))
-        plan_fail(plan, wanted->place,
-                  "The host %.*s would match no client. Give an IP address, a range such as 10.0.0.0/8, or \"*\".",
-                  SLICE_ARG(acl->host));
-    else if (memchr(acl->name.data, '*', acl->name.length) != NULL &&
-             (acl->name.length > 1 || acl->pattern == ACL_PREFIXED))
-        plan_warn(plan, wanted->place,
-                  "This * is not a wildcard. Write either \"*\" alone, or a prefix with 'patternType: prefixed'.");
+    char why[WHY_SIZE], placed[WHY_SIZE];
+    enum doubt doubt = wanted->is_verbatim ? DOUBT_NONE : doubts_of_acl(&wanted->binding, why);
+    if (doubt == DOUBT_NONE || (exists && doubt == DOUBT_WARNING))
+        return;
+    why_set(placed, "%d %d %s", wanted->entry, exists, why);
+    if (strcmp(placed, last) == 0)
+        return;
+    why_set(last, "%s", placed);
+    if (doubt == DOUBT_REFUSAL && !exists)
+        plan_fail(plan, wanted->place, "%s If it is meant so, add 'verbatim: true'.", why);
+    else
+        plan_warn(plan, wanted->place, "%s", why);
 }
 
-/* An address may be stored as the file writes it, or in Java's form, which is the one that is added. */
-static void acls_plan_wanted(struct plan *plan, const struct inventory_acl *wanted, bool *is_listed)
+/* An address may be stored as the file writes it, or in Java's form, which is the one that is added. Returns whether
+ * the ACL exists. */
+static bool acls_plan_wanted(struct plan *plan, const struct inventory_acl *wanted, bool *is_listed)
 {
     struct plan_change change = {.place = wanted->place, .record_count = 1, .acl = wanted->binding};
-    const struct plan_batch *added = &plan->steps[PLAN_ADD_ACLS];
-    change.acl.host = acl_selection_host(plan->arena, (const char *)wanted->binding.host.data);
+    if (!wanted->is_verbatim)
+        change.acl.host = acl_selection_host(plan->arena, (const char *)wanted->binding.host.data);
     const struct acl_binding *forms[] = {&wanted->binding, &change.acl};
     bool exists = false;
     for (size_t i = 0; i < COUNT_OF(forms); i++) {
@@ -42,50 +42,16 @@ static void acls_plan_wanted(struct plan *plan, const struct inventory_acl *want
         if (found != NULL)
             exists = is_listed[found - plan->found.acls] = true;
     }
-    if (exists)
-        return;
-    acls_check_new(plan, wanted);
-    if (!plan->is_repeated &&
-        (added->count == 0 || !slice_equal(added->items[added->count - 1].acl.principal, change.acl.principal)))
-        acl_selection_warn_of_principal((const char *)change.acl.principal.data);
-    plan_add(plan, PLAN_ADD_ACLS, change);
-}
-
-/* Whoever may alter the cluster can restore any other access. If the caller's name is unknown, any such ACL may be its.
- * */
-static bool acls_may_admit_caller(const struct acl_binding *acl, struct slice caller)
-{
-    struct slice type, name;
-    if (acl->permission != ACL_ALLOW || !acl_split_principal(acl->principal, &type, &name))
-        return false;
-    bool administers = acl->resource == ACL_CLUSTER && (acl->operation == ACL_ALTER || acl->operation == ACL_ALL);
-    return slice_equal(name, caller) || (administers && (slice_is_null(caller) || slice_equal_string(name, "*")));
-}
-
-static void acls_plan_removals(struct plan *plan, const bool *is_listed)
-{
-    struct slice caller = plan_caller(plan), warned = SLICE_NULL;
-    for (int permission = ACL_ALLOW; permission >= ACL_DENY; permission--)
-        for (int i = 0; i < plan->found.acl_count; i++) {
-            const struct acl_binding *acl = &plan->found.acls[i].binding;
-            if (is_listed[i] || acl->permission != permission)
-                continue;
-            if (!acls_may_admit_caller(acl, caller)) {
-                plan_add(plan, PLAN_REMOVE_ACLS, (struct plan_change){.record_count = 1, .acl = *acl});
-            } else if (!slice_equal(acl->principal, warned)) {
-                warned = acl->principal;
-                plan_warn(plan, (struct document_place){0},
-                          "ACLs of %.*s are kept, because this command may depend on them. See --caller, and "
-                          "`ringmain acl --help` to remove them.",
-                          SLICE_ARG(warned));
-            }
-        }
+    if (!exists)
+        plan_add(plan, PLAN_ADD_ACLS, change);
+    return exists;
 }
 
 void acls_plan(struct plan *plan)
 {
     const struct inventory *wanted = &plan->apply->wanted;
     bool *is_listed = ARENA_ARRAY(plan->arena, bool, (size_t)plan->found.acl_count);
+    char last_doubt[WHY_SIZE] = "";
     if (wanted->acl_count == 0 || is_listed == NULL)
         return;
     if (plan->found.lacks_authorizer) {
@@ -95,7 +61,7 @@ void acls_plan(struct plan *plan)
     for (int permission = ACL_DENY; permission <= ACL_ALLOW; permission++)
         for (int i = 0; i < wanted->acl_count; i++)
             if (wanted->acls[i].binding.permission == permission)
-                acls_plan_wanted(plan, &wanted->acls[i], is_listed);
+                acls_check(plan, &wanted->acls[i], acls_plan_wanted(plan, &wanted->acls[i], is_listed), last_doubt);
     if (plan->apply->prunes[INVENTORY_ACLS])
         acls_plan_removals(plan, is_listed);
 }

@@ -43,10 +43,32 @@ static bool apply_read_file(struct apply *apply, const char *path)
     apply->source = strcmp(path, "-") == 0 ? "<stdin>" : path;
     if (!apply_read_text(apply, path, &text))
         return false;
-    if (inventory_parse(text, &apply->cli->arena, &apply->wanted, &problem))
-        return users_read_passwords(apply, path);
-    return problem.place.line > 0 ? plan_report(apply, problem.place, problem.why)
-                                  : cli_error("%s: %s", apply->source, problem.why);
+    if (!inventory_parse(text, &apply->cli->arena, &apply->wanted, &problem))
+        return problem.place.line > 0 ? plan_report(apply, problem.place, problem.why)
+                                      : cli_error("%s: %s", apply->source, problem.why);
+    for (int i = 0; i < apply->wanted.warning_count; i++)
+        plan_warn(&(struct plan){.apply = apply}, apply->wanted.warnings[i].place, "%s",
+                  apply->wanted.warnings[i].text);
+    return users_read_passwords(apply, path);
+}
+
+/* NULL: managedPrefixes is absent, or has what is needed to prune this kind. */
+static const char *apply_missing_prefixes(const struct inventory *wanted, enum inventory_kind kind)
+{
+    const struct names *prefixes = wanted->prefixes;
+    bool has_users = prefixes[INVENTORY_USER_PREFIXES].count > 0;
+    if (!wanted->has_prefixes)
+        return NULL;
+    switch (kind) {
+    case INVENTORY_USERS:
+        return has_users ? NULL : "users";
+    case INVENTORY_ACLS:
+        return has_users || prefixes[INVENTORY_PRINCIPAL_PREFIXES].count > 0 ? NULL : "users or principals";
+    case INVENTORY_QUOTAS:
+        return has_users || prefixes[INVENTORY_CLIENT_PREFIXES].count > 0 ? NULL : "users or clientIds";
+    default:
+        return prefixes[INVENTORY_TOPIC_PREFIXES].count > 0 ? NULL : "topics";
+    }
 }
 
 /* A template that has rendered nothing must not empty the cluster. */
@@ -58,11 +80,15 @@ static void apply_limit_pruning(struct apply *apply)
                                               [INVENTORY_ACLS] = wanted->acl_count,
                                               [INVENTORY_QUOTAS] = wanted->quota_count,
                                               [INVENTORY_CONFIGS] = wanted->topic_count};
-    for (int kind = 0; kind < INVENTORY_KIND_COUNT; kind++)
-        if (apply->prunes[kind] && counts[kind] == 0) {
+    for (int kind = 0; kind < INVENTORY_KIND_COUNT; kind++) {
+        const char *missing = apply_missing_prefixes(wanted, (enum inventory_kind)kind);
+        if (apply->prunes[kind] && counts[kind] == 0)
             cli_error("Warning: No %s are pruned, because the file lists none.", inventory_kind_names[kind]);
-            apply->prunes[kind] = false;
-        }
+        else if (apply->prunes[kind] && missing != NULL)
+            cli_error("Warning: No %s are pruned, because managedPrefixes has no %s.", inventory_kind_names[kind],
+                      missing);
+        apply->prunes[kind] &= counts[kind] > 0 && missing == NULL;
+    }
 }
 
 /* ---- confirmation ------------------------------------------------------------------------------------------------ */
@@ -72,18 +98,27 @@ static bool apply_loses_records(const struct retention_loss *loss)
     return loss->deleted_count > 0 || loss->compacted_count > 0 || loss->unknown != NULL;
 }
 
-static bool apply_needs_confirmation(const struct plan *plan, const struct retention_loss *loss)
+static bool apply_deletes(const struct plan *plan, const struct retention_loss *loss)
 {
     return apply_loses_records(loss) || plan->steps[PLAN_DELETE_TOPICS].count > 0 ||
            plan->steps[PLAN_DELETE_CREDENTIALS].count > 0;
 }
 
-/* Unlike a command that names one topic, a file is mostly applied where nobody reads the warnings. */
-static bool apply_confirm(const struct cli *cli)
+static bool apply_needs_confirmation(const struct plan *plan, const struct retention_loss *loss)
 {
+    return apply_deletes(plan, loss) || plan->lifts_denial;
+}
+
+/* Unlike a command that names one topic, a file is mostly applied where nobody reads the warnings. */
+static bool apply_confirm(const struct plan *plan, const struct retention_loss *loss)
+{
+    const struct cli *cli = plan->apply->cli;
+    const char *what = apply_deletes(plan, loss) ? "deletes records, topics or users" : "lifts a denial";
+    char prompt[WHY_SIZE];
+    why_set(prompt, "The plan %s. Apply it?", what);
     if (cli->json || !console_input_is_terminal() || !cli_is_terminal())
-        return cli_error("The plan deletes records, topics or users, so it needs --yes. Nothing was changed.");
-    return confirm_prompt(cli, "The plan deletes records, topics or users. Apply it?");
+        return cli_error("The plan %s, so it needs --yes. Nothing was changed.", what);
+    return confirm_prompt(cli, prompt);
 }
 
 /* ---- waiting for the brokers ------------------------------------------------------------------------------------- */
@@ -157,7 +192,7 @@ static void apply_print_json(const struct plan *plan, const struct apply_options
         {"changes", plan_json(plan)}, {"needs_confirmation", json_new_bool(apply_needs_confirmation(plan, loss))},
         {"deleted_records", cli_json_known(loss->unknown != NULL ? -1 : loss->deleted_count)},
         {"compacted_records", cli_json_known(loss->unknown != NULL ? -1 : loss->compacted_count)},
-        {"unchecked_passwords", unchecked}));
+        {"unchecked_passwords", unchecked}, {"kept", plan_kept_json(plan)}));
 }
 
 static bool apply_run(struct apply *apply, const struct apply_options *options)
@@ -173,10 +208,11 @@ static bool apply_run(struct apply *apply, const struct apply_options *options)
         plan_print(&plan);
     if (!cli_flush())
         return false;
+    plan_print_kept(&plan);
     if (apply_loses_records(&loss))
         retention_loss_print(&loss);
     bool ok = count == 0 || options->is_dry_run ||
-              ((options->is_confirmed || !apply_needs_confirmation(&plan, &loss) || apply_confirm(cli)) &&
+              ((options->is_confirmed || !apply_needs_confirmation(&plan, &loss) || apply_confirm(&plan, &loss)) &&
                apply_execute(&plan));
     if (cli->json)
         apply_print_json(&plan, options, &loss);
@@ -212,17 +248,22 @@ int apply_command(int argc, char **argv)
          "Delete what the file does not list, of these kinds, separated by commas:\ntopics, configs, users, acls, "
          "quotas.",
          .texts = options.prunes, .count = &options.prune_count},
-        {"--yes", NULL, "Confirm a plan that deletes records, topics or users.", .flag = &options.is_confirmed},
+        {"--yes", NULL, "Confirm a plan that deletes records, topics or users, or lifts a denial.",
+         .flag = &options.is_confirmed},
         {"--reset-passwords", NULL, "Set all passwords of the file, without checking them first.",
          .flag = &apply.resets_passwords},
-        {"--caller", "NAME", "The user of this command's certificate or token, whose ACLs --prune keeps.",
-         .texts = &apply.caller},
+        {"--caller", "NAME",
+         "The user of this command's certificate or token. Without it, --prune\nkeeps the ACLs that allow anybody to "
+         "alter the cluster.",
+         .texts = &apply.principals.caller_option},
+        {"--node-user", "NAME", "A user as whom the nodes log in, which --prune keeps. Repeat it for each.",
+         .texts = apply.principals.node_options, .count = &apply.principals.node_option_count},
     };
     struct cli cli = {.usage = "ringmain apply FILE [OPTION]...\n\n"
                                "Makes the topics, users, ACLs and quotas of a cluster match a YAML or JSON file;\n"
                                "- is standard input. `ringmain export` writes such a file.",
                       .examples = "  ringmain apply cluster.yaml --dry-run\n"
-                                  "  ringmain apply cluster.yaml --prune acls,quotas --json\n",
+                                  "  ringmain apply cluster.yaml --prune acls,quotas --dry-run --json\n",
                       CLI_OPTIONS(known)};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)

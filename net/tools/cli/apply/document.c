@@ -3,6 +3,7 @@
 #include "io/base/array.h"
 #include "io/base/hash.h"
 #include "io/base/text_file.h"
+#include "net/tools/cli/apply/json_as_yaml.h"
 #include "io/real/shared_library.h"
 
 #include <stdarg.h>
@@ -210,7 +211,8 @@ static bool document_read_scalar(struct document_reader *reader, struct document
         return document_out_of_memory(reader);
     bool is_plain = event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE && event->data.scalar.tag == NULL;
     node->kind = is_plain && document_is_one_of(node->text, nulls, COUNT_OF(nulls)) ? DOCUMENT_NULL : DOCUMENT_SCALAR;
-    return strlen(node->text) == length || document_fail(reader->problem, node->place, "A value must not contain NUL.");
+    node->length = length;
+    return true;
 }
 
 static bool document_read_list(struct document_reader *reader, struct document_node *list, int depth)
@@ -239,7 +241,7 @@ static bool document_read_map(struct document_reader *reader, struct document_no
         struct document_member member = {.key = document_read_node(reader, depth + 1)};
         if (member.key == NULL)
             return false;
-        if (member.key->kind != DOCUMENT_SCALAR)
+        if (member.key->kind != DOCUMENT_SCALAR || strlen(member.key->text) != member.key->length)
             return document_fail(reader->problem, member.key->place, "A key must be text.%s",
                                  member.key->kind == DOCUMENT_MAP ? " Is this a template that was not rendered?" : "");
         member.value = document_next(reader) ? document_read_node(reader, depth + 1) : NULL;
@@ -308,13 +310,14 @@ const struct document_node *document_parse(struct slice text, struct arena *aren
 #undef F
     };
     const struct document_place nowhere = {0};
-    struct document_reader reader = {.text = text_file_skip_mark(text), .arena = arena, .problem = problem};
+    struct document_reader reader = {
+        .text = json_as_yaml(text_file_skip_mark(text), arena), .arena = arena, .problem = problem};
     bool ok = text_file_problem(text) == NULL ||
               document_fail(problem, nowhere, "Cannot read the file: %s.", text_file_problem(text));
     ok = ok && (shared_library_load("libyaml-0.so.2", symbols, COUNT_OF(symbols), problem->why) ||
                 document_fail(problem, nowhere, "Reading YAML needs libyaml (Debian: libyaml-0-2, RHEL: libyaml): %s",
                               problem->why));
-    if (!ok || !(libyaml.parser_initialize(&reader.parser) || document_out_of_memory(&reader)))
+    if (!ok || !((!arena->failed && libyaml.parser_initialize(&reader.parser)) || document_out_of_memory(&reader)))
         return NULL;
     libyaml.parser_set_input_string(&reader.parser, reader.text.data, reader.text.length);
     const struct document_node *root = document_read_stream(&reader);

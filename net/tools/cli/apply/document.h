@@ -28,6 +28,7 @@ struct document_node {
     int count; /* of the members */
     struct document_place place;
     const char *text;                /* of a scalar: UTF-8 */
+    size_t length;                   /* of the text, which may contain NUL unless it is a key */
     struct document_member *members; /* of a list; or of a map, sorted by their keys, which are unique */
 };
 

@@ -4,7 +4,10 @@
 #include "io/base/utf8.h"
 #include "io/base/words.h"
 #include "net/tools/cli/apply/command.h"
+#include "net/tools/cli/apply/doubts.h"
 #include "net/tools/cli/apply/inventory.h"
+#include "net/tools/cli/apply/json_as_yaml.h"
+#include "net/tools/cli/security/acl_selection.h"
 #include "net/tools/cli/security/quota.h"
 
 #include <ctype.h>
@@ -32,6 +35,17 @@ static struct json *export_topics(const struct inventory *inventory)
     return list;
 }
 
+/* Only numbers other than the default are written. */
+static void export_add_iterations(struct json *entry, const struct inventory_user *user)
+{
+    struct json *numbers = cli_json_object();
+    for (enum scram_mechanism mechanism = SCRAM_SHA_256; mechanism <= SCRAM_SHA_512; mechanism++)
+        if (user->iterations[mechanism] > SCRAM_ITERATIONS_MIN && user->iterations[mechanism] <= SCRAM_ITERATIONS_MAX)
+            json_set(numbers, scram_mechanism_name(mechanism), cli_json_int(user->iterations[mechanism]));
+    if (json_member_count(numbers) > 0)
+        json_set(entry, "iterations", numbers);
+}
+
 static struct json *export_users(const struct inventory *inventory)
 {
     struct json *list = cli_json_array();
@@ -40,7 +54,10 @@ static struct json *export_users(const struct inventory *inventory)
         for (enum scram_mechanism mechanism = SCRAM_SHA_256; mechanism <= SCRAM_SHA_512; mechanism++)
             if ((inventory->users[i].mechanisms >> mechanism & 1) != 0)
                 json_push(mechanisms, cli_json_word(scram_mechanism_name(mechanism)));
-        json_push(list, CLI_JSON_OBJECT({"name", cli_json_text(inventory->users[i].name)}, {"mechanisms", mechanisms}));
+        struct json *entry =
+            CLI_JSON_OBJECT({"name", cli_json_text(inventory->users[i].name)}, {"mechanisms", mechanisms});
+        export_add_iterations(entry, &inventory->users[i]);
+        json_push(list, entry);
     }
     return list;
 }
@@ -87,16 +104,29 @@ static int export_compare_acls(const void *a, const void *b)
     return order != 0 ? order : acl_binding_compare(a, b);
 }
 
+/* Whether `apply` would refuse it, or add it with another spelling of the host. */
+static bool export_needs_verbatim(const struct acl_binding *acl)
+{
+    char why[WHY_SIZE];
+    if (doubts_of_acl(acl, why) == DOUBT_REFUSAL)
+        return true;
+    const char *host = arena_string(cli_json_arena(), acl->host.data, acl->host.length);
+    return host != NULL && !slice_equal(acl_selection_host(cli_json_arena(), host), acl->host);
+}
+
 static struct json *export_acls(const struct inventory *inventory)
 {
-    struct json *list = cli_json_array(), *operations = NULL;
+    struct json *list = cli_json_array(), *entry = NULL, *operations = NULL;
     ARRAY_SORT(inventory->acls, inventory->acl_count, export_compare_acls);
     for (int i = 0; i < inventory->acl_count; i++) {
         const struct acl_binding *acl = &inventory->acls[i].binding;
         if (i == 0 || export_compare_entries(&inventory->acls[i - 1].binding, acl) != 0) {
             operations = cli_json_array();
-            json_push(list, export_acl(acl, operations));
+            entry = export_acl(acl, operations);
+            json_push(list, entry);
         }
+        if (export_needs_verbatim(acl))
+            json_set(entry, "verbatim", json_new_bool(true));
         json_push(operations, export_operation(acl->operation));
     }
     return list;
@@ -139,7 +169,7 @@ static bool export_is_plain(struct slice text)
     return true;
 }
 
-/* The text is UTF-8. YAML takes U+2028 and U+2029 as line ends, and forbids the other characters that are escaped. */
+/* The text is UTF-8. */
 static void export_print_text(struct slice text)
 {
     if (export_is_plain(text)) {
@@ -150,8 +180,7 @@ static void export_print_text(struct slice text)
     for (const uint8_t *at = text.data, *end = at + text.length; at < end;) {
         uint32_t code;
         size_t length = utf8_decode(at, end, &code);
-        if (utf8_is_control(code) || code == 0x2028 || code == 0x2029 || code == 0xfeff || code == 0xfffe ||
-            code == 0xffff)
+        if (json_as_yaml_needs_escape(code))
             printf("\\u%04x", code);
         else
             printf("%s%.*s", code == '"' || code == '\\' ? "\\" : "", (int)length, (const char *)at);

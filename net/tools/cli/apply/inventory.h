@@ -26,6 +26,17 @@ enum inventory_kind {
     INVENTORY_KIND_COUNT
 };
 
+/* The lists of managedPrefixes. */
+enum inventory_prefix_kind {
+    INVENTORY_TOPIC_PREFIXES,
+    INVENTORY_GROUP_PREFIXES,
+    INVENTORY_TRANSACTION_PREFIXES,
+    INVENTORY_USER_PREFIXES,
+    INVENTORY_PRINCIPAL_PREFIXES,
+    INVENTORY_CLIENT_PREFIXES,
+    INVENTORY_PREFIX_KIND_COUNT
+};
+
 struct inventory_setting {
     struct slice key;
     const char *value;
@@ -54,12 +65,18 @@ struct inventory_user {
 struct inventory_acl {
     struct acl_binding binding;
     struct document_place place;
-    int entry; /* its position in the file's list */
+    int entry;        /* its position in the file's list */
+    bool is_verbatim; /* it is neither checked nor rewritten */
 };
 
 struct inventory_quota {
     struct quota_rule rule;
     struct document_place place;
+};
+
+struct inventory_warning {
+    struct document_place place;
+    const char *text;
 };
 
 struct inventory {
@@ -69,9 +86,14 @@ struct inventory {
     struct inventory_quota *quotas;
     int topic_count, user_count, acl_count, quota_count;
     bool lacks_authorizer;
+    /* Only of a file: */
+    bool has_prefixes; /* false: it manages the whole cluster */
+    struct names prefixes[INVENTORY_PREFIX_KIND_COUNT];
+    struct inventory_warning *warnings;
+    int warning_count;
 };
 
-/* ---- inventory.c: the file's words, and the order ---------------------------------------------------------------- */
+/* ---- inventory.c: the file's words, the order, and the prefixes -------------------------------------------------- */
 
 extern const char *const inventory_kind_names[INVENTORY_KIND_COUNT];
 extern const char *const inventory_resource_keys[ACL_USER + 1];
@@ -86,6 +108,14 @@ int inventory_compare_quotas(const void *a, const void *b);
     ((__typeof__(items))((count) == 0 ? NULL : bsearch(key, items, (size_t)(count), sizeof *(items), compare)))
 /* Reassignments set these keys, and remove them again. */
 bool inventory_is_throttle(struct slice key);
+/* NULL: the topic is NULL, or does not set the key. */
+const char *inventory_topic_value(const struct inventory_topic *topic, struct slice key);
+
+/* Whether the file may prune it. */
+bool inventory_manages(const struct inventory *file, enum inventory_prefix_kind kind, struct slice name);
+bool inventory_manages_resource(const struct inventory *file, const struct acl_binding *acl);
+bool inventory_manages_principal(const struct inventory *file, struct slice principal);
+bool inventory_manages_quota(const struct inventory *file, const struct quota_entity *entity);
 
 /* ---- inventory_file.c -------------------------------------------------------------------------------------------- */
 
@@ -101,6 +131,7 @@ struct inventory_query {
     struct arena *arena;
     bool kinds[INVENTORY_KIND_COUNT];
     const struct inventory *selection; /* the topics whose settings are read; may be NULL */
+    bool tries_acls;                   /* the ACLs are read if the caller may, whatever `kinds` says */
     bool reads_all_settings;           /* also those of the other topics, unless they are internal */
 };
 

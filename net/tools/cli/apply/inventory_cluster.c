@@ -7,6 +7,8 @@
 #include "net/tools/cli/security/acl.h"
 #include "net/tools/cli/security/quota.h"
 
+#include <math.h>
+
 enum { INVENTORY_TOPICS_AT_ONCE = 500, INVENTORY_RESPONSE_BYTES = 256 << 20 };
 
 bool inventory_call(struct cli *cli, struct arena *arena, int32_t node, int16_t api_key, const void *request,
@@ -182,7 +184,8 @@ static bool inventory_read_acls(const struct inventory_query *query, struct inve
     if (!inventory_request(query, API_DESCRIBE_ACLS, &request, &response))
         return false;
     inventory->lacks_authorizer = response.error_code == KAFKA_ERROR_SECURITY_DISABLED;
-    if (inventory->lacks_authorizer)
+    if (inventory->lacks_authorizer ||
+        (response.error_code == KAFKA_ERROR_CLUSTER_AUTHORIZATION_FAILED && !query->kinds[INVENTORY_ACLS]))
         return true;
     if (!cli_accepted("Cannot list the ACLs", SLICE_NULL, response.error_code, response.error_message) ||
         !acl_bindings_of(&response, query->arena, &found))
@@ -212,6 +215,10 @@ static void inventory_take_quota(struct arena *arena, const struct describe_clie
                       SLICE_ARG(entry->values.items[i].key));
             continue;
         }
+        if (!isfinite(entry->values.items[i].value)) { /* Apache Kafka stores Infinity and NaN */
+            cli_error("Warning: A quota %s is ignored, because it is not a finite number.", quota_keys[kind]);
+            continue;
+        }
         has_limit = quota.rule.is_set[kind] = true;
         quota.rule.limits[kind] = entry->values.items[i].value;
     }
@@ -237,7 +244,7 @@ bool inventory_read(const struct inventory_query *query, struct inventory *inven
     *inventory = (struct inventory){0};
     return (!query->kinds[INVENTORY_TOPICS] || inventory_read_topics(query, inventory)) &&
            (!query->kinds[INVENTORY_USERS] || inventory_read_users(query, inventory)) &&
-           (!query->kinds[INVENTORY_ACLS] || inventory_read_acls(query, inventory)) &&
+           (!(query->kinds[INVENTORY_ACLS] || query->tries_acls) || inventory_read_acls(query, inventory)) &&
            (!query->kinds[INVENTORY_QUOTAS] || inventory_read_quotas(query, inventory)) &&
            (!query->arena->failed || cli_out_of_memory());
 }

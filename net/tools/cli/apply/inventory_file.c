@@ -3,10 +3,12 @@
 #include "core/controller/controller.h"
 #include "io/base/prefix.h"
 #include "io/base/words.h"
+#include "net/tools/cli/apply/doubts.h"
 #include "net/tools/cli/apply/inventory.h"
 #include "net/tools/cli/options/values.h"
 #include "net/tools/cli/security/acl_selection.h"
 
+#include <float.h>
 #include <math.h>
 
 enum { FILE_TEXT_BYTES_MAX = INT16_MAX };
@@ -30,6 +32,12 @@ static const struct {
                      {"mechanism", "mechanisms"},       {"operation", "operations"},          {"type", "permission"}};
 
 #define FILE_FAIL(reader, node, ...) document_fail((reader)->problem, (node)->place, __VA_ARGS__)
+
+static void file_warn(struct file_reader *reader, const struct document_node *node, const char *text)
+{
+    struct inventory_warning warning = {node->place, text};
+    ARRAY_APPEND(reader->arena, reader->inventory->warnings, reader->inventory->warning_count, &warning);
+}
 
 static bool file_has_memory(struct file_reader *reader)
 {
@@ -77,6 +85,18 @@ static bool file_is_restriction(const char *key)
     return strcmp(key, "permission") == 0 || strcmp(key, "host") == 0;
 }
 
+/* Without one of these, an entry applies to other resources or clients than its author may think. */
+static bool file_is_selector(const char *key)
+{
+    for (int resource = ACL_TOPIC; resource <= ACL_USER; resource++)
+        if (strcmp(key, inventory_resource_keys[resource]) == 0)
+            return true;
+    for (int part = 0; part < QUOTA_PART_COUNT; part++)
+        if (strcmp(key, inventory_entity_keys[part]) == 0)
+            return true;
+    return strcmp(key, "patternType") == 0;
+}
+
 /* Fills in one field for each of the keys. Keys that begin with x- are ignored, so that they can hold anchors. */
 static bool file_read_fields(struct file_reader *reader, const struct document_node *map, const char *what,
                              const char *const *keys, int count, struct file_field *fields)
@@ -92,6 +112,11 @@ static bool file_read_fields(struct file_reader *reader, const struct document_n
             return file_refuse_key(reader, member->key, what, keys, count);
         if (found >= 0 && member->value->kind == DOCUMENT_NULL && file_is_restriction(keys[found]))
             return FILE_FAIL(reader, member->key, "'%s' needs a value.", member->key->text);
+        if (found >= 0 && member->value->kind == DOCUMENT_NULL && file_is_selector(keys[found]))
+            file_warn(reader, member->key,
+                      arena_printf(reader->arena,
+                                   "'%s' has no value, so it is ignored. A name such as null needs quotes.",
+                                   keys[found]));
         if (found < 0 || member->value->kind == DOCUMENT_NULL)
             continue;
         if (fields[found].node != NULL)
@@ -108,23 +133,33 @@ static bool file_require(struct file_reader *reader, const struct document_node 
 }
 
 /* The readers of a field keep their result if the field is missing. */
-static bool file_read_text(struct file_reader *reader, struct file_field field, const char **text)
+static bool file_read_bytes(struct file_reader *reader, struct file_field field, struct slice *bytes)
 {
     if (field.node == NULL)
         return true;
-    if (field.node->kind != DOCUMENT_SCALAR || field.node->text[0] == '\0')
+    if (field.node->kind != DOCUMENT_SCALAR || field.node->length == 0)
         return FILE_FAIL(reader, field.node, "'%s' needs one value that is not empty.", field.key);
-    if (strlen(field.node->text) > FILE_TEXT_BYTES_MAX)
+    if (field.node->length > FILE_TEXT_BYTES_MAX)
         return FILE_FAIL(reader, field.node, "'%s' is longer than %d bytes.", field.key, FILE_TEXT_BYTES_MAX);
-    *text = field.node->text;
+    *bytes = slice_of(field.node->text, field.node->length);
     return true;
+}
+
+static bool file_check_no_nul(struct file_reader *reader, const struct document_node *scalar)
+{
+    return strlen(scalar->text) == scalar->length || FILE_FAIL(reader, scalar, "A value must not contain NUL.");
 }
 
 static bool file_read_name(struct file_reader *reader, struct file_field field, struct slice *name)
 {
-    const char *text = NULL;
-    bool ok = file_read_text(reader, field, &text);
-    *name = text != NULL ? slice_from_string(text) : *name;
+    return file_read_bytes(reader, field, name) && (field.node == NULL || file_check_no_nul(reader, field.node));
+}
+
+static bool file_read_text(struct file_reader *reader, struct file_field field, const char **text)
+{
+    struct slice name = SLICE_NULL;
+    bool ok = file_read_name(reader, field, &name);
+    *text = slice_is_null(name) ? *text : (const char *)name.data;
     return ok;
 }
 
@@ -147,11 +182,24 @@ static bool file_parse_number(const char *text, double *number)
     return end != text && *end == '\0' && isfinite(*number) && text[strspn(text, "0123456789+-.eE")] == '\0';
 }
 
+/* Whether a whole number has the digits of the text that it was read from, apart from zeros at both ends. */
+static bool file_is_exact(const char *text, double number)
+{
+    char printed[DBL_MAX_10_EXP + 2];
+    snprintf(printed, sizeof printed, "%.0f", fabs(number));
+    const char *digit = printed + strspn(printed, "0");
+    for (text += strspn(text, "+-0."); *text != '\0' && *text != 'e' && *text != 'E'; text++)
+        if (*text != '.' && *text != (*digit != '\0' ? *digit++ : '0'))
+            return false;
+    return digit[strspn(digit, "0")] == '\0';
+}
+
 /* Helm writes 604800000 as 6.048e+08. Beyond 2^53 such a number may have been rounded. */
 static bool file_parse_whole(const char *text, int64_t *whole)
 {
     double number;
-    if (!file_parse_number(text, &number) || number != floor(number) || fabs(number) > 0x1p53)
+    if (!file_parse_number(text, &number) || number != floor(number) || fabs(number) > 0x1p53 ||
+        !file_is_exact(text, number))
         return false;
     *whole = (int64_t)number;
     return strchr(text, '.') == NULL || strpbrk(text, "eE") != NULL || string_ends_with(text, ".0"); /* not 1.000 */
@@ -229,6 +277,8 @@ static bool file_read_setting(struct file_reader *reader, const struct document_
         const struct document_node *item = file_item(field, i).node;
         if (item->kind != DOCUMENT_SCALAR)
             return FILE_FAIL(reader, member->key, "'%s' needs text, a number, a boolean or a list of them.", field.key);
+        if (!file_check_no_nul(reader, item))
+            return false;
         names_add(&items, reader->arena, item->text);
     }
     setting->value = file_convert_unit(reader, field.key, names_join(&items, reader->arena, ","));
@@ -319,27 +369,36 @@ static bool file_read_mechanisms(struct file_reader *reader, struct file_field f
     return true;
 }
 
+/* One number, or a map with a number for each mechanism. */
+static bool file_read_iterations(struct file_reader *reader, struct file_field field, int32_t *iterations)
+{
+    const char *const keys[] = {scram_mechanism_name(SCRAM_SHA_256), scram_mechanism_name(SCRAM_SHA_512)};
+    struct file_field fields[] = {field, field};
+    bool ok = field.node == NULL || field.node->kind != DOCUMENT_MAP ||
+              file_read_fields(reader, field.node, "'iterations'", keys, COUNT_OF(keys), fields);
+    for (size_t i = 0; ok && i < COUNT_OF(keys); i++)
+        ok = file_read_count(reader, fields[i], SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX,
+                             &iterations[SCRAM_SHA_256 + i]);
+    return ok;
+}
+
 static bool file_read_user(struct file_reader *reader, const struct document_node *map, int position)
 {
     enum { NAME, MECHANISMS, PATH, VARIABLE, ITERATIONS, COUNT };
     static const char *const keys[COUNT] = {"name", "mechanisms", "passwordFile", "passwordEnv", "iterations"};
     struct file_field fields[COUNT];
     struct inventory_user user = {.place = map->place};
-    int32_t iterations = 0;
     if (!file_read_fields(reader, map, "a user", keys, COUNT, fields) || !file_require(reader, map, fields[NAME]) ||
-        !file_read_name(reader, fields[NAME], &user.name) ||
+        !file_read_bytes(reader, fields[NAME], &user.name) ||
         !file_read_mechanisms(reader, fields[MECHANISMS], &user.mechanisms) ||
         !file_read_text(reader, fields[PATH], &user.password_file) ||
         !file_read_text(reader, fields[VARIABLE], &user.password_variable) ||
-        !file_read_count(reader, fields[ITERATIONS], SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX, &iterations))
+        !file_read_iterations(reader, fields[ITERATIONS], user.iterations))
         return false;
     const struct document_node *source = fields[PATH].node != NULL ? fields[PATH].node : fields[VARIABLE].node;
     if (fields[PATH].node != NULL && fields[VARIABLE].node != NULL)
         return FILE_FAIL(reader, fields[VARIABLE].node, "A user takes either 'passwordFile' or 'passwordEnv'.");
-    if (source == NULL && iterations != 0)
-        return FILE_FAIL(reader, fields[ITERATIONS].node, "'iterations' needs 'passwordFile' or 'passwordEnv'.");
     user.password_place = (source != NULL ? source : map)->place;
-    user.iterations[SCRAM_SHA_256] = user.iterations[SCRAM_SHA_512] = iterations;
     ARRAY_APPEND(reader->arena, reader->inventory->users, reader->inventory->user_count, &user);
     return true;
 }
@@ -379,15 +438,24 @@ static bool file_add_resources(struct file_reader *reader, struct file_field nam
                (!has_cluster || file_add_operations(reader, operations, acl));
     }
     for (int i = 0; ok && i < file_item_count(names); i++)
-        ok = file_read_name(reader, file_item(names, i), &acl.binding.name) &&
+        ok = file_read_bytes(reader, file_item(names, i), &acl.binding.name) &&
              file_add_operations(reader, operations, acl);
     return ok;
 }
 
 static bool file_read_acl(struct file_reader *reader, const struct document_node *map, int position)
 {
-    enum { PRINCIPAL, OPERATIONS, PATTERN, HOST, PERMISSION, RESOURCES, COUNT = RESOURCES + ACL_USER - ACL_TOPIC + 1 };
-    const char *keys[COUNT] = {"principal", "operations", "patternType", "host", "permission"};
+    enum {
+        PRINCIPAL,
+        OPERATIONS,
+        PATTERN,
+        HOST,
+        PERMISSION,
+        VERBATIM,
+        RESOURCES,
+        COUNT = RESOURCES + ACL_USER - ACL_TOPIC + 1
+    };
+    const char *keys[COUNT] = {"principal", "operations", "patternType", "host", "permission", "verbatim"};
     struct file_field fields[COUNT];
     struct slice type, name;
     struct inventory_acl acl = {
@@ -398,8 +466,9 @@ static bool file_read_acl(struct file_reader *reader, const struct document_node
     memcpy(&keys[RESOURCES], &inventory_resource_keys[ACL_TOPIC], (COUNT - RESOURCES) * sizeof *keys);
     if (!file_read_fields(reader, map, "an ACL", keys, COUNT, fields) ||
         !file_require(reader, map, fields[PRINCIPAL]) ||
-        !file_read_name(reader, fields[PRINCIPAL], &acl.binding.principal) ||
-        !file_read_name(reader, fields[HOST], &acl.binding.host) ||
+        !file_read_bytes(reader, fields[PRINCIPAL], &acl.binding.principal) ||
+        !file_read_flag(reader, fields[VERBATIM], &acl.is_verbatim) ||
+        !(acl.is_verbatim ? file_read_bytes : file_read_name)(reader, fields[HOST], &acl.binding.host) ||
         !file_read_code(reader, fields[PERMISSION], acl_permission_name, ACL_DENY, &acl.binding.permission))
         return false;
     const struct document_node *pattern = fields[PATTERN].node;
@@ -461,6 +530,9 @@ static bool file_read_limit(struct file_reader *reader, struct file_field field,
     if (!file_parse_number(file_convert_unit(reader, quota_keys[kind], text), &rule->limits[kind]) ||
         rule->limits[kind] <= 0)
         return FILE_FAIL(reader, field.node, "'%s' needs a number above 0.", field.key);
+    if (text[strspn(text, "0123456789")] == '\0' && !file_is_exact(text, rule->limits[kind]))
+        file_warn(reader, field.node,
+                  arena_printf(reader->arena, "Kafka rounds this quota to %.0f.", rule->limits[kind]));
     return (kind == QUOTA_CONNECTION) == rule->entity.has[QUOTA_IP] ||
            FILE_FAIL(reader, field.node, "'ip' takes only 'connectionCreationRate', which applies to nothing else.");
 }
@@ -478,7 +550,7 @@ static bool file_read_quota(struct file_reader *reader, const struct document_no
     if (!file_read_fields(reader, map, "a quota", keys, COUNT, fields))
         return false;
     for (int part = 0; part < QUOTA_PART_COUNT; part++) {
-        if (!file_read_name(reader, fields[NAMES + part], &entity->names[part]) ||
+        if (!file_read_bytes(reader, fields[NAMES + part], &entity->names[part]) ||
             !file_read_flag(reader, fields[DEFAULTS + part], &entity->has[part]))
             return false;
         if (entity->has[part] && fields[NAMES + part].node != NULL)
@@ -510,6 +582,35 @@ static bool file_finish_quotas(struct file_reader *reader)
 
 /* ---- the file ---------------------------------------------------------------------------------------------------- */
 
+/* With a key that a template has left empty, the file manages nothing. */
+static bool file_read_prefixes(struct file_reader *reader, const struct document_node *map)
+{
+    static const char *const keys[INVENTORY_PREFIX_KIND_COUNT] = {"topics", "groups",     "transactionalIds",
+                                                                  "users",  "principals", "clientIds"};
+    struct file_field fields[INVENTORY_PREFIX_KIND_COUNT];
+    char why[WHY_SIZE];
+    reader->inventory->has_prefixes = true;
+    if (map->kind == DOCUMENT_NULL)
+        return true;
+    if (!file_read_fields(reader, map, "'managedPrefixes'", keys, INVENTORY_PREFIX_KIND_COUNT, fields))
+        return false;
+    for (int kind = 0; kind < INVENTORY_PREFIX_KIND_COUNT; kind++)
+        for (int i = 0; i < file_item_count(fields[kind]); i++) {
+            struct file_field item = file_item(fields[kind], i);
+            struct slice prefix = SLICE_NULL;
+            if (!file_read_name(reader, item, &prefix))
+                return false;
+            if (strchr(item.node->text, '*') != NULL)
+                return FILE_FAIL(reader, item.node, "A prefix has no wildcard. Write it without the *.");
+            if (kind == INVENTORY_PRINCIPAL_PREFIXES && strchr(item.node->text, ':') == NULL)
+                return FILE_FAIL(reader, item.node, "A principal needs its type, as in User:%s.", item.node->text);
+            if (doubts_of_name(kind == INVENTORY_USER_PREFIXES ? "user" : "prefix", prefix, why))
+                return FILE_FAIL(reader, item.node, "%s", why);
+            names_add(&reader->inventory->prefixes[kind], reader->arena, item.node->text);
+        }
+    return file_has_memory(reader);
+}
+
 static const struct {
     bool (*read)(struct file_reader *reader, const struct document_node *entry, int position);
     bool (*finish)(struct file_reader *reader);
@@ -536,12 +637,17 @@ bool inventory_parse(struct slice text, struct arena *arena, struct inventory *i
 {
     enum { COUNT = COUNT_OF(file_sections) };
     struct file_reader reader = {arena, inventory, problem};
-    struct file_field fields[COUNT];
+    const char *keys[COUNT + 1] = {[COUNT] = "managedPrefixes"};
+    struct file_field fields[COUNT + 1];
     const struct document_node *root = document_parse(text, arena, problem);
     *inventory = (struct inventory){0};
     if (root == NULL || root->kind == DOCUMENT_NULL)
         return root != NULL;
-    bool ok = file_read_fields(&reader, root, "the file", inventory_kind_names, COUNT, fields);
+    memcpy(keys, inventory_kind_names, COUNT * sizeof *keys);
+    bool ok = file_read_fields(&reader, root, "the file", keys, COUNT + 1, fields);
+    for (int i = 0; ok && i < root->count; i++)
+        if (strcmp(root->members[i].key->text, keys[COUNT]) == 0)
+            ok = file_read_prefixes(&reader, root->members[i].value);
     for (int kind = 0; ok && kind < COUNT; kind++)
         ok = file_read_section(&reader, fields[kind], (enum inventory_kind)kind);
     return ok;

@@ -1,13 +1,13 @@
 #include "net/tools/cli/apply/plan.h"
 
-#include "core/auth/login/login.h"
 #include "core/wire/error.h"
-#include "io/base/prefix.h"
+#include "io/base/duration.h"
 
 #include <stdarg.h>
 
 /* A controller takes 10,000 records in one request. */
 enum { PLAN_BATCH_CHANGES = 1000, PLAN_BATCH_RECORDS = 5000 };
+enum { PLAN_BACKOFF_MS = 100 };
 
 static const struct plan_step *const plan_steps[PLAN_STEP_COUNT] = {
     [PLAN_CREATE_TOPICS] = &topics_create_step,    [PLAN_ALTER_SETTINGS] = &topics_alter_step,
@@ -72,37 +72,26 @@ struct plan_change *plan_find(struct plan_batch batch, struct slice name)
     return INVENTORY_FIND(&name, batch.items, batch.count, array_compare_slices);
 }
 
-struct slice plan_caller(const struct plan *plan)
-{
-    const struct peer_security *security = &plan->apply->cli->client.security;
-    struct slice name, password;
-    if (plan->apply->caller != NULL)
-        return slice_from_string(plan->apply->caller);
-    if (security->protocol == STREAM_PLAINTEXT)
-        return SLICE_LITERAL("ANONYMOUS");
-    if (security->login == NULL || !login_password(security->login, &name, &password))
-        return SLICE_NULL;
-    bool is_token = string_starts_with(login_mechanism_name(security->login), "SCRAM") &&
-                    INVENTORY_FIND(&name, plan->found.users, plan->found.user_count, array_compare_slices) == NULL;
-    return is_token ? SLICE_NULL : name;
-}
-
 /* A kind that the file does not have is not read, so it needs no permission. */
 bool plan_make(struct plan *plan)
 {
-    const struct apply *apply = plan->apply;
+    struct apply *apply = plan->apply;
     const struct inventory *wanted = &apply->wanted;
+    bool learns_principals = !plan->is_repeated && (apply->prunes[INVENTORY_USERS] || apply->prunes[INVENTORY_ACLS] ||
+                                                    apply->prunes[INVENTORY_QUOTAS]);
     const struct inventory_query query = {
         .cli = apply->cli,
         .node = plan->node,
         .arena = plan->arena,
         .kinds = {[INVENTORY_TOPICS] = wanted->topic_count > 0,
-                  [INVENTORY_USERS] = wanted->user_count > 0 || apply->prunes[INVENTORY_ACLS], /* for plan_caller */
+                  [INVENTORY_USERS] = wanted->user_count > 0 || apply->prunes[INVENTORY_ACLS], /* for the caller */
                   [INVENTORY_ACLS] = wanted->acl_count > 0,
                   [INVENTORY_QUOTAS] = wanted->quota_count > 0},
         .selection = wanted,
+        .tries_acls = learns_principals,
         .reads_all_settings = apply->prunes[INVENTORY_TOPICS]};
-    if (!inventory_read(&query, &plan->found))
+    if (!inventory_read(&query, &plan->found) ||
+        (learns_principals && !principals_learn(&apply->principals, apply->cli, &plan->found)))
         return false;
     topics_plan(plan);
     quotas_plan(plan);
@@ -131,6 +120,49 @@ static bool plan_take_batch(struct plan_batch *rest, struct plan_batch *batch)
     return batch->count > 0;
 }
 
+/* --timeout limits each wait, and the time in which the controller admits nothing, but not the whole plan. */
+static bool plan_wait_for_quota(struct apply *apply, int64_t until_ns)
+{
+    struct client *client = &apply->cli->client;
+    if (apply->throttle_ms > client->timeout_ms || client_gives_up(client, until_ns))
+        return cli_error("THROTTLING_QUOTA_EXCEEDED: The quota controllerMutationRate delays the changes for longer "
+                         "than --timeout. Raise the quota, or add `--timeout %ds`.",
+                         2 * (int)(MAX((size_t)apply->throttle_ms, (size_t)client->timeout_ms) / 1000 + 1));
+    if (!apply->has_waited)
+        cli_error("Waiting, because the quota controllerMutationRate limits how fast partitions change.");
+    apply->has_waited = true;
+    client_pause(client, apply->throttle_ms > PLAN_BACKOFF_MS ? apply->throttle_ms : PLAN_BACKOFF_MS);
+    return true;
+}
+
+/* Sends the batch, and then its throttled changes until none is left (KIP-599). Only changes of topics are throttled.
+ * */
+static bool plan_send(struct plan *plan, bool (*call)(struct apply *apply, struct plan_batch batch),
+                      struct plan_batch batch)
+{
+    struct apply *apply = plan->apply;
+    struct client *client = &apply->cli->client;
+    int64_t until_ns = 0;
+    arena_reset(&apply->scratch);
+    bool ok = call(apply, batch);
+    for (int last_count = INT32_MAX; ok;) {
+        struct plan_batch rest = {0};
+        arena_reset(&apply->scratch);
+        for (int i = 0; i < batch.count; i++)
+            if (batch.items[i].is_throttled)
+                ARRAY_APPEND(&apply->scratch, rest.items, rest.count, &batch.items[i]);
+        if (apply->scratch.failed || rest.count == 0)
+            return !apply->scratch.failed || cli_out_of_memory();
+        if (rest.count < last_count)
+            until_ns = io_now_ns(client->io) + ((int64_t)client->timeout_ms + apply->throttle_ms) * NS_PER_MS;
+        last_count = rest.count;
+        ok = plan_wait_for_quota(apply, until_ns) && call(apply, rest);
+        for (int i = 0; i < rest.count; i++)
+            *plan_find(batch, rest.items[i].name) = rest.items[i];
+    }
+    return false;
+}
+
 /* The requests for ACLs and credentials have no validate_only, so at least their permission is checked. */
 static bool plan_check_permission(struct plan *plan)
 {
@@ -154,10 +186,8 @@ bool plan_validate(struct plan *plan)
     bool ok = true;
     for (int step = 0; step < PLAN_STEP_COUNT; step++) {
         struct plan_batch rest = plan->steps[step], batch;
-        while (ok && plan_steps[step]->validate != NULL && plan_take_batch(&rest, &batch)) {
-            arena_reset(&plan->apply->scratch);
-            ok = plan_steps[step]->validate(plan->apply, batch);
-        }
+        while (ok && plan_steps[step]->validate != NULL && plan_take_batch(&rest, &batch))
+            ok = plan_send(plan, plan_steps[step]->validate, batch);
     }
     return ok && plan_check_permission(plan);
 }
@@ -167,10 +197,8 @@ bool plan_execute(struct plan *plan)
     bool ok = true;
     for (int step = 0; step < PLAN_STEP_COUNT; step++) {
         struct plan_batch rest = plan->steps[step], batch;
-        while (ok && plan_take_batch(&rest, &batch)) {
-            arena_reset(&plan->apply->scratch);
-            ok = plan_steps[step]->execute(plan->apply, batch);
-        }
+        while (ok && plan_take_batch(&rest, &batch))
+            ok = plan_send(plan, plan_steps[step]->execute, batch);
     }
     return ok;
 }

@@ -14,6 +14,7 @@
 #define RINGMAIN_NET_TOOLS_CLI_APPLY_PLAN_H
 
 #include "net/tools/cli/apply/inventory.h"
+#include "net/tools/cli/apply/principals.h"
 #include "net/tools/cli/config_change.h"
 
 /* What the runs of one command share. */
@@ -23,9 +24,11 @@ struct apply {
     struct inventory wanted;
     bool prunes[INVENTORY_KIND_COUNT];
     bool resets_passwords;
-    const char *caller; /* NULL: it follows from the login, if at all */
+    struct principals principals; /* learned with the first plan, if it prunes more than topics */
     bool knows_mechanisms;
     unsigned offered_mechanisms; /* the SCRAM mechanisms of the listener, as in struct inventory_user */
+    int32_t throttle_ms;         /* of the last response to a change of topics */
+    bool has_waited;             /* for such a throttle */
     struct arena scratch;        /* of one request and its response */
 };
 
@@ -53,6 +56,7 @@ struct plan_change {
     struct document_place place;
     int64_t record_count; /* an estimate of its metadata records, which limits the size of a request */
     bool is_applied;
+    bool is_throttled; /* the last response has asked to send it again later */
     union {
         struct {
             const struct inventory_topic *wanted, *found;
@@ -75,6 +79,36 @@ struct plan_batch {
     int count;
 };
 
+enum plan_reason {
+    PLAN_NOT_KEPT,
+    PLAN_KEPT_PROTECTED,
+    PLAN_KEPT_MIRRORED,
+    PLAN_KEPT_INTERNAL,
+    PLAN_KEPT_STREAMS,
+    PLAN_KEPT_CONNECT,
+    PLAN_KEPT_MIRROR_MAKER,
+    PLAN_KEPT_DEAD_LETTERS,
+    PLAN_KEPT_UNAVAILABLE,
+    PLAN_KEPT_CALLER,
+    PLAN_KEPT_SUPER_USER,
+    PLAN_KEPT_NODE,
+    PLAN_KEPT_NODES_UNKNOWN,
+    PLAN_KEPT_ADMINISTRATOR,
+    PLAN_KEPT_DENIAL,
+    PLAN_KEPT_SHARED
+};
+
+/* Something that the file does not list, and that pruning spares. */
+struct plan_kept {
+    enum inventory_kind kind;
+    enum plan_reason reason;
+    union {
+        struct slice name; /* of a topic or a user */
+        const struct acl_binding *acl;
+        const struct quota_entity *entity;
+    };
+};
+
 struct plan {
     struct apply *apply;
     int32_t node;
@@ -83,6 +117,9 @@ struct plan {
     struct inventory found;
     struct plan_batch steps[PLAN_STEP_COUNT];
     struct names unchecked_users; /* whose passwords could not be compared */
+    struct plan_kept *kept;
+    int kept_count;
+    bool lifts_denial; /* it removes a DENY that excludes somebody */
     bool has_failed;
 };
 
@@ -115,12 +152,18 @@ struct plan_change *plan_find(struct plan_batch batch, struct slice name);
 /* Takes the result of a change. `what` is as in "Cannot create topic". A NULL change was not in the request. */
 bool plan_accept(const struct apply *apply, const struct plan_change *change, const char *what, int16_t error,
                  struct slice message);
-/* The user name of the caller. Null: it is unknown, as with a certificate, OAuth, Kerberos or a delegation token. */
-struct slice plan_caller(const struct plan *plan);
+
+/* ---- kept.c ------------------------------------------------------------------------------------------------------ */
+
+void plan_keep(struct plan *plan, struct plan_kept kept);
+enum plan_reason plan_reason_of_user(const struct plan *plan, struct slice user); /* it may be null */
+void plan_print_kept(struct plan *plan);                                          /* to standard error */
+struct json *plan_kept_json(const struct plan *plan);
 
 /* ---- the kinds --------------------------------------------------------------------------------------------------- */
 
 void topics_plan(struct plan *plan);
+void topics_plan_deletions(struct plan *plan);
 /* The records that the changed settings would delete. */
 struct retention_loss topics_count_loss(const struct plan *plan);
 extern const struct plan_step topics_create_step, topics_alter_step, topics_grow_step, topics_delete_step;
@@ -131,6 +174,8 @@ bool users_read_passwords(struct apply *apply, const char *path) MUST_CHECK;
 extern const struct plan_step users_set_step, users_delete_step;
 
 void acls_plan(struct plan *plan);
+/* is_listed has an element for each ACL that was found. */
+void acls_plan_removals(struct plan *plan, const bool *is_listed);
 extern const struct plan_step acls_add_step, acls_remove_step;
 
 void quotas_plan(struct plan *plan);

@@ -1,5 +1,5 @@
 /* Plans and sends the changes of client quotas. */
-#include "io/base/prefix.h"
+#include "net/tools/cli/apply/doubts.h"
 #include "net/tools/cli/apply/plan.h"
 #include "net/tools/cli/security/quota.h"
 
@@ -17,20 +17,39 @@ static bool quotas_has_limit(const struct quota_rule *rule)
 /* Kafka accepts any name, and the clients that were meant then have no quota. */
 static void quotas_warn_of_names(const struct plan *plan, const struct inventory_quota *wanted)
 {
+    char why[WHY_SIZE];
     for (int part = 0; part < QUOTA_PART_COUNT; part++) {
         const char *name = (const char *)wanted->rule.entity.names[part].data;
         if (name != NULL && (strcmp(name, "<default>") == 0 || strchr(name, '*') != NULL))
             plan_warn(plan, wanted->place, "%s is taken as one name. The default is '%s: true'.", name,
                       inventory_default_keys[part]);
-        else if (name != NULL && part == QUOTA_USER && string_starts_with(name, "User:"))
-            plan_warn(plan, wanted->place, "'user' takes the name without User:.");
+        else if (name != NULL && doubts_of_name(inventory_entity_keys[part], wanted->rule.entity.names[part], why))
+            plan_warn(plan, wanted->place, "%s", why);
     }
+}
+
+/* Without its own limit, a node or the caller would get the default, which may be much lower. */
+static bool quotas_may_prune(struct plan *plan, const struct quota_entity *entity)
+{
+    if (!plan->apply->prunes[INVENTORY_QUOTAS] || !inventory_manages_quota(&plan->apply->wanted, entity))
+        return false;
+    enum plan_reason reason = plan_reason_of_user(plan, entity->names[QUOTA_USER]);
+    if (reason != PLAN_NOT_KEPT)
+        plan_keep(plan, (struct plan_kept){.kind = INVENTORY_QUOTAS, .reason = reason, .entity = entity});
+    return reason == PLAN_NOT_KEPT;
+}
+
+static bool quotas_omits_limit(const struct quota_rule *wanted, const struct quota_rule *old)
+{
+    for (int kind = 0; kind < QUOTA_KIND_COUNT; kind++)
+        if (old->is_set[kind] && !wanted->is_set[kind])
+            return true;
+    return false;
 }
 
 void quotas_plan(struct plan *plan)
 {
     const struct inventory *wanted = &plan->apply->wanted, *found = &plan->found;
-    bool prunes = plan->apply->prunes[INVENTORY_QUOTAS];
     for (int i = 0; i < wanted->quota_count; i++) {
         const struct inventory_quota *quota = &wanted->quotas[i];
         const struct inventory_quota *old =
@@ -40,6 +59,8 @@ void quotas_plan(struct plan *plan)
             change.quota.from = old->rule;
         else
             quotas_warn_of_names(plan, quota);
+        bool prunes =
+            quotas_omits_limit(&quota->rule, &change.quota.from) && quotas_may_prune(plan, &quota->rule.entity);
         for (int kind = 0; kind < QUOTA_KIND_COUNT; kind++) {
             if (!prunes && !quota->rule.is_set[kind]) {
                 change.quota.to.is_set[kind] = change.quota.from.is_set[kind];
@@ -50,9 +71,10 @@ void quotas_plan(struct plan *plan)
         if (change.record_count > 0)
             plan_add(plan, PLAN_ALTER_QUOTAS, change);
     }
-    for (int i = 0; prunes && i < found->quota_count; i++) {
+    for (int i = 0; i < found->quota_count; i++) {
         const struct quota_rule *old = &found->quotas[i].rule;
-        if (INVENTORY_FIND(&old->entity, wanted->quotas, wanted->quota_count, inventory_compare_quotas) == NULL)
+        if (INVENTORY_FIND(&old->entity, wanted->quotas, wanted->quota_count, inventory_compare_quotas) == NULL &&
+            quotas_may_prune(plan, &old->entity))
             plan_add(plan, PLAN_ALTER_QUOTAS,
                      (struct plan_change){.record_count = QUOTA_KIND_COUNT, .quota = {*old, {.entity = old->entity}}});
     }

@@ -4,20 +4,12 @@
 #include "core/config/value_warnings.h"
 #include "core/controller/guards.h"
 #include "core/wire/error.h"
-#include "io/base/prefix.h"
 #include "net/tools/cli/apply/plan.h"
 #include "net/tools/cli/table.h"
 
 enum { TOPICS_SET = 0, TOPICS_DELETE = 1, TOPICS_ASSUMED_PARTITIONS = 100 };
 
 /* ---- the plan ---------------------------------------------------------------------------------------------------- */
-
-static const char *topics_value(const struct inventory_topic *topic, struct slice key)
-{
-    const struct inventory_setting *setting =
-        topic == NULL ? NULL : INVENTORY_FIND(&key, topic->settings, topic->setting_count, array_compare_slices);
-    return setting == NULL ? NULL : setting->value;
-}
 
 /* A broker describes a value in one form, however it was written. */
 static bool topics_is_same_value(struct arena *arena, struct slice name, const char *a, const char *b)
@@ -38,7 +30,7 @@ static struct plan_change topics_compare_settings(struct plan *plan, const struc
     char why[WHY_SIZE];
     for (int i = 0; i < wanted->setting_count; i++) {
         const struct inventory_setting *setting = &wanted->settings[i];
-        struct plan_setting next = {setting->key, topics_value(found, setting->key), setting->value};
+        struct plan_setting next = {setting->key, inventory_topic_value(found, setting->key), setting->value};
         if (slice_equal_string(next.key, MIRROR_SETTING))
             plan_fail(plan, setting->place,
                       "Remove " MIRROR_SETTING " from the file, because it would undo a failover.");
@@ -51,9 +43,11 @@ static struct plan_change topics_compare_settings(struct plan *plan, const struc
         if (!config_value_has_full_effect((const char *)next.key.data, next.to, why))
             plan_warn(plan, setting->place, "%s.", why);
     }
-    for (int i = 0; found != NULL && plan->apply->prunes[INVENTORY_CONFIGS] && i < found->setting_count; i++) {
+    bool prunes = plan->apply->prunes[INVENTORY_CONFIGS] &&
+                  inventory_manages(&plan->apply->wanted, INVENTORY_TOPIC_PREFIXES, wanted->name);
+    for (int i = 0; found != NULL && prunes && i < found->setting_count; i++) {
         struct plan_setting next = {found->settings[i].key, found->settings[i].value, NULL};
-        if (topics_value(wanted, next.key) == NULL && !inventory_is_throttle(next.key) &&
+        if (inventory_topic_value(wanted, next.key) == NULL && !inventory_is_throttle(next.key) &&
             !slice_equal_string(next.key, PROTECTION_KEY) && !mirror_is_topic_setting(next.key))
             ARRAY_APPEND(plan->arena, change.topic.settings, change.topic.setting_count, &next);
     }
@@ -78,35 +72,6 @@ static void topics_plan_existing(struct plan *plan, struct plan_change change)
     change.record_count = (int64_t)wanted->partitions - found->partitions;
     if (wanted->partitions > found->partitions)
         plan_add(plan, PLAN_ADD_PARTITIONS, change);
-}
-
-/* Applications create these for themselves, so no file lists them: _schemas, and the state of Kafka Streams. */
-static bool topics_is_of_application(struct arena *arena, struct slice name)
-{
-    const char *text = arena_string(arena, name.data, name.length);
-    return text == NULL || text[0] == '_' || string_ends_with(text, "-changelog") ||
-           string_ends_with(text, "-repartition");
-}
-
-static void topics_plan_deletions(struct plan *plan)
-{
-    const struct inventory *wanted = &plan->apply->wanted;
-    for (int i = 0; i < plan->found.topic_count; i++) {
-        const struct inventory_topic *found = &plan->found.topics[i];
-        const char *protection = topics_value(found, SLICE_LITERAL(PROTECTION_KEY));
-        const char *mirror = topics_value(found, SLICE_LITERAL(MIRROR_SETTING));
-        if (found->is_internal || topics_is_of_application(plan->arena, found->name) ||
-            INVENTORY_FIND(&found->name, wanted->topics, wanted->topic_count, array_compare_slices) != NULL)
-            continue;
-        if (protection != NULL && strcmp(protection, "true") == 0)
-            plan_warn(plan, found->place, "Topic %.*s is kept, because it is protected.", SLICE_ARG(found->name));
-        else if (mirror != NULL && mirror[0] != '\0')
-            plan_warn(plan, found->place, "Topic %.*s is kept, because it is mirrored.", SLICE_ARG(found->name));
-        else
-            plan_add(
-                plan, PLAN_DELETE_TOPICS,
-                (struct plan_change){.name = found->name, .record_count = found->partitions, .topic.found = found});
-    }
 }
 
 static const struct inventory_topic *topics_find(const struct plan *plan, struct slice name)
@@ -208,6 +173,10 @@ static bool topics_accept(const struct topics_call *call, const char *what, stru
                           struct slice message)
 {
     struct plan_change *change = plan_find(call->batch, name);
+    if (change != NULL)
+        change->is_throttled = error == KAFKA_ERROR_THROTTLING_QUOTA_EXCEEDED;
+    if (change != NULL && change->is_throttled)
+        return true;
     if (plan_accept(call->apply, change, what, error, message)) {
         change->is_applied = !call->validate_only;
         return true;
@@ -242,6 +211,7 @@ static bool topics_send_creations(const struct topics_call *call)
     }
     if (!plan_call(call->apply, API_CREATE_TOPICS, &request, &response))
         return false;
+    call->apply->throttle_ms = response.throttle_time_ms;
     bool ok = response.topics.count == count || cli_unfit("CreateTopics");
     for (int32_t i = 0; i < response.topics.count; i++) {
         const struct create_topics_response_creatable_topic_result *result = &response.topics.items[i];
@@ -301,6 +271,7 @@ static bool topics_send_partitions(const struct topics_call *call)
                                           .assignments.count = -1};
     if (!plan_call(call->apply, API_CREATE_PARTITIONS, &request, &response))
         return false;
+    call->apply->throttle_ms = response.throttle_time_ms;
     bool ok = response.results.count == count || cli_unfit("CreatePartitions");
     for (int32_t i = 0; i < response.results.count; i++) {
         const struct create_partitions_response_create_partitions_topic_result *result = &response.results.items[i];
@@ -324,6 +295,7 @@ static bool topics_delete(struct apply *apply, struct plan_batch batch)
         request.topics.items[i].name = request.topic_names.items[i] = batch.items[i].name;
     if (!plan_call(apply, API_DELETE_TOPICS, &request, &response))
         return false;
+    apply->throttle_ms = response.throttle_time_ms;
     bool ok = response.responses.count == batch.count || cli_unfit("DeleteTopics");
     for (int32_t i = 0; i < response.responses.count; i++) {
         const struct delete_topics_response_deletable_topic_result *result = &response.responses.items[i];

@@ -1,6 +1,7 @@
 /* Plans and sends the changes of SCRAM users. All mechanisms of a user are set together, so a login with one of them
  * stands for those that the listener does not offer. */
 #include "core/wire/error.h"
+#include "net/tools/cli/apply/doubts.h"
 #include "net/tools/cli/apply/logins.h"
 #include "net/tools/cli/apply/plan.h"
 #include "net/tools/cli/security/password.h"
@@ -98,6 +99,23 @@ static bool users_has_other_password(struct plan *plan, const struct plan_change
     return !is_accepted;
 }
 
+static bool users_is_managed(const struct plan *plan, struct slice name)
+{
+    return plan->apply->prunes[INVENTORY_USERS] &&
+           inventory_manages(&plan->apply->wanted, INVENTORY_USER_PREFIXES, name);
+}
+
+/* A file with prefixes has said which users are its own, so it needs no evidence of the nodes' names. */
+static enum plan_reason users_reason_to_keep(const struct plan *plan, struct slice name)
+{
+    const struct principals *principals = &plan->apply->principals;
+    enum plan_reason reason = plan_reason_of_user(plan, name);
+    if (!principals->nodes_may_use_scram)
+        return reason == PLAN_KEPT_NODE ? PLAN_NOT_KEPT : reason;
+    bool is_safe = principals->knows_nodes || plan->apply->wanted.has_prefixes;
+    return reason == PLAN_NOT_KEPT && !is_safe ? PLAN_KEPT_NODES_UNKNOWN : reason;
+}
+
 static void users_plan_wanted(struct plan *plan, struct inventory_user *wanted)
 {
     const struct inventory_user *found =
@@ -105,11 +123,15 @@ static void users_plan_wanted(struct plan *plan, struct inventory_user *wanted)
     struct plan_change change = {
         .name = wanted->name, .place = wanted->place, .record_count = 1, .user = {wanted, found, wanted->mechanisms}};
     if (slice_is_null(wanted->password)) {
+        change.user.mechanisms = wanted->mechanisms != 0 || found == NULL ? wanted->mechanisms : found->mechanisms;
         if (found == NULL || users_lacks_credential(&change))
             plan_fail(plan, wanted->place, "User %.*s %s, so it needs 'passwordFile' or 'passwordEnv'.",
-                      SLICE_ARG(wanted->name), found == NULL ? "does not exist" : "lacks one of these mechanisms");
+                      SLICE_ARG(wanted->name), found == NULL ? "does not exist" : "has other mechanisms or iterations");
         return;
     }
+    char why[WHY_SIZE];
+    if (found == NULL && doubts_of_name("user", wanted->name, why))
+        plan_warn(plan, wanted->place, "%s", why);
     change.user.mechanisms = wanted->mechanisms != 0 ? wanted->mechanisms : USERS_ALL_MECHANISMS;
     bool is_reset = plan->apply->resets_passwords && !plan->is_repeated;
     if (wanted->is_settled ||
@@ -119,7 +141,8 @@ static void users_plan_wanted(struct plan *plan, struct inventory_user *wanted)
     }
     plan_add(plan, PLAN_SET_PASSWORDS, change);
     unsigned others = found == NULL ? 0 : found->mechanisms & ~change.user.mechanisms;
-    if (others != 0 && !plan->apply->prunes[INVENTORY_USERS])
+    if (others != 0 &&
+        !(users_is_managed(plan, wanted->name) && users_reason_to_keep(plan, wanted->name) == PLAN_NOT_KEPT))
         plan_warn(plan, wanted->place, "User %.*s keeps its old password for %s.", SLICE_ARG(wanted->name),
                   users_mechanism_names(others));
 }
@@ -127,7 +150,6 @@ static void users_plan_wanted(struct plan *plan, struct inventory_user *wanted)
 static void users_plan_deletions(struct plan *plan)
 {
     const struct inventory *wanted = &plan->apply->wanted;
-    struct slice caller = plan_caller(plan);
     for (int i = 0; i < plan->found.user_count; i++) {
         const struct inventory_user *found = &plan->found.users[i];
         const struct inventory_user *listed =
@@ -135,10 +157,12 @@ static void users_plan_deletions(struct plan *plan)
         unsigned kept = listed == NULL ? 0 : listed->mechanisms != 0 ? listed->mechanisms : USERS_ALL_MECHANISMS;
         struct plan_change change = {
             .name = found->name, .record_count = 1, .user = {listed, found, found->mechanisms & ~kept}};
-        if (change.user.mechanisms != 0 && slice_equal(found->name, caller))
-            plan_warn(plan, change.place, "User %.*s keeps its credentials, because this command logs in with them.",
-                      SLICE_ARG(caller));
-        else if (change.user.mechanisms != 0)
+        if (change.user.mechanisms == 0 || !users_is_managed(plan, found->name))
+            continue;
+        enum plan_reason reason = users_reason_to_keep(plan, found->name);
+        if (reason != PLAN_NOT_KEPT)
+            plan_keep(plan, (struct plan_kept){.kind = INVENTORY_USERS, .reason = reason, .name = found->name});
+        else
             plan_add(plan, PLAN_DELETE_CREDENTIALS, change);
     }
 }
@@ -152,12 +176,9 @@ void users_plan(struct plan *plan)
                   "These users keep their passwords unchecked, because this listener does not offer their mechanisms: "
                   "%s. After changing a password, add --reset-passwords.",
                   names_join(&plan->unchecked_users, plan->arena, ", "));
-    if (plan->apply->prunes[INVENTORY_USERS])
-        users_plan_deletions(plan);
+    users_plan_deletions(plan);
     if (plan->steps[PLAN_DELETE_CREDENTIALS].count > 0)
-        plan_warn(plan, (struct document_place){0},
-                  "If the nodes log in to each other with SCRAM, the file must list their user. Delegation tokens of "
-                  "deleted users stay valid.");
+        plan_warn(plan, (struct document_place){0}, "Delegation tokens of deleted users stay valid.");
 }
 
 /* ---- requests ---------------------------------------------------------------------------------------------------- */

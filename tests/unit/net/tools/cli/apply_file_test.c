@@ -1,4 +1,5 @@
 /* Goal: the file of `ringmain apply` means what it says, and an error names its line and column. */
+#include "net/tools/cli/apply/doubts.h"
 #include "net/tools/cli/apply/inventory.h"
 #include "tests/support/test.h"
 
@@ -75,6 +76,77 @@ static void numbers_that_a_double_would_change_stay_as_written(void **state)
 {
     parse("topics: [{name: a, config: {retention.ms: 9223372036854775807, segment.ms: 60.000}}]");
     assert_string_equal(settings_of(inventory.topics), "retention.ms=9223372036854775807;segment.ms=60.000;");
+    parse("topics: [{name: a, config: {flush.ms: 9007199254740993.0, retention.ms: 1e-400, segment.ms: "
+          "1.00000000000000001e3, segment.jitter.ms: 0.0e0, retention.bytes: -0.0120e4}}]");
+    assert_string_equal(settings_of(inventory.topics),
+                        "flush.ms=9007199254740993.0;retention.bytes=-120;retention.ms=1e-400;segment.jitter.ms=0;"
+                        "segment.ms=1.00000000000000001e3;");
+}
+
+static void json_strings_arrive_as_json_defines_them(void **state)
+{
+    parse("{\"users\": [{\"name\": \"\\ud83d\\ude00 \xc2\x85 \xe2\x80\xa8\x7f\\\\ud83d\\\"'#\\u0000\"}]}");
+    assert_true(
+        slice_equal(inventory.users[0].name, SLICE_LITERAL("\xf0\x9f\x98\x80 \xc2\x85 \xe2\x80\xa8\x7f\\ud83d\"'#\0")));
+    parse("{users: [{name: '\"\\ud83d\\ude00'}]}");
+    assert_true(slice_equal_string(inventory.users[0].name, "\"\\ud83d\\ude00"));
+}
+
+static void ignored_and_rounded_values_are_warned_of(void **state)
+{
+    parse("quotas:\n- {user: null, clientId: a, producerByteRate: 1}\n- {user: a, producerByteRate: 9007199254740993}\n"
+          "acls: [{principal: User:a, topic: a, patternType: , operations: All}]");
+    assert_int_equal(inventory.warning_count, 3);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(inventory.warnings[i].place.line, i == 0 ? 4 : i + 1);
+}
+
+static enum doubt doubt_of(const char *entry, const char *permission)
+{
+    char why[WHY_SIZE];
+    parse(arena_printf(&arena, "acls: [{%s, operations: All, permission: %s}]", entry, permission));
+    return doubts_of_acl(&inventory.acls[0].binding, why);
+}
+
+static void a_denial_that_cannot_match_is_refused_and_a_grant_is_warned_of(void **state)
+{
+    static const char *const doubtful[] = {
+        "principal: \"User:a\\n\", topic: t",     "principal: 'User: a', topic: t",
+        "principal: 'User:a ', topic: t",         "principal: 'User:', topic: t",
+        "principal: 'user:a', topic: t",          "principal: ' User:a', topic: t",
+        "principal: 'User:a, User:b', topic: t",  "principal: 'User:a,b', topic: t",
+        "principal: 'User:app-*', topic: t",      "principal: 'User:CN=a, O=b', topic: t",
+        "principal: \"User:a\\u200b\", topic: t", "principal: User:a, topic: 'a, b'",
+        "principal: User:a, topic: 'a b'",        "principal: User:a, topic: 'a/b'",
+        "principal: User:a, topic: 'a*'",         "principal: User:a, topic: '*', patternType: prefixed",
+        "principal: User:a, group: 'a,b'",        "principal: User:a, transactionalId: \"a\\t\"",
+        "principal: User:a, userPrincipal: b"};
+    static const char *const sound[] = {"principal: 'User:*', topic: '*'",
+                                        "principal: 'User:CN=*.example.com,O=A B\\, Inc.', cluster: true",
+                                        "principal: 'User:svc/host@REALM', topic: '_schemas:a b/c'",
+                                        "principal: User:a, group: 'a b/\xc3\xa4'",
+                                        "principal: User:a, userPrincipal: User:b",
+                                        "principal: User:a, topic: ., patternType: prefixed, host: '::1'"};
+    for (size_t i = 0; i < COUNT_OF(doubtful); i++)
+        if (doubt_of(doubtful[i], "deny") != DOUBT_REFUSAL || doubt_of(doubtful[i], "allow") != DOUBT_WARNING)
+            fail_msg("%s", doubtful[i]);
+    for (size_t i = 0; i < COUNT_OF(sound); i++)
+        if (doubt_of(sound[i], "deny") != DOUBT_NONE)
+            fail_msg("%s", sound[i]);
+    assert_int_equal(doubt_of("principal: User:a, topic: t, host: example.com", "allow"), DOUBT_REFUSAL);
+    assert_int_equal(doubt_of("principal: Group:a, topic: t", "deny"), DOUBT_WARNING);
+}
+
+static void empty_managed_prefixes_manage_nothing(void **state)
+{
+    static const char *const texts[] = {"managedPrefixes:", "managedPrefixes: {}", "managedPrefixes: {topics: []}",
+                                        "managedPrefixes: {topics: , users: a}", "managedPrefixes: {topics: ab}"};
+    for (size_t i = 0; i < COUNT_OF(texts); i++) {
+        parse(texts[i]);
+        assert_false(inventory_manages(&inventory, INVENTORY_TOPIC_PREFIXES, SLICE_LITERAL("a")));
+    }
+    parse("topics: []");
+    assert_true(inventory_manages(&inventory, INVENTORY_TOPIC_PREFIXES, SLICE_LITERAL("a")));
 }
 
 static void own_keys_override_merged_ones_and_earlier_sources_later_ones(void **state)
@@ -142,6 +214,13 @@ static void errors_name_their_place_and_no_password(void **state)
         {"acls:\n- topic: *\n", "Write a wildcard as \"*\"."},
         {"acls:\n- {principal: U:a, topic: t, operations: All}\n- {principal: U:a, topic: t, operations: [all]}",
          "3:3: This ACL is already in line 2."},
+        {"managedPrefixes: [a]", "1:18: Expected 'managedPrefixes'"},
+        {"managedPrefix: {}", "Did you mean managedPrefixes?"},
+        {"managedPrefixes: {topics: ['']}", "1:28: 'topics' needs one value that is not empty"},
+        {"managedPrefixes: {topics: [a*]}", "1:28: A prefix has no wildcard"},
+        {"managedPrefixes:\n  topics: a, b", "2:11: The prefix 'a, b' is taken as one name"},
+        {"managedPrefixes: {users: User:a}", "includes 'User:'"},
+        {"managedPrefixes: {principals: a}", "needs its type"},
         {"quotas:\n- {producerByteRate: 1}", "2:3: A quota needs 'user'"},
         {"quotas:\n- {user: a}", "2:3: This entry needs a limit"},
         {"quotas:\n- {user: a, producerByteRate: fast}", "2:31: 'producerByteRate' needs a number"},
@@ -188,6 +267,10 @@ int main(void)
         TEST(empty_files_and_sections_declare_nothing),
         TEST(yaml_json_and_windows_files_give_the_same_topic),
         TEST(numbers_that_a_double_would_change_stay_as_written),
+        TEST(json_strings_arrive_as_json_defines_them),
+        TEST(ignored_and_rounded_values_are_warned_of),
+        TEST(a_denial_that_cannot_match_is_refused_and_a_grant_is_warned_of),
+        TEST(empty_managed_prefixes_manage_nothing),
         TEST(own_keys_override_merged_ones_and_earlier_sources_later_ones),
         TEST(entries_expand_to_acls_and_may_overlap),
         TEST(errors_name_their_place_and_no_password),

@@ -1,0 +1,196 @@
+/* Decides which of the ACLs that the file does not list are removed. */
+#include "io/base/prefix.h"
+#include "net/tools/cli/apply/plan.h"
+
+#define PRUNING_BIT(operation) (1U << (operation))
+
+/* ---- patterns ---------------------------------------------------------------------------------------------------- */
+
+static bool pruning_is_wildcard(const struct acl_binding *acl)
+{
+    return acl->pattern == ACL_LITERAL && slice_equal_string(acl->name, "*");
+}
+
+/* Whether `outer` applies to every resource to which `inner` does. */
+static bool pruning_covers(const struct acl_binding *outer, const struct acl_binding *inner)
+{
+    if (outer->resource != inner->resource)
+        return false;
+    if (outer->resource == ACL_CLUSTER || pruning_is_wildcard(outer))
+        return true;
+    if (outer->pattern == ACL_PREFIXED)
+        return !pruning_is_wildcard(inner) && slice_starts_with(inner->name, outer->name);
+    return inner->pattern == ACL_LITERAL && slice_equal(inner->name, outer->name);
+}
+
+/* With those that an ALLOW implies. */
+static unsigned pruning_operations(const struct acl_binding *acl)
+{
+    unsigned operations = acl->operation == ACL_ALL ? ~0U : PRUNING_BIT(acl->operation);
+    if (acl->permission == ACL_ALLOW && (acl->operation == ACL_READ || acl->operation == ACL_WRITE ||
+                                         acl->operation == ACL_DELETE || acl->operation == ACL_ALTER))
+        operations |= PRUNING_BIT(ACL_DESCRIBE);
+    if (acl->permission == ACL_ALLOW && acl->operation == ACL_ALTER_CONFIGS)
+        operations |= PRUNING_BIT(ACL_DESCRIBE_CONFIGS);
+    return operations;
+}
+
+static bool pruning_is_of_everybody(const struct acl_binding *acl)
+{
+    return slice_equal_string(acl->principal, "User:*");
+}
+
+/* Hosts are not compared, so it may be true of two that never meet. */
+static bool pruning_restricts(const struct acl_binding *denial, const struct acl_binding *acl)
+{
+    return acl->permission == ACL_ALLOW && (pruning_operations(denial) & pruning_operations(acl)) != 0 &&
+           (slice_equal(denial->principal, acl->principal) || pruning_is_of_everybody(denial) ||
+            pruning_is_of_everybody(acl)) &&
+           (pruning_covers(denial, acl) || pruning_covers(acl, denial));
+}
+
+/* ---- what stays -------------------------------------------------------------------------------------------------- */
+
+/* What this command does to the resources of the ACL's pattern, when it applies this file. */
+static unsigned pruning_needed_operations(const struct inventory *wanted, const struct acl_binding *acl)
+{
+    const unsigned of_settings = PRUNING_BIT(ACL_DESCRIBE_CONFIGS) | PRUNING_BIT(ACL_ALTER_CONFIGS);
+    const unsigned of_access = PRUNING_BIT(ACL_DESCRIBE) | PRUNING_BIT(ACL_ALTER);
+    if (acl->resource == ACL_CLUSTER)
+        return of_access | (wanted->quota_count > 0 ? of_settings : 0) |
+               (wanted->topic_count > 0 ? PRUNING_BIT(ACL_CREATE) : 0);
+    for (int i = 0; acl->resource == ACL_TOPIC && i < wanted->topic_count; i++)
+        if (pruning_covers(acl, &(struct acl_binding){
+                                    .resource = ACL_TOPIC, .pattern = ACL_LITERAL, .name = wanted->topics[i].name}))
+            return of_access | of_settings | PRUNING_BIT(ACL_CREATE);
+    return 0;
+}
+
+static unsigned pruning_own_operations(const struct principals *principals, const struct inventory *inventory,
+                                       const struct acl_binding *shared)
+{
+    unsigned operations = 0;
+    for (int i = 0; i < inventory->acl_count; i++) {
+        const struct acl_binding *acl = &inventory->acls[i].binding;
+        if (acl->permission == ACL_ALLOW && pruning_covers(acl, shared) &&
+            principals_role(principals, principals_user_of(acl->principal)) == PRINCIPAL_CALLER)
+            operations |= pruning_operations(acl);
+    }
+    return operations;
+}
+
+/* An ACL of User:* stays only if the caller has no other one in its place, because it admits everybody else too. */
+static bool pruning_caller_depends_on(const struct plan *plan, const struct acl_binding *acl)
+{
+    const struct principals *principals = &plan->apply->principals;
+    for (int i = 0; i < principals->callers.count; i++)
+        if (names_contain(&principals->super_users, principals->callers.items[i]))
+            return false;
+    unsigned needed = pruning_needed_operations(&plan->apply->wanted, acl) & pruning_operations(acl);
+    return needed != 0 && (needed & ~pruning_own_operations(principals, &plan->found, acl) &
+                           ~pruning_own_operations(principals, &plan->apply->wanted, acl)) != 0;
+}
+
+static enum plan_reason pruning_reason_to_keep(const struct plan *plan, const struct acl_binding *acl)
+{
+    enum plan_reason reason = plan_reason_of_user(plan, principals_user_of(acl->principal));
+    bool administers = acl->resource == ACL_CLUSTER && (acl->operation == ACL_ALTER || acl->operation == ACL_ALL);
+    if (reason != PLAN_NOT_KEPT)
+        return reason;
+    if (administers && (plan->apply->principals.keeps_administrators || pruning_is_of_everybody(acl)))
+        return PLAN_KEPT_ADMINISTRATOR;
+    return pruning_is_of_everybody(acl) && pruning_caller_depends_on(plan, acl) ? PLAN_KEPT_CALLER : PLAN_NOT_KEPT;
+}
+
+/* Both the resource and the principal must be the file's, because either one's owner may have listed the ACL. */
+static bool pruning_is_managed(struct plan *plan, const struct acl_binding *acl)
+{
+    bool has_resource = inventory_manages_resource(&plan->apply->wanted, acl);
+    bool has_principal = inventory_manages_principal(&plan->apply->wanted, acl->principal);
+    if (has_resource != has_principal)
+        plan_keep(plan, (struct plan_kept){.kind = INVENTORY_ACLS, .reason = PLAN_KEPT_SHARED, .acl = acl});
+    return has_resource && has_principal;
+}
+
+/* ---- removals ---------------------------------------------------------------------------------------------------- */
+
+enum pruning_fate { PRUNING_STAYS, PRUNING_SPARED, PRUNING_REMOVED };
+
+static void pruning_decide(struct plan *plan, enum pruning_fate *fate, const struct acl_binding *acl,
+                           enum plan_reason reason)
+{
+    *fate = reason == PLAN_NOT_KEPT ? PRUNING_REMOVED : PRUNING_SPARED;
+    if (reason == PLAN_NOT_KEPT)
+        plan_add(plan, PLAN_REMOVE_ACLS, (struct plan_change){.record_count = 1, .acl = *acl});
+    else
+        plan_keep(plan, (struct plan_kept){.kind = INVENTORY_ACLS, .reason = reason, .acl = acl});
+}
+
+static bool pruning_restricts_any(const struct inventory *found, const enum pruning_fate *fates,
+                                  const struct acl_binding *denial, enum pruning_fate fate)
+{
+    for (int i = 0; i < found->acl_count; i++)
+        if (fates[i] == fate && pruning_restricts(denial, &found->acls[i].binding))
+            return true;
+    return false;
+}
+
+static bool pruning_is_last_of_resource(const struct plan *plan, const enum pruning_fate *fates,
+                                        const struct acl_binding *acl)
+{
+    const struct inventory *wanted = &plan->apply->wanted;
+    for (int i = 0; i < wanted->acl_count; i++)
+        if (pruning_covers(&wanted->acls[i].binding, acl))
+            return false;
+    for (int i = 0; i < plan->found.acl_count; i++)
+        if (fates[i] != PRUNING_REMOVED && pruning_covers(&plan->found.acls[i].binding, acl))
+            return false;
+    return true;
+}
+
+/* A new ALLOW does not count, because the file asks for that access. */
+static void pruning_check_admissions(struct plan *plan, const enum pruning_fate *fates)
+{
+    const struct acl_binding *opened = NULL;
+    for (int i = 0; i < plan->found.acl_count; i++) {
+        const struct acl_binding *acl = &plan->found.acls[i].binding;
+        if (fates[i] != PRUNING_REMOVED)
+            continue;
+        bool is_denial = acl->permission == ACL_DENY;
+        bool is_known = opened != NULL && pruning_covers(opened, acl);
+        bool opens =
+            is_known || (plan->apply->principals.allows_everyone && pruning_is_last_of_resource(plan, fates, acl));
+        if (opens && !is_known) {
+            opened = acl;
+            plan_warn(plan, (struct document_place){0},
+                      "The %s %.*s loses its last ACL, so allow.everyone.if.no.acl.found opens it to everybody.",
+                      inventory_resource_keys[acl->resource], SLICE_ARG(acl->name));
+        }
+        if (is_denial && (opens || pruning_restricts_any(&plan->found, fates, acl, PRUNING_STAYS))) {
+            plan->lifts_denial = true;
+            plan_warn(plan, (struct document_place){0}, "Without its denial, %.*s gains %s on the %s %.*s.",
+                      SLICE_ARG(acl->principal), acl_operation_name(acl->operation),
+                      inventory_resource_keys[acl->resource], SLICE_ARG(acl->name));
+        }
+    }
+}
+
+void acls_plan_removals(struct plan *plan, const bool *is_listed)
+{
+    const struct inventory *found = &plan->found;
+    enum pruning_fate *fates = ARENA_ARRAY(plan->arena, enum pruning_fate, (size_t)found->acl_count);
+    if (fates == NULL)
+        return;
+    for (int permission = ACL_ALLOW; permission >= ACL_DENY; permission--)
+        for (int i = 0; i < found->acl_count; i++) {
+            const struct acl_binding *acl = &found->acls[i].binding;
+            if (is_listed[i] || acl->permission != permission || !pruning_is_managed(plan, acl))
+                continue;
+            pruning_decide(plan, &fates[i], acl,
+                           permission == ACL_ALLOW ? pruning_reason_to_keep(plan, acl)
+                           : pruning_restricts_any(found, fates, acl, PRUNING_SPARED) ? PLAN_KEPT_DENIAL
+                                                                                      : PLAN_NOT_KEPT);
+        }
+    if (!plan->is_repeated)
+        pruning_check_admissions(plan, fates);
+}

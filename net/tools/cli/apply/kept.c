@@ -1,0 +1,96 @@
+/* Shows what pruning has spared, and why. */
+#include "net/tools/cli/apply/plan.h"
+#include "net/tools/cli/security/acl.h"
+#include "net/tools/cli/security/quota.h"
+
+static const struct {
+    const char *word, *because;
+    bool is_routine; /* nobody has to act */
+} kept_reasons[] = {
+    [PLAN_KEPT_PROTECTED] = {"protected", "it is protected"},
+    [PLAN_KEPT_MIRRORED] = {"mirrored", "it is mirrored"},
+    [PLAN_KEPT_INTERNAL] = {"internal", "its name begins with _", true},
+    [PLAN_KEPT_STREAMS] = {"streams", "it belongs to Kafka Streams", true},
+    [PLAN_KEPT_CONNECT] = {"connect", "it appears to belong to Kafka Connect", true},
+    [PLAN_KEPT_MIRROR_MAKER] = {"mirror_maker", "it belongs to MirrorMaker", true},
+    [PLAN_KEPT_DEAD_LETTERS] = {"dead_letter_queue", "it is a dead-letter queue of share groups", true},
+    [PLAN_KEPT_UNAVAILABLE] = {"unavailable", "it cannot be read now, and may belong to Kafka Connect"},
+    [PLAN_KEPT_CALLER] = {"caller", "this command depends on that user"},
+    [PLAN_KEPT_SUPER_USER] = {"super_user", "that user is in super.users"},
+    [PLAN_KEPT_NODE] = {"node", "a node may log in as that user. See --node-user"},
+    [PLAN_KEPT_NODES_UNKNOWN] = {"nodes_unknown", "the nodes may log in with SCRAM, and the broker does not show as "
+                                                  "whom. Name their user with --node-user"},
+    [PLAN_KEPT_ADMINISTRATOR] = {"administrator",
+                                 "they allow changes of ACLs, and may be this command's. See --caller"},
+    [PLAN_KEPT_DENIAL] = {"denial", "they restrict another ACL that is kept"},
+    [PLAN_KEPT_SHARED] = {"shared", "only the principal or only the resource is within managedPrefixes", true},
+};
+
+void plan_keep(struct plan *plan, struct plan_kept kept)
+{
+    if (!plan->is_repeated)
+        ARRAY_APPEND(plan->arena, plan->kept, plan->kept_count, &kept);
+}
+
+enum plan_reason plan_reason_of_user(const struct plan *plan, struct slice user)
+{
+    static const enum plan_reason reasons[] = {[PRINCIPAL_OTHER] = PLAN_NOT_KEPT,
+                                               [PRINCIPAL_CALLER] = PLAN_KEPT_CALLER,
+                                               [PRINCIPAL_SUPER_USER] = PLAN_KEPT_SUPER_USER,
+                                               [PRINCIPAL_NODE] = PLAN_KEPT_NODE};
+    return reasons[principals_role(&plan->apply->principals, user)];
+}
+
+static struct slice kept_subject(const struct plan_kept *kept)
+{
+    return kept->kind == INVENTORY_ACLS     ? kept->acl->principal
+           : kept->kind == INVENTORY_QUOTAS ? kept->entity->names[QUOTA_USER]
+                                            : kept->name;
+}
+
+static int kept_compare(const void *a, const void *b)
+{
+    const struct plan_kept *left = a, *right = b;
+    int order = (int)left->kind - (int)right->kind;
+    order = order != 0 ? order : slice_compare(kept_subject(left), kept_subject(right));
+    return order != 0 ? order : (int)left->reason - (int)right->reason;
+}
+
+/* The ACLs or quotas of one user take one line. */
+void plan_print_kept(struct plan *plan)
+{
+    static const char *const forms[][2] = {[INVENTORY_TOPICS] = {"Topic", "is"},
+                                           [INVENTORY_USERS] = {"User", "is"},
+                                           [INVENTORY_ACLS] = {"ACLs of", "are"},
+                                           [INVENTORY_QUOTAS] = {"Quotas of user", "are"}};
+    ARRAY_SORT(plan->kept, plan->kept_count, kept_compare);
+    for (int i = 0; i < plan->kept_count; i++) {
+        const struct plan_kept *kept = &plan->kept[i];
+        if (i == 0 || kept_compare(kept - 1, kept) != 0)
+            cli_error("%s%s %.*s %s kept, because %s.",
+                      kept_reasons[kept->reason].is_routine ? "" : "Warning: ", forms[kept->kind][0],
+                      SLICE_ARG(kept_subject(kept)), forms[kept->kind][1], kept_reasons[kept->reason].because);
+    }
+}
+
+struct json *plan_kept_json(const struct plan *plan)
+{
+    static const char *const kinds[] = {[INVENTORY_TOPICS] = "topic",
+                                        [INVENTORY_USERS] = "user",
+                                        [INVENTORY_ACLS] = "acl",
+                                        [INVENTORY_QUOTAS] = "quota"};
+    struct json *list = cli_json_array();
+    for (int i = 0; i < plan->kept_count; i++) {
+        const struct plan_kept *kept = &plan->kept[i];
+        struct json *entry = CLI_JSON_OBJECT({"kind", cli_json_word(kinds[kept->kind])},
+                                             {"reason", cli_json_word(kept_reasons[kept->reason].word)});
+        if (kept->kind == INVENTORY_ACLS)
+            json_merge(entry, acl_json(kept->acl));
+        else if (kept->kind == INVENTORY_QUOTAS)
+            json_set(entry, "entity", quota_json_entity(kept->entity));
+        else
+            json_set(entry, "name", cli_json_text(kept->name));
+        json_push(list, entry);
+    }
+    return list;
+}

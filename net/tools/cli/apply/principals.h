@@ -1,0 +1,32 @@
+/* net/tools/cli/apply/principals.h -- the users whom pruning must not lock out: the nodes, super users and the caller.
+ *
+ * No request of Kafka's names the nodes' principals, so they follow from evidence: a node is either a super user or has
+ * an ACL that allows ClusterAction. Only Ringmain shows super.users. Names are without "User:".
+ *
+ * Thread: the command line's. Memory: the command's arena. Errors: false means that the error has been printed.
+ */
+#ifndef RINGMAIN_NET_TOOLS_CLI_APPLY_PRINCIPALS_H
+#define RINGMAIN_NET_TOOLS_CLI_APPLY_PRINCIPALS_H
+
+#include "net/tools/cli/apply/inventory.h"
+
+enum principal_role { PRINCIPAL_OTHER, PRINCIPAL_CALLER, PRINCIPAL_SUPER_USER, PRINCIPAL_NODE };
+
+struct principals {
+    const char *caller_option; /* --caller; may be NULL */
+    const char *node_options[CLI_REPEAT_MAX];
+    int node_option_count;
+    /* From principals_learn: */
+    struct names callers, super_users, nodes;
+    bool keeps_administrators; /* every ACL that allows Alter on the cluster stays */
+    bool nodes_may_use_scram;
+    bool knows_nodes;     /* each node is among `nodes` or `super_users` */
+    bool allows_everyone; /* allow.everyone.if.no.acl.found is known to be true */
+};
+
+bool principals_learn(struct principals *principals, struct cli *cli, const struct inventory *found) MUST_CHECK;
+enum principal_role principals_role(const struct principals *principals, struct slice user);
+/* Null: the principal's type is not User. */
+struct slice principals_user_of(struct slice principal);
+
+#endif
