@@ -2,9 +2,11 @@
 
 #include "core/wire/api.h"
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "io/base/host_port.h"
 #include "io/real/console.h"
 #include "io/stream/tls_context.h"
+#include "net/client/network_watch.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -105,7 +107,8 @@ static void client_disconnect(struct client *client, int32_t node)
         client->turn(client);
 }
 
-struct peer *client_peer(struct client *client, int32_t node)
+/* api_key: of the call that will follow; -1: not known. */
+static struct peer *client_connect(struct client *client, int32_t node, int16_t api_key)
 {
     struct network *network = &client->_blocking;
     const struct network_address *first =
@@ -124,6 +127,8 @@ struct peer *client_peer(struct client *client, int32_t node)
     client_disconnect(client, node);
     client_look_around(client);
     network_connect(network, node);
+    if (network_watch_covers(network, node, api_key))
+        network_watch_connect(network, node);
     while (network_is_connecting(network, node) && client->interrupts == interrupts)
         client->turn(client);
     io_timer_stop(client->io, &watch.timer);
@@ -134,6 +139,11 @@ struct peer *client_peer(struct client *client, int32_t node)
     client_disconnect(client, node);
     client->is_rejected = network_explain(network, node, client->why, sizeof client->why);
     return NULL;
+}
+
+struct peer *client_peer(struct client *client, int32_t node)
+{
+    return client_connect(client, node, -1);
 }
 
 void client_go_on(struct client *client)
@@ -335,7 +345,7 @@ bool client_bootstrap_address(struct client *client, struct slice *host, int32_t
 
 int client_version(struct client *client, int32_t node, int16_t api_key)
 {
-    const struct peer *peer = client_peer(client, node);
+    const struct peer *peer = client_connect(client, node, api_key);
     return peer == NULL ? CLIENT_NOT_THERE : peer_version(peer, api_key);
 }
 
@@ -344,15 +354,14 @@ static void client_call_done(struct network_call *call)
     ASSERT(!network_is_in_flight(call)); /* which client_call waits for */
 }
 
-enum err client_call(struct client *client, int32_t node, int16_t api_key, const void *request, void *response,
-                     struct arena *arena)
+static enum err client_call_once(struct client *client, int32_t node, int16_t api_key, const void *request,
+                                 void *response, struct arena *arena)
 {
     struct network_call call = {.done = client_call_done, .response_arena = arena};
     struct client_watch watch;
     if (client->interrupts > 0)
         return ERR_CANCELED;
-    client_look_around(client);
-    struct peer *peer = client_peer(client, node);
+    struct peer *peer = client_connect(client, node, api_key);
     if (peer == NULL)
         return ERR_CLOSED;
     if (request == NULL || network_send(&client->_blocking.shared, &call, node, api_key, request) != ERR_OK)
@@ -369,6 +378,18 @@ enum err client_call(struct client *client, int32_t node, int16_t api_key, const
     else if (call.response != NULL)
         memcpy(response, call.response, wire_api_find(api_key)->response->root->size);
     network_release(&call);
+    return err;
+}
+
+enum err client_call(struct client *client, int32_t node, int16_t api_key, const void *request, void *response,
+                     struct arena *arena)
+{
+    client_look_around(client);
+    int64_t until_ns = io_now_ns(client->io) + client->timeout_ms * NS_PER_MS;
+    enum err err;
+    do /* after ERR_STALLED, the cluster has just responded on another connection (network_watch.h) */
+        err = client_call_once(client, node, api_key, request, response, arena);
+    while (err == ERR_STALLED && network_is_lookup(api_key) && io_now_ns(client->io) < until_ns);
     return err;
 }
 

@@ -6,10 +6,13 @@
 #include "io/base/host_port.h"
 #include "io/base/why.h"
 #include "net/client/advertised.h"
+#include "net/client/network_watch.h"
 
 #include <stdio.h>
 
 enum { NETWORK_ARENA_BYTES = 2 * PEER_RESPONSE_MAX, NETWORK_FIRST_PATIENCE_MS = 500 };
+/* A load balancer chooses a broker for each connection, and that one may be restarting. */
+enum { NETWORK_REFUSALS_MAX = 12 };
 
 /* The calls to one node, and its connection. The link of NETWORK_ANY_BROKER uses the connections of other links
  * instead, one for each address. After its channel is closed a link frees itself when the peer is down. */
@@ -24,12 +27,14 @@ struct network_link {
     bool was_up;
     /* The connection: */
     struct peer peer;
+    struct network_watch watch;
     struct network_link *opener;
     bool has_responded;
     enum err err; /* why it last went down */
     /* While it connects: */
     bool is_awaited; /* by the caller of network_connect */
     int address, tried_count;
+    int refusal_count; /* rounds that were repeated since it was last up */
     struct io_timer overlap;
     int32_t patience_ms; /* for one address */
     bool was_impatient;  /* an address of this round had less than the full timeout */
@@ -223,10 +228,9 @@ static int64_t network_pending_age_ms(const struct network_pending *pending)
 static bool network_may_resend(const struct network_link *connection, const struct network_pending *pending)
 {
     const struct network *network = pending->network;
-    int16_t key = pending->api_key;
-    return (key == API_METADATA || key == API_FIND_COORDINATOR || key == API_DESCRIBE_CONFIGS) &&
-           connection->channel != NULL && connection->opener->node == NETWORK_ANY_BROKER &&
-           network->bootstrap.fixed_count == 0 && network->_address_count > 2 &&
+    return network_is_lookup(pending->api_key) && connection->channel != NULL &&
+           connection->opener->node == NETWORK_ANY_BROKER && network->bootstrap.fixed_count == 0 &&
+           network->_address_count > 2 &&
            network_pending_age_ms(pending) < network_call_timeout_ms(network, pending->call);
 }
 
@@ -241,7 +245,7 @@ static void network_exchange_done(struct peer_call *exchange)
         network_pending_free(pending);
         return;
     }
-    if (err == ERR_TIMEOUT && network_may_resend(link, pending)) {
+    if ((err == ERR_TIMEOUT || err == ERR_STALLED) && network_may_resend(link, pending)) {
         list_push_back(&link->opener->waiting, &pending->link); /* network_link_down connects again */
         return;
     }
@@ -258,6 +262,11 @@ static void network_exchange_done(struct peer_call *exchange)
 }
 
 /* ---- connections ---- */
+
+static bool network_is_watched(const struct network_link *link, const struct network_pending *pending)
+{
+    return network_watch_covers(link->network, link->node, pending->api_key) && !network_watch_owns(pending->call);
+}
 
 static void network_link_send(struct network_link *link, struct network_pending *pending)
 {
@@ -278,10 +287,13 @@ static void network_link_send(struct network_link *link, struct network_pending 
     enum err err =
         version < 0 ? ERR_UNSUPPORTED
                     : peer_send(&link->peer, &pending->exchange, pending->api_key, (int16_t)version, pending->request);
-    if (err == ERR_OK)
-        pending->sent_on = link;
-    else
+    if (err != ERR_OK) {
         network_request_failed(link, pending, err);
+        return;
+    }
+    pending->sent_on = link;
+    if (network_is_watched(link->opener, pending))
+        network_watch_call(&link->watch, call, peer_awaits_response(&link->peer));
 }
 
 /* Closes all connections that the link has opened, except `kept`, and tries no further address. */
@@ -307,6 +319,7 @@ static void network_link_up(struct peer *peer)
 {
     struct network_link *connection = CONTAINER_OF(peer, struct network_link, peer), *link = connection->opener;
     link->was_up = true;
+    link->refusal_count = 0;
     link->up = connection;
     network_link_stop_connecting(link, connection);
     if (link->node == NETWORK_ANY_BROKER)
@@ -327,10 +340,9 @@ static enum err network_link_open(struct network_link *link, struct network_link
                                   const struct network_address *address)
 {
     const struct network *network = link->network;
-    int32_t timeout_ms = network->timeout_ms;
-    if (!list_empty(&link->waiting))
-        timeout_ms =
-            network_call_timeout_ms(network, CONTAINER_OF(link->waiting.next, struct network_pending, link)->call);
+    const struct network_pending *first =
+        list_empty(&link->waiting) ? NULL : CONTAINER_OF(link->waiting.next, struct network_pending, link);
+    int32_t timeout_ms = first == NULL ? network->timeout_ms : network_call_timeout_ms(network, first->call);
     bool is_patient = network_link_address_count(link) == 1 || link->patience_ms >= timeout_ms;
     connection->opener = link;
     connection->address = (int)(address - network->_addresses);
@@ -340,6 +352,8 @@ static enum err network_link_open(struct network_link *link, struct network_link
     bool has_host = stream_endpoint_set(&connection->peer.endpoint, slice_from_string(address->host), address->port);
     connection->err = has_host ? peer_open(&connection->peer) : ERR_UNKNOWN_HOST;
     link->open_count += connection->err == ERR_OK;
+    if (connection->err == ERR_OK && link->node >= 0 && first != NULL && network_is_watched(link, first))
+        network_watch_opening(&connection->watch);
     return connection->err;
 }
 
@@ -410,12 +424,17 @@ static void network_link_connect_failed(struct network_link *link, const struct 
     link->was_impatient |= err == ERR_TIMEOUT && link->node == NETWORK_ANY_BROKER &&
                            connection->peer.connect_timeout_ms < network->timeout_ms;
     bool may_go_on = err != ERR_AUTHENTICATION || network->bootstrap.repeats_login;
-    if (may_go_on && link->tried_count < network_link_address_count(link))
+    bool is_refused = err == ERR_REFUSED && link->node == NETWORK_ANY_BROKER && network_link_address_count(link) == 1;
+    if (may_go_on && link->tried_count < network_link_address_count(link)) {
         network_link_try_address(link);
-    else if (may_go_on && link->was_impatient && link->patience_ms <= network->timeout_ms / 4)
+    } else if (may_go_on && link->was_impatient && link->patience_ms <= network->timeout_ms / 4) {
         network_link_begin_round(link, 2 * link->patience_ms);
-    else
+    } else if (is_refused && link->refusal_count < NETWORK_REFUSALS_MAX) {
+        link->refusal_count++;
+        network_link_begin_round(link, link->patience_ms);
+    } else {
         network_link_fail_waiting(link, err, err == ERR_AUTHENTICATION || link->why[0] == '\0' ? why : link->why);
+    }
 }
 
 static void network_link_free(struct network_link *link)
@@ -428,17 +447,29 @@ static void network_link_free(struct network_link *link)
         io_at_turn_end(network->io, &network->_hook);
 }
 
+/* Otherwise the lookup that follows would have to find out again that this address is dead. */
+static void network_close_idle_connections(struct network *network, const struct stream_endpoint *dead)
+{
+    LIST_EACH_ENTRY (struct network_link, link, &network->shared._links, link)
+        if (link->peer.state == PEER_UP && !peer_awaits_response(&link->peer) &&
+            link->peer.endpoint.port == dead->port && strcmp(link->peer.endpoint.host, dead->host) == 0)
+            peer_fail(&link->peer, ERR_TIMEOUT);
+}
+
 static void network_link_down(struct peer *peer, enum err why)
 {
     struct network_link *connection = CONTAINER_OF(peer, struct network_link, peer);
     connection->err = why;
+    network_watch_stop(&connection->watch);
     if (connection->channel == NULL) {
         network_link_free(connection);
         return;
     }
+    if (why == ERR_STALLED)
+        network_close_idle_connections(connection->network, &peer->endpoint);
     struct network_link *link = connection->opener;
     link->has_responded |= connection->has_responded;
-    if (link->up == connection && link->node == NETWORK_ANY_BROKER && why == ERR_TIMEOUT)
+    if (link->up == connection && link->node == NETWORK_ANY_BROKER && (why == ERR_TIMEOUT || why == ERR_STALLED))
         link->network->_preferred = (connection->address + 1) % link->network->_address_count;
     if (link->up == connection)
         link->up = NULL;
@@ -467,6 +498,7 @@ static struct network_link *network_link_of(struct network_channel *channel, int
     link->overlap.fire = network_link_overlap_done;
     list_init(&link->waiting);
     peer_init(&link->peer, network->io);
+    network_watch_init(&link->watch, network, &link->peer, node);
     link->peer.security = network->_security;
     link->peer.up = network_link_up;
     link->peer.down = network_link_down;
@@ -515,6 +547,13 @@ void network_connect(struct network *network, int32_t node)
     struct network_link *link = network_shared_link(network, node);
     link->is_awaited = true;
     network_link_connect(link);
+}
+
+void network_watch_connect(struct network *network, int32_t node)
+{
+    struct network_link *link = network_shared_link(network, node);
+    if (link->peer.state == PEER_CONNECTING)
+        network_watch_opening(&link->watch);
 }
 
 bool network_is_connecting(struct network *network, int32_t node)
@@ -686,6 +725,7 @@ void network_channel_close(struct network_channel *channel)
 {
     LIST_POP_EACH (struct network_link, link, &channel->_links, link) {
         network_link_fail_waiting(link, ERR_CANCELED, "The request was canceled.");
+        network_watch_stop(&link->watch);
         link->channel = NULL;
         if (link->peer.state == PEER_OFF)
             network_link_free(link);

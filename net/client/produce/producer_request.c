@@ -191,8 +191,10 @@ static bool producer_partition_prepare(struct producer_partition *partition)
         if (obstacle == NULL || partition->blocked_since_ns == 0)
             partition->blocked_since_ns = obstacle == NULL ? 0 : now_ns;
         bool is_final = obstacle != NULL && !kafka_error_retriable(obstacle->code);
+        /* Connecting to a leader that has vanished takes seconds, so the retry waits for the new metadata. */
+        bool awaits_leader = last->err != ERR_OK && network_is_in_flight(&partition->topic->metadata);
         if (!is_final && !producer_partition_is_overdue(partition))
-            return obstacle == NULL && now_ns >= partition->retry_ns;
+            return obstacle == NULL && now_ns >= partition->retry_ns && !awaits_leader;
         if (obstacle == NULL)
             obstacle = last->code != KAFKA_ERROR_NONE ? last : &timed_out;
         producer_partition_drop_oldest(partition, obstacle);

@@ -51,6 +51,8 @@ static enum err ask_producer_id(struct transaction *transaction, struct client *
                                 const void *request)
 {
     struct init_producer_id_response response;
+    if (client_version(client, transaction->coordinator, API_INIT_PRODUCER_ID) == CLIENT_NOT_THERE)
+        return ERR_CLOSED;
     int version = client_version(client, transaction->coordinator, API_PRODUCE);
     if (version >= 0 && version < PRODUCE_ADDS_PARTITIONS)
         return ERR_UNSUPPORTED;
