@@ -202,8 +202,8 @@ int config_command(int argc, char **argv)
     };
     struct cli cli = {.usage = "ringmain config describe|alter topic|broker|group NAME [OPTION]...",
                       .examples = "  ringmain config describe topic orders --all\n"
-                                  "  ringmain config alter topic orders --set retention.ms=1h\n"
-                                  "  ringmain config alter broker 1 --delete log.retention.ms\n"
+                                  "  ringmain config alter topic orders --set max.message.bytes=4MiB\n"
+                                  "  ringmain config alter broker 1 --delete log.cleaner.backoff.ms\n"
                                   "  ringmain config alter group workers --set share.auto.offset.reset=earliest\n",
                       CLI_OPTIONS(options)};
     int code = cli_parse(&cli, argc, argv);

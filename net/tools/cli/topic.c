@@ -492,7 +492,7 @@ int topic_command(int argc, char **argv)
     };
     struct cli cli = {.usage = "ringmain topic create|list|describe|alter|delete|undelete|delete-records [NAME]... "
                                "[OPTION]...",
-                      .examples = "  ringmain topic create orders --partitions 12 --config retention.ms=7d\n"
+                      .examples = "  ringmain topic create orders --partitions 12 --config max.message.bytes=4MiB\n"
                                   "  ringmain topic describe orders --json\n"
                                   "  ringmain topic alter orders --partitions 24\n"
                                   "  ringmain topic alter orders --replication-factor 1 --validate\n"
