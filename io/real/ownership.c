@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <limits.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -15,6 +16,14 @@ bool ownership_find_user(const char *name, struct owner *owner)
         return false;
     *owner = (struct owner){.user = entry->pw_uid, .group = entry->pw_gid};
     return true;
+}
+
+bool ownership_find_group(const char *name, gid_t *group)
+{
+    const struct group *entry = getgrnam(name);
+    if (entry != NULL)
+        *group = entry->gr_gid;
+    return entry != NULL;
 }
 
 bool ownership_belongs_to(const char *path, struct owner owner)

@@ -16,6 +16,7 @@ struct owner {
 };
 
 bool ownership_find_user(const char *name, struct owner *owner); /* false: there is none; errno means nothing */
+bool ownership_find_group(const char *name, gid_t *group);       /* likewise */
 bool ownership_belongs_to(const char *path, struct owner owner);
 bool ownership_set(const char *path, struct owner owner, mode_t mode);
 bool ownership_is_private(const char *path,

@@ -115,8 +115,11 @@ static bool setup_check_choices(const struct setup *setup, struct owner *owner)
         !setup_check_characters("address", chosen->address, "._-:") ||
         !setup_check_characters("user", chosen->user, "._-") || !setup_check_listeners(setup))
         return false;
-    return ownership_find_user(chosen->user, owner) ||
-           cli_error("There is no user %s. `systemd-sysusers` creates the user ringmain.", chosen->user);
+    if (!ownership_find_user(chosen->user, owner))
+        return cli_error("There is no user %s. `systemd-sysusers` creates the user ringmain.", chosen->user);
+    if (setup_kept_group(setup) != NULL && !ownership_find_group(setup_kept_group(setup), &owner->group))
+        cli_error("Warning: the service has Group=%s, but no group has that name.", setup_kept_group(setup));
+    return true;
 }
 
 static bool setup_note_entry(void *context, const char *name, bool is_directory)
@@ -147,6 +150,17 @@ static bool setup_has_data(struct fs *fs, const char *directory)
 {
     bool has_log = false;
     return fs_list(fs, directory, setup_note_log, &has_log) == ERR_OK && has_log;
+}
+
+static bool setup_any_has_data(struct fs *fs, const char *directories)
+{
+    bool has_data = false;
+    for (const char *rest = directories; *(rest += strspn(rest, ",")) != '\0'; rest += strcspn(rest, ",")) {
+        char directory[FS_PATH_MAX];
+        snprintf(directory, sizeof directory, "%.*s", (int)strcspn(rest, ","), rest);
+        has_data |= setup_has_data(fs, directory);
+    }
+    return has_data;
 }
 
 /* A purge or `systemctl revert` deletes the drop-in, and then only the data shows that this is a cluster's node. */
@@ -312,8 +326,10 @@ static bool setup_run(struct setup *setup)
 {
     struct setup_choices *chosen = &setup->chosen;
     const struct broker_config *config;
-    if (!setup_read_files(setup) || !setup_check_has_config(setup) ||
-        (setup->node_file != NULL && !setup_read_node_file(setup)) ||
+    if (!setup_read_files(setup) || !setup_check_has_config(setup))
+        return false;
+    setup->has_data = setup_any_has_data(io_fs(setup->io), setup->current.log_dirs);
+    if ((setup->node_file != NULL && !setup_read_node_file(setup)) ||
         (console_input_is_terminal() && !setup_ask_all(setup)))
         return false;
     chosen->log_dirs = chosen->log_dirs != NULL ? chosen->log_dirs : setup->current.log_dirs;
@@ -324,11 +340,12 @@ static bool setup_run(struct setup *setup)
     chosen->user = chosen->user != NULL ? chosen->user : setup->current.user;
     if (!setup_check_choices(setup, &setup->owner))
         return false;
-    if (!setup_stage_config(setup, &config) || !setup_check_node_file(setup, config) ||
-        !setup_check_log_dirs(setup, config, setup->owner) ||
-        !setup_create_log_dirs(io_fs(setup->io), config, setup->owner) || !setup_commit_files(setup, config)) {
+    bool is_valid = setup_stage_config(setup, &config) && setup_check_node_file(setup, config) &&
+                    setup_check_log_dirs(setup, config, setup->owner) && setup_print_changes(setup);
+    if (!is_valid || setup->is_dry_run || !setup_create_log_dirs(io_fs(setup->io), config, setup->owner) ||
+        !setup_commit_files(setup, config)) {
         setup_discard_config(setup);
-        return false;
+        return is_valid && setup->is_dry_run;
     }
     setup_print_result(setup);
     return true;
@@ -357,6 +374,7 @@ int setup_command(int argc, char **argv)
         {"--node-file", "FILE", "Run the secured node for which `ringmain secure` has written FILE.",
          .texts = &setup.node_file},
         {"--user", "NAME", "Run the broker as this user (default ringmain).", .texts = &setup.chosen.user},
+        {"--dry-run", NULL, "Validate and print the changes without making them.", .flag = &setup.is_dry_run},
     };
     struct cli cli = {.usage =
                           "ringmain setup [OPTION]...\n\n"
@@ -382,6 +400,7 @@ int setup_command(int argc, char **argv)
     cli_disconnect(&cli);
     if (!is_done)
         return CLI_FAILED;
-    setup_print_advice();
+    if (!setup.is_dry_run)
+        setup_print_advice();
     return CLI_OK;
 }

@@ -10,12 +10,10 @@
 #include <ctype.h>
 #include <errno.h>
 
-#define SETUP_DEFAULT_USER   "ringmain"
-#define SETUP_DEFAULT_DIR    "/var/lib/ringmain"
-#define SETUP_STAGED         SETUP_CONFIG ".new"
-#define SETUP_BACKUP         SETUP_CONFIG ".bak"
-#define SETUP_TUNER_FOLDER   "/etc/systemd/system/ringmain-tune.service.d"
-#define SETUP_OPTIONS_PREFIX "\nEnvironment=\"RINGMAIN_OPTIONS="
+#define SETUP_DEFAULT_DIR  "/var/lib/ringmain"
+#define SETUP_STAGED       SETUP_CONFIG ".new"
+#define SETUP_BACKUP       SETUP_CONFIG ".bak"
+#define SETUP_TUNER_FOLDER "/etc/systemd/system/ringmain-tune.service.d"
 
 enum { SETUP_FILE_MAX_BYTES = 1 << 20 };
 
@@ -39,39 +37,6 @@ const char *setup_value_after(struct arena *arena, const char *text, const char 
     return arena_string(arena, value, strcspn(value, "\"\r\n"));
 }
 
-/* The word after the option in a line Environment= of a drop-in, or NULL. */
-static const char *setup_option_of(struct arena *arena, const char *drop_in, const char *option)
-{
-    for (const char *line = drop_in; (line = strstr(line, "\nEnvironment=")) != NULL; line++) {
-        const char *value = memmem(line + 1, strcspn(line + 1, "\n"), option, strlen(option));
-        if (value != NULL)
-            return arena_string(arena, value + strlen(option), strcspn(value + strlen(option), "\"' \r\n"));
-    }
-    return NULL;
-}
-
-static struct setup_choices setup_parse_drop_in(struct arena *arena, const char *drop_in)
-{
-    return (struct setup_choices){.cluster = setup_option_of(arena, drop_in, "--cluster "),
-                                  .join = setup_option_of(arena, drop_in, "--join "),
-                                  .user = setup_value_after(arena, drop_in, "\nUser=")};
-}
-
-/* The drop-ins of `systemctl edit` and of configuration management as one text, the last of them first. */
-static bool setup_read_other_drop_ins(const struct setup *setup, const char **all)
-{
-    struct sysfs sysfs = {.root = "", .arena = setup->arena};
-    struct names paths = sysfs_glob(&sysfs, SETUP_DROP_IN_FOLDER "/*.conf");
-    *all = "";
-    for (int i = 0; i < paths.count && *all != NULL; i++) {
-        const char *text = "";
-        if (strcmp(paths.items[i], SETUP_DROP_IN) != 0 && !setup_read_text(setup, paths.items[i], &text))
-            return false;
-        *all = arena_printf(setup->arena, "%s\n%s", text, *all);
-    }
-    return *all != NULL || cli_out_of_memory();
-}
-
 /* The list without the blanks that a properties file may have around its commas. NULL: no memory. */
 static const char *setup_trim_items(struct arena *arena, const char *list)
 {
@@ -88,32 +53,22 @@ static const char *setup_trim_items(struct arena *arena, const char *list)
     return trimmed;
 }
 
-/* systemd reads drop-ins in the order of their names, so setup.conf takes precedence over override.conf. */
 bool setup_read_files(struct setup *setup)
 {
     struct config_problems problems = {0};
     struct setup_choices *current = &setup->current;
-    const char *drop_in, *edited;
-    if (!setup_read_text(setup, SETUP_CONFIG, &setup->config_text) ||
-        !setup_read_text(setup, SETUP_DROP_IN, &drop_in) || !setup_read_other_drop_ins(setup, &edited))
+    if (!setup_read_text(setup, SETUP_CONFIG, &setup->config_text) || !setup_read_unit(setup))
         return false;
+    const char *drop_in = setup->unit.drop_in;
     if (config_parse_properties(slice_from_string(setup->config_text), setup->arena, &setup->settings, &problems) !=
         ERR_OK)
         return cli_error("Cannot parse %s. `ringmain start --check %s` shows why.", SETUP_CONFIG, SETUP_CONFIG);
     const char *log_dirs = config_setting(&setup->settings, "log.dirs");
     log_dirs = log_dirs != NULL ? log_dirs : config_setting(&setup->settings, "log.dir");
     setup->mounts = setup_value_after(setup->arena, drop_in, SETUP_MOUNTS_PREFIX);
-    setup->edited = setup_parse_drop_in(setup->arena, edited);
-    *current = setup_parse_drop_in(setup->arena, drop_in);
     current->log_dirs = log_dirs != NULL ? setup_trim_items(setup->arena, log_dirs) : SETUP_DEFAULT_DIR;
     const char *required = setup_value_after(setup->arena, drop_in, "\nRequiresMountsFor=");
     setup->metadata_dir = required != NULL ? required : SETUP_DEFAULT_DIR;
-    if (current->cluster == NULL && current->join == NULL) {
-        current->cluster = setup->edited.cluster;
-        current->join = setup->edited.join;
-    }
-    if (current->user == NULL)
-        current->user = setup->edited.user != NULL ? setup->edited.user : SETUP_DEFAULT_USER;
     return !setup->arena->failed || cli_out_of_memory();
 }
 
@@ -198,20 +153,53 @@ static const char *setup_merge_node_file(const struct setup *setup, const char *
     return text;
 }
 
+/* The operator may have chosen other ports or another interface for this address. */
+static bool setup_advertises(const struct setup *setup, const char *address)
+{
+    const char *advertised = config_setting(&setup->settings, "advertised.listeners");
+    const char *rest = advertised == NULL ? NULL : strstr(advertised, "://");
+    struct slice host;
+    uint16_t port;
+    return rest != NULL && config_setting(&setup->settings, "listeners") != NULL &&
+           host_port_parse(slice_of(rest + 3, strcspn(rest + 3, ", ")), &host, &port) == NULL &&
+           slice_equal_string(host, address);
+}
+
+/* The users that the operator has added stay. Backslashes of their names are escaped again. */
+static const char *setup_merge_super_users(const struct setup *setup, const char *text)
+{
+    struct arena *arena = setup->arena;
+    const char *given = config_setting(&setup->node_settings, "super.users"), *all = given;
+    const char *rest = config_setting(&setup->settings, "super.users");
+    if (given == NULL || rest == NULL)
+        return text;
+    for (size_t length; all != NULL && *(rest += strspn(rest, "; \t")) != '\0'; rest += length) {
+        length = strcspn(rest, ";");
+        const char *listed = arena_printf(arena, ";%s;", all), *item = arena_printf(arena, ";%.*s;", (int)length, rest);
+        if (listed == NULL || item == NULL || strstr(listed, item) != NULL)
+            continue;
+        for (size_t i = 0; i <= length && all != NULL; i++)
+            all = arena_printf(arena, "%s%s%c", all, item[i] == '\\' ? "\\" : "", item[i]);
+    }
+    return setup_set_key(arena, text, "super.users", all);
+}
+
 static const char *setup_edit_config(const struct setup *setup)
 {
     const struct setup_choices *chosen = &setup->chosen;
     const char *text = setup_set_key(setup->arena, setup->config_text, "log.dirs", chosen->log_dirs);
     const char *listeners = NULL, *advertised = NULL; /* --cluster derives them */
     if (setup->node_file != NULL)
-        return setup_merge_node_file(setup, text);
+        return setup_merge_super_users(setup, setup_merge_node_file(setup, text));
+    if (chosen->address != NULL && setup_advertises(setup, chosen->address))
+        return text;
     if (chosen->address != NULL) {
         bool is_loopback = strcmp(chosen->address, "localhost") == 0 || strcmp(chosen->address, "::1") == 0 ||
                            strncmp(chosen->address, "127.", 4) == 0;
         advertised = arena_printf(setup->arena, "PLAINTEXT://%s", HOST_PORT(chosen->address, 9092));
         listeners = is_loopback ? advertised : "PLAINTEXT://0.0.0.0:9092";
     } else if (chosen->cluster == NULL) {
-        bool is_set = chosen->join != NULL || config_setting(&setup->settings, "listeners") != NULL;
+        bool is_set = setup->has_data || chosen->join != NULL || config_setting(&setup->settings, "listeners") != NULL;
         return is_set ? text : setup_set_key(setup->arena, text, "listeners", "PLAINTEXT://127.0.0.1:9092");
     } else if (setup->current.cluster != NULL) {
         return text;
@@ -239,29 +227,6 @@ static bool setup_write_private(const struct setup *setup, const char *path, con
     return err == ERR_OK || cli_error("Cannot write %s: %s.", path, err_text(err));
 }
 
-bool setup_stage_config(struct setup *setup, const struct broker_config **config)
-{
-    const char *text = setup_edit_config(setup);
-    if (setup->arena->failed)
-        return cli_out_of_memory();
-    enum err err = fs_make_directories(io_fs(setup->io), SETUP_CONFIG_FOLDER);
-    if (err != ERR_OK)
-        return cli_error("Cannot create %s: %s. Run this as root.", SETUP_CONFIG_FOLDER, err_text(err));
-    if (!setup_write_private(setup, SETUP_STAGED, text))
-        return false;
-    struct bootstrap bootstrap = {.cluster = setup->chosen.cluster, .join = setup->chosen.join};
-    const struct settings_source source = {.file = SETUP_STAGED, .bootstrap = &bootstrap};
-    struct config_settings settings = {0};
-    return settings_load(setup->io, &source, setup->arena, &settings, config) == 0 ||
-           cli_error("The configuration would not be valid, so it has not been changed.");
-}
-
-void setup_discard_config(const struct setup *setup)
-{
-    enum err err = fs_unlink(io_fs(setup->io), SETUP_STAGED);
-    MAYBE(err != ERR_OK); /* it was never written */
-}
-
 /* ---- the drop-in ------------------------------------------------------------------------------------------------- */
 
 /* Appends the mount units that may hold the path, with the escapes of systemd.unit(5). systemd 252 has no
@@ -280,20 +245,6 @@ static const char *setup_add_mount_units(struct arena *arena, const char *units,
             units = arena_printf(arena, "%s %s.mount", units, name);
     }
     return name != NULL ? units : NULL;
-}
-
-/* What the unit or `systemctl edit` already says is left out, so that a later edit takes effect. */
-static const char *setup_user_and_options(const struct setup *setup)
-{
-    const struct setup_choices *chosen = &setup->chosen, *edited = &setup->edited;
-    const char *hosts = chosen->join != NULL ? chosen->join : chosen->cluster;
-    const char *edited_hosts = chosen->join != NULL ? edited->join : edited->cluster, *user = "";
-    if (edited->user != NULL || strcmp(chosen->user, SETUP_DEFAULT_USER) != 0)
-        user = arena_printf(setup->arena, "\nUser=%s\nGroup=", chosen->user); /* empty: the user's primary group */
-    if (user == NULL || hosts == NULL || (edited_hosts != NULL && strcmp(hosts, edited_hosts) == 0))
-        return user;
-    return arena_printf(setup->arena, "%s" SETUP_OPTIONS_PREFIX "%s %s\"", user,
-                        chosen->join != NULL ? "--join" : "--cluster", hosts);
 }
 
 /* NULL: it is the root, or a symbolic link leads to one whose name would need escapes in a unit. */
@@ -332,7 +283,7 @@ static const char *setup_mount_check(struct arena *arena, const char *directory)
 static const char *setup_drop_in_text(const struct setup *setup, const struct broker_config *config)
 {
     struct arena *arena = setup->arena;
-    const char *paths = "", *units = "", *order = "", *options = setup_user_and_options(setup);
+    const char *paths = "", *units = "", *order = "", *options = setup_unit_lines(setup);
     const char *mounts = setup_add_mount(arena, "", config->metadata_dir);
     const char *check = setup_mount_check(arena, config->metadata_dir);
     for (int i = 0; i < config->log_dir_count && !arena->failed; i++) {
@@ -361,6 +312,33 @@ static const char *setup_tuner_drop_in_text(struct arena *arena, const struct br
     return units == NULL
                ? NULL
                : arena_printf(arena, "# Written by `ringmain setup`.\n[Unit]\nAfter=%s\n", units + (units[0] == ' '));
+}
+
+/* ---- staging and committing -------------------------------------------------------------------------------------- */
+
+bool setup_stage_config(struct setup *setup, const struct broker_config **config)
+{
+    const char *text = setup->staged_config = setup_edit_config(setup);
+    if (setup->arena->failed)
+        return cli_out_of_memory();
+    enum err err = fs_make_directories(io_fs(setup->io), SETUP_CONFIG_FOLDER);
+    if (err != ERR_OK)
+        return cli_error("Cannot create %s: %s. Run this as root.", SETUP_CONFIG_FOLDER, err_text(err));
+    if (!setup_write_private(setup, SETUP_STAGED, text))
+        return false;
+    struct bootstrap bootstrap = {.cluster = setup->chosen.cluster, .join = setup->chosen.join};
+    const struct settings_source source = {.file = SETUP_STAGED, .bootstrap = &bootstrap};
+    struct config_settings settings = {0};
+    if (settings_load(setup->io, &source, setup->arena, &settings, config) != 0)
+        return cli_error("The configuration would not be valid, so it has not been changed.");
+    setup->staged_drop_in = setup_drop_in_text(setup, *config);
+    return setup->staged_drop_in != NULL || cli_out_of_memory();
+}
+
+void setup_discard_config(const struct setup *setup)
+{
+    enum err err = fs_unlink(io_fs(setup->io), SETUP_STAGED);
+    MAYBE(err != ERR_OK); /* it was never written */
 }
 
 static bool setup_write_drop_in(struct fs *fs, const char *folder, const char *text)
@@ -410,10 +388,11 @@ static bool setup_commit_config(const struct setup *setup)
 bool setup_commit_files(const struct setup *setup, const struct broker_config *config)
 {
     struct fs *fs = io_fs(setup->io);
-    const char *drop_in = setup_drop_in_text(setup, config), *tuner = setup_tuner_drop_in_text(setup->arena, config);
-    if (drop_in == NULL || tuner == NULL)
+    const char *drop_in = setup->staged_drop_in, *tuner = setup_tuner_drop_in_text(setup->arena, config);
+    if (tuner == NULL)
         return cli_out_of_memory();
-    if (setup->config_text[0] != '\0' && !setup_write_private(setup, SETUP_BACKUP, setup->config_text))
+    bool is_changed = strcmp(setup->config_text, setup->staged_config) != 0;
+    if (setup->config_text[0] != '\0' && is_changed && !setup_write_private(setup, SETUP_BACKUP, setup->config_text))
         return false;
     if (!setup_write_drop_in(fs, SETUP_TUNER_FOLDER, tuner) || !setup_write_drop_in(fs, SETUP_DROP_IN_FOLDER, drop_in))
         return false;

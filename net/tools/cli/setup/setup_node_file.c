@@ -2,24 +2,32 @@
 #include "net/tools/cli/setup/setup.h"
 
 #include "io/base/host_port.h"
+#include "io/base/prefix.h"
 #include "io/real/private_files.h"
 #include "net/tools/cli/cli.h"
 #include "net/tools/cli/security/secure.h"
 
 #include <errno.h>
 
-static bool setup_has_same_value(const struct setup *setup, const char *key)
+#define SETUP_ROLE_MARK "# Written by the Ansible role"
+
+/* The operator may have added other authorities. */
+static bool setup_trusts_same_authority(const struct setup *setup)
 {
-    const char *current = config_setting(&setup->settings, key), *given = config_setting(&setup->node_settings, key);
-    return current != NULL && given != NULL && strcmp(current, given) == 0;
+    const char *current = config_setting(&setup->settings, "ssl.truststore.certificates");
+    const char *given = config_setting(&setup->node_settings, "ssl.truststore.certificates");
+    return current != NULL && given != NULL && strstr(current, given) != NULL;
 }
 
-/* The first advertised listener of a node file is CLIENT://HOST:PORT. */
+/* One advertised listener is enough, because the operator may have given the clients another address. */
 static bool setup_is_for_same_host(const struct setup *setup)
 {
     const char *current = config_setting(&setup->settings, "advertised.listeners");
     const char *given = config_setting(&setup->node_settings, "advertised.listeners");
-    return current != NULL && given != NULL && memmem(current, strlen(current), given, strcspn(given, ",")) != NULL;
+    for (; current != NULL && given != NULL && *(given += strspn(given, ",")) != '\0'; given += strcspn(given, ","))
+        if (memmem(current, strlen(current), given, strcspn(given, ",")) != NULL)
+            return true;
+    return false;
 }
 
 /* A renewal keeps what the operator has changed since, such as super.users, and so does a chosen metrics address. */
@@ -31,12 +39,39 @@ static bool setup_takes_key(const struct setup *setup, const char *key)
     return strcmp(key, "ringmain.metrics.host") != 0 || current == NULL || strcmp(current, "127.0.0.1") == 0;
 }
 
+/* A node that has data keeps its controllers, because empty ones could elect each other and discard the metadata. */
+static bool setup_take_hosts(struct setup *setup)
+{
+    struct setup_choices *chosen = &setup->chosen;
+    const struct setup_choices *current = &setup->current;
+    bool has_hosts = current->cluster != NULL || current->join != NULL;
+    bool has_quorum = config_setting(&setup->settings, "controller.quorum.voters") != NULL ||
+                      config_setting(&setup->settings, "controller.quorum.bootstrap.servers") != NULL;
+    if (chosen->cluster != NULL || (setup->is_renewal && (has_hosts || has_quorum)))
+        return true;
+    chosen->cluster = setup_value_after(setup->arena, setup->node_text, SECURE_OPTIONS_PREFIX "--cluster ");
+    chosen->join = setup_value_after(setup->arena, setup->node_text, SECURE_OPTIONS_PREFIX "--join ");
+    if (chosen->cluster == NULL && chosen->join == NULL)
+        return current->cluster != NULL ||
+               cli_error("%s does not name the hosts of its cluster. Add --cluster.", setup->node_file);
+    if (!setup->has_data || current->cluster == NULL ||
+        (chosen->cluster != NULL && strcmp(chosen->cluster, current->cluster) == 0))
+        return true;
+    return cli_error("This node has data and runs with --cluster %s, but %s was made for %s. Create the files with "
+                     "`ringmain secure %s`, or choose the hosts with --cluster.",
+                     current->cluster, setup->node_file,
+                     chosen->cluster != NULL ? chosen->cluster : "a broker that joins", current->cluster);
+}
+
 bool setup_read_node_file(struct setup *setup)
 {
     struct config_problems problems = {0};
     struct config_settings *settings = &setup->node_settings;
-    struct setup_choices *chosen = &setup->chosen;
     const char *path = setup->node_file;
+    if (string_starts_with(setup->config_text, SETUP_ROLE_MARK))
+        return cli_error("The Ansible role manages %s, and its next run would undo this change. Use the role. To stop "
+                         "using it, run `sed -i 1d %s` and repeat this command.",
+                         SETUP_CONFIG, SETUP_CONFIG);
     if (!private_files_is_regular(path))
         return cli_error("There is no file %s.", path);
     if (!setup_read_text(setup, path, &setup->node_text))
@@ -49,17 +84,12 @@ bool setup_read_node_file(struct setup *setup)
         if (!private_files_restrict(path))
             return cli_error("Cannot change the mode of %s: %s.", path, strerror(errno));
     }
-    setup->is_renewal = config_setting(&setup->settings, "ssl.keystore.key") != NULL &&
-                        setup_has_same_value(setup, "ssl.truststore.certificates");
+    setup->is_renewal =
+        config_setting(&setup->settings, "ssl.keystore.key") != NULL && setup_trusts_same_authority(setup);
     if (setup->is_renewal && !setup_is_for_same_host(setup))
         return cli_error("%s was made for another host than %s. Use the file of this host.", path, SETUP_CONFIG);
-    if (chosen->cluster == NULL &&
-        !(setup->is_renewal && (setup->current.cluster != NULL || setup->current.join != NULL))) {
-        chosen->cluster = setup_value_after(setup->arena, setup->node_text, SECURE_OPTIONS_PREFIX "--cluster ");
-        chosen->join = setup_value_after(setup->arena, setup->node_text, SECURE_OPTIONS_PREFIX "--join ");
-        if (chosen->cluster == NULL && chosen->join == NULL && setup->current.cluster == NULL)
-            return cli_error("%s does not name the hosts of its cluster. Add --cluster.", path);
-    }
+    if (!setup_take_hosts(setup))
+        return false;
     int kept = 0;
     for (int i = 0; i < settings->count; i++)
         if (setup_takes_key(setup, settings->items[i].name))
