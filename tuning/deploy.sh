@@ -2,7 +2,10 @@
 # Installs the package on the hosts of node files that `ringmain secure` has written, and starts or restarts their
 # services, one host after the other. A running node is restarted only when its cluster can do without it, and must be
 # in sync again before the next. The package is a .deb or an .rpm. It needs SSH to a bash, tar, and sudo without a
-# password; see docs/deploy.md.
+# password; see docs/deploy.md. RINGMAIN_DEPLOY_WAIT is the limit of each wait (default 10m).
+#
+# A host has the folder /var/lib/ringmain-deploy/unfinished from before its node is changed until it is in sync again.
+# The next run begins with such a host, and restarts it without asking unless it is in sync by then.
 set -euo pipefail
 
 usage() {
@@ -10,31 +13,59 @@ usage() {
     exit 2
 }
 
-# These functions run on the host. The value of a key in a properties file:
-setting() { sed -nE "s/^${2//./\\.} *= *//p" "$1" | tail -n 1; }
+# ---- These functions run on the host. --------------------------------------------------------------------------------
 
-# The address of the listener INTERNAL, if the node is secured and serves clients. Otherwise there is nothing to wait
-# for: a new cluster forms only once all of its hosts are running.
-internal_address() {
-    [[ $(systemctl is-active ringmain) == active && $(systemctl show --value -p StatusText ringmain) == Listening* ]] ||
-        return 0
-    setting /etc/ringmain/ringmain.properties advertised.listeners | sed -nE 's|.*\bINTERNAL://([^,]*).*|\1|p'
+enter_host() {
+    set -euo pipefail
+    MAX_WAIT=$1 CONFIG=/etc/ringmain/ringmain.properties DROP_IN=/etc/systemd/system/ringmain.service.d/setup.conf
+    STATE=/var/lib/ringmain-deploy # /tmp may be mounted with noexec
+    UNFINISHED=$STATE/unfinished
+    trap leave_host EXIT
+    "${@:2}"
 }
 
+leave_host() {
+    [ -z "${must_start-}" ] || systemctl start --no-block ringmain
+    rm -rf "${folder-}" "$STATE/unpacked"
+    [ -e "$UNFINISHED" ] || rm -rf "$STATE"
+}
+
+fail() {
+    echo "$*" >&2
+    exit 1
+}
+
+# FILE KEY: the value in a properties file, with its continuation lines.
+setting() {
+    [ ! -e "$1" ] || sed -E '/^\s*[#!]/d' "$1" | sed -zE 's/\\\r?\n\s*//g' |
+        sed -nE "s/\s+\$//; s/^\s*${2//./\\.}(\s*[=:]|\s)\s*//p" | tail -n 1
+}
+
+unit() { systemctl show --value --property "$1" ringmain; }
+is_serving() { [[ $(unit ActiveState) == active && $(unit StatusText) == Listening* ]]; }
+internal_address() { setting "$CONFIG" advertised.listeners | sed -nE 's#(^|.*,) *INTERNAL://([^, ]*).*#\2#ip'; }
+
 node_id() {
-    local directory
-    for directory in $(setting /etc/ringmain/ringmain.properties log.dirs | tr , ' '); do
-        [ ! -e "$directory/meta.properties" ] || setting "$directory/meta.properties" node.id
+    local key directory
+    for key in metadata.log.dir log.dirs log.dir; do
+        for directory in $(setting "$CONFIG" $key | tr , ' '); do
+            setting "$directory/meta.properties" node.id
+        done
     done | sed -n 1p
 }
 
-# PROGRAM ADDRESS SUBCOMMAND...: logs in with the node's certificate, so no password leaves the operator's machine.
+# DURATION SUBCOMMAND...: logs in with the node's certificate, so no password leaves the operator's machine.
 ask_cluster() {
-    "$1" cluster "${@:3}" --max-wait 10m --bootstrap "$2" \
-        --command-config <(cat /etc/ringmain/ringmain.properties && printf '\n\nsecurity.protocol=SSL\n')
+    "$STATE/ringmain" cluster "${@:2}" --max-wait "$1" --bootstrap "$(internal_address)" \
+        --command-config <(cat "$CONFIG" && printf '\n\nsecurity.protocol=SSL\n')
 }
 
-# PACKAGE FOLDER: unpacks the program, and installs the libraries that it needs. A node that runs from an RPM has them.
+print_state() {
+    ! is_serving || echo serving
+    [ ! -e "$UNFINISHED" ] || echo unfinished
+}
+
+# PACKAGE FOLDER: unpacks the program, and installs the libraries that it needs. A node that has an RPM has them.
 unpack_program() {
     if [[ $1 == *.rpm ]]; then
         rpm2cpio "$1" | (cd "$2" && cpio --quiet --extract --make-directories ./usr/bin/ringmain)
@@ -52,42 +83,130 @@ install_package() {
     fi
 }
 
-# Standard input is an archive of the two files, and the arguments are options of `ringmain setup`.
+# PACKAGE OPTION...: finds what `ringmain setup` would refuse while the node still runs, and keeps a program that can ask
+# the cluster. If the package is too old for one of them, the installed program does it.
+check_change() {
+    local program=$STATE/unpacked/usr/bin/ringmain checker
+    rm -rf "$STATE/unpacked"
+    mkdir -p "$STATE/unpacked"
+    unpack_program "$1" "$STATE/unpacked"
+    "$program" version >/dev/null || fail "The program in the package does not run on this host."
+    for checker in "$program" ringmain; do
+        if [[ $("$checker" setup --help) == *--dry-run* ]]; then
+            "$checker" setup --dry-run "${@:2}" >/dev/null
+            break
+        fi
+    done
+    if [[ $("$program" cluster --help) == *ok-to-stop* ]]; then
+        cp -f "$program" "$STATE/ringmain"
+    elif [ ! -e "$STATE/ringmain" ]; then
+        cp "$(command -v ringmain)" "$STATE/ringmain"
+    fi
+}
+
+# `ringmain setup` keeps the hosts that it is not given, so the old options alone would not undo a wrong --cluster.
+restore_drop_in() {
+    local previous=$UNFINISHED/previous.conf
+    if [ -e "$previous" ] && cmp -s "$DROP_IN" "$UNFINISHED/written.conf" && ! cmp -s "$DROP_IN" "$previous"; then
+        cp "$previous" "$DROP_IN"
+        echo "Undid the unfinished run's changes in $DROP_IN."
+    fi
+}
+
+wait_until_ok_to_stop() {
+    [[ -n $(internal_address) && -n $(node_id) ]] ||
+        fail "This node is running, but $CONFIG names no listener INTERNAL or no directory with its data, so the script" \
+            "cannot ask whether it may stop. Run \`systemctl stop ringmain\` on all nodes, and repeat this command."
+    ask_cluster "$MAX_WAIT" ok-to-stop "$(node_id)" ||
+        fail "If a node is damaged, run \`systemctl stop ringmain\` there, and repeat this command with only its file."
+}
+
+wait_until_in_sync() {
+    if [ "$(unit ActiveState)" = failed ] || ! ask_cluster "$MAX_WAIT" wait --node "$(node_id)"; then
+        journalctl --unit ringmain --lines 20 --output cat >&2
+        fail "The node is not in sync, so no other running node is changed. Correct the cause, or go back to the" \
+            "previous package, files and options, and repeat this command."
+    fi
+    rm -rf "$UNFINISHED"
+}
+
+# Standard input is an archive of the two files. The first argument says whether a node of the cluster was running at
+# the beginning, and the others are options of `ringmain setup`.
 install_node() {
-    set -euo pipefail
+    local package options is_known=false
     folder=$(mktemp -d)
-    trap 'rm -rf "$folder"' EXIT
     tar -x --no-same-owner -C "$folder"
     chmod 600 "$folder"/*.properties
-    package=$(find "$folder" -name '*.deb' -o -name '*.rpm')
+    package=$(find "$folder" -name '*.deb' -o -name '*.rpm') options=(--node-file "$folder"/*.properties "${@:2}")
     chmod 644 "$package"
     chmod 711 "$folder" # apt reads the package as its own user
     export DEBIAN_FRONTEND=noninteractive
     [[ $package == *.rpm ]] || apt-get -qq update
-    address=$(internal_address)
-    if [ -n "$address" ]; then
-        # The installation restarts the broker, and releases up to 0.6 cannot ask. So the package's program is unpacked,
-        # to a place that is not mounted with noexec.
-        unpacked=$(mktemp -d -p /var/lib)
-        trap 'rm -rf "$folder" "$unpacked"' EXIT
-        unpack_program "$package" "$unpacked"
-        program=$unpacked/usr/bin/ringmain
-        [[ $("$program" cluster --help) == *ok-to-stop* ]] || cp "$(command -v ringmain)" "$program"
-        ask_cluster "$program" "$address" ok-to-stop "$(node_id)"
+    restore_drop_in
+    if [ -e "$UNFINISHED" ] && is_serving && ask_cluster 10s wait --node "$(node_id)" &>/dev/null; then
+        rm -r "$UNFINISHED"
     fi
+    if [ "$(unit LoadState)" != not-found ] && { is_serving || [ -n "$(node_id)" ]; }; then
+        is_known=true
+        check_change "$package" "${options[@]}"
+    fi
+    if [ ! -e "$UNFINISHED" ] && $is_known; then
+        ! is_serving || wait_until_ok_to_stop
+        if $1 || is_serving; then # a stopped cluster forms only once most of its hosts are running
+            mkdir "$UNFINISHED"
+            [ ! -e "$DROP_IN" ] || cp "$DROP_IN" "$UNFINISHED/previous.conf"
+        fi
+    fi
+    # The package would restart a running service with its old configuration, and wait for that without a limit.
+    case $(unit ActiveState) in active | activating)
+        must_start=true
+        systemctl stop ringmain
+        ;;
+    esac
     install_package "$package"
-    ringmain setup --node-file "$folder"/*.properties "$@"
+    ringmain setup "${options[@]}"
+    [ ! -e "$UNFINISHED" ] || cp "$DROP_IN" "$UNFINISHED/written.conf"
     systemctl daemon-reload
     systemctl enable ringmain
-    systemctl restart ringmain
-    [ -z "$address" ] || ask_cluster "$program" "$address" wait --node "$(node_id)"
+    must_start=
+    if [ ! -e "$UNFINISHED" ]; then
+        systemctl restart ringmain
+    elif ! timeout "$MAX_WAIT" systemctl restart ringmain; then
+        journalctl --unit ringmain --lines 20 --output cat >&2
+        fail "The node does not start. Correct the cause, or go back to the previous package, files and options, and" \
+            "repeat this command."
+    fi
 }
+
+confirm_node() { [ ! -e "$UNFINISHED" ] || wait_until_in_sync; }
+
+functions=$(declare -f)
+
+# ---- These functions run on the operator's machine. ------------------------------------------------------------------
 
 # The host of the listener CLIENT, without the brackets of an IPv6 address.
 host_of() { sed -nE 's|^advertised\.listeners=CLIENT://\[?([^],]*)\]?:[0-9]+,.*|\1|p' "$1" | tail -n 1; }
 
+# NODE-FILE FUNCTION ARGUMENT...
+on_host() {
+    local command=(sudo -n bash -c "$functions; enter_host \"\$@\"" deploy "$max_wait" "${@:2}")
+    ssh -- "$(host_of "$1")" "${command[*]@Q}"
+}
+
+confirm_changed() {
+    local file
+    for file in "${changed[@]}"; do
+        on_host "$file" confirm_node </dev/null
+    done
+    changed=()
+}
+
 [[ $# -ge 2 && $1 =~ \.(deb|rpm)$ ]] || usage
-package=$(realpath -e "$1") files=()
+package=$(realpath -e "$1") files=() max_wait=${RINGMAIN_DEPLOY_WAIT:-10m}
+if [[ ! $max_wait =~ ^[1-9][0-9]*[smh]$ ]]; then
+    echo "RINGMAIN_DEPLOY_WAIT must be a duration such as 90s, 10m or 2h." >&2
+    exit 2
+fi
 shift
 while [[ $# -gt 0 && $1 != -- ]]; do
     if [[ $1 != *.properties || -z $(host_of "$1") ]]; then
@@ -98,11 +217,22 @@ while [[ $# -gt 0 && $1 != -- ]]; do
     shift
 done
 [ ${#files[@]} -gt 0 ] || usage
-functions=$(declare -f setting internal_address node_id ask_cluster unpack_program install_package install_node)
-command=(sudo -n bash -c "$functions; install_node \"\$@\"" deploy "${@:2}")
 
+unfinished=() others=() changed=() is_running=false
 for file in "${files[@]}"; do
-    host=$(host_of "$file")
-    echo "==== $host"
-    tar -c -C "${package%/*}" "${package##*/}" -C "${file%/*}" "${file##*/}" | ssh -- "$host" "${command[*]@Q}"
+    state=$(on_host "$file" print_state </dev/null)
+    [[ $state != *serving* ]] || is_running=true
+    if [[ $state == *unfinished* ]]; then unfinished+=("$file"); else others+=("$file"); fi
 done
+
+for file in "${unfinished[@]}" "${others[@]}"; do
+    # Nodes that are down are started without a wait between them, because they may need each other.
+    state=$(on_host "$file" print_state </dev/null)
+    [[ $state != serving ]] || confirm_changed
+    echo "==== $(host_of "$file")"
+    tar -c -C "${package%/*}" "${package##*/}" -C "${file%/*}" "${file##*/}" |
+        on_host "$file" install_node $is_running "${@:2}"
+    changed+=("$file")
+    [[ $state != serving ]] || confirm_changed
+done
+confirm_changed
