@@ -2,41 +2,21 @@
 
 from __future__ import annotations
 
-import base64
-import http.client
 import json
-import socket
-import ssl
 import time
-from pathlib import Path
-from typing import Any
 
 from tests.engines import kubernetes
-from tests.engines.kubernetes import Kubernetes
 from tests.engines.kubernetes_node import ADDRESS, NODE
 from tests.engines.programs import output
+from tests.engines.release import CHART, PODS, Release
 from tests.engines.scenario import scenario
 from tests.harness.checks import must, require, require_equal
 from tests.harness.load import Load
 from tests.harness.manual import code_blocks
-from tests.harness.nodes import Cluster
 from tests.harness.requirements import Need
 
-CHART = "tuning/helm/ringmain"
-DOMAIN = "ringmain-nodes.default.svc.cluster.local"
-PODS = ("ringmain-0", "ringmain-1", "ringmain-2")
-PASSWORD = "a $(password) with \\ and $$"
 THROTTLES = ("leader.replication.throttled", "follower.replication.throttled")
 LARGE_COUNT, THROTTLE_BYTES = 30000, 1000000  # with records of 1 kB, a new volume takes half a minute to fill
-VALUES = {
-    "shards": 1,
-    "resources": {"requests": {"cpu": "100m", "memory": "256Mi"}, "limits": {"memory": "256Mi"}},
-    "antiAffinity": "preferred",
-    "podSecurityContext": {"runAsUser": 54321, "runAsGroup": 0, "fsGroup": 54321},  # as OpenShift assigns them
-    "external": {"enabled": True},
-    "monitoring": {"passwordSecret": {"name": "prometheus"}},
-    "auth": {"superUsers": ["User:admin"]},
-}
 MIRROR = """name=site-a
 mirror.topics.include=orders
 source.bootstrap.servers=old-ringmain:9092
@@ -49,79 +29,8 @@ destination.sasl.password=secret
 """
 
 
-class Release:
-    """The production values, those of the manual, and VALUES."""
-
-    def __init__(self, cluster: Kubernetes, clients: Cluster) -> None:
-        self.cluster, self.clients, self.folder = cluster, clients, clients.folder
-        self.authority = self.folder / "ca.crt"
-        self.settings: dict[str, str] = {}
-        (self.folder / "manual.yaml").write_text(code_blocks("docs/kubernetes.md", "yaml")[0])
-        (self.folder / "test.yaml").write_text(json.dumps(VALUES))
-        self._openssl("-subj", "/CN=authority", "-keyout", self.folder / "ca.key", "-out", self.authority)
-
-    @staticmethod
-    def _openssl(*words: str | Path) -> None:
-        output("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "90", *words)
-
-    def put_secret(self, name: str, values: dict[str, str]) -> None:
-        secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": values}
-        self.cluster.kubectl("apply", "-f", "-", text=json.dumps(secret))
-
-    def issue_certificate(self) -> bytes:
-        """As cert-manager does. Returns it in DER."""
-        key, chain = self.folder / "tls.key", self.folder / "tls.crt"
-        self._openssl("-CA", self.authority, "-CAkey", self.folder / "ca.key", "-subj", "/CN=ringmain", "-keyout", key, "-out", chain,
-                      "-addext", "basicConstraints=CA:FALSE", "-addext", f"subjectAltName=DNS:*.{DOMAIN},DNS:ringmain,IP:{ADDRESS}")
-        self.put_secret("ringmain-tls", {path.name: path.read_text() for path in (key, chain, self.authority)})
-        return ssl.PEM_cert_to_DER_cert(chain.read_text())
-
-    def log_in(self) -> None:
-        self.clients.client_settings = {"security.protocol": "SASL_SSL", "ssl.ca.location": str(self.authority),
-                                        "sasl.mechanism": "SCRAM-SHA-512", "sasl.username": "app", "sasl.password": PASSWORD}
-        lines = (f"{key}={value}\n" for key, value in self.clients.client_settings.items())
-        (self.folder / "app.properties").write_text("".join(lines))
-        self.clients.client_options = ["--command-config", str(self.folder / "app.properties")]
-
-    def upgrade(self, **settings: str) -> None:
-        """Two underscores stand for a dot."""
-        self.settings |= {key.replace("__", "."): value for key, value in settings.items()}
-        files = (f"{CHART}/values-production.yaml", self.folder / "manual.yaml", self.folder / "test.yaml")
-        self.cluster.helm("upgrade", "--install", "ringmain", CHART, "--wait", "--timeout=10m", *(f"--values={file}" for file in files),
-                          *(f"--set={key}={value}" for key, value in self.settings.items()))
-
-    def expect_refusal(self, reason: str, **settings: str) -> None:
-        before = dict(self.settings)
-        try:
-            self.upgrade(**settings)
-        except RuntimeError as error:
-            self.settings = before
-            require(reason in str(error), f"helm says {reason!r}: {error}")
-        else:
-            require(False, f"{settings} is refused")
-
-    def run(self, *words: str, pod: str = PODS[0], text: str = "") -> str:
-        return self.cluster.kubectl("exec", "-i", pod, "--", "ringmain", *words, text=text)
-
-    def describe(self, pod: str = PODS[0]) -> Any:
-        return json.loads(self.run("cluster", "describe", "--json", "--timeout=30s", pod=pod))
-
-    def connect(self, pod: str, port: int) -> ssl.SSLSocket:
-        plain = socket.create_connection((self.cluster.pod(pod)["status"]["podIP"], port), 30)
-        return ssl.create_default_context(cafile=self.authority).wrap_socket(plain, server_hostname=f"{pod}.{DOMAIN}")
-
-    def scrape(self, user: str, password: str = PASSWORD) -> int:
-        connection = http.client.HTTPConnection(PODS[0])
-        with self.connect(PODS[0], 9404) as connection.sock:
-            connection.request("GET", "/metrics", headers={"Authorization": "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()})
-            return connection.getresponse().status
-
-
 def install(release: Release) -> None:
-    release.issue_certificate()
-    for user in ("app", "prometheus"):
-        release.put_secret(user, {"password": PASSWORD})
-    release.upgrade()
+    release.install()
     stranger = release.clients.run("topic", "list", "--timeout=5s")
     require(stranger.returncode != 0, "a client without a login is refused")
     release.log_in()
@@ -153,7 +62,7 @@ def replace_volumes(release: Release) -> None:
     release.run("config", "alter", "broker", "", *(f"--set={key}.rate={THROTTLE_BYTES}" for key in THROTTLES))
     evicted_at = []
     for pod in PODS:
-        volume = cluster.get(f"/api/v1/namespaces/default/persistentvolumeclaims/data-{pod}")["spec"]["volumeName"]
+        volume = cluster.volume_of(pod)
         cluster.kubectl("delete", "pvc", f"data-{pod}", "--wait=false")  # it goes with the pod
         cluster.wait_until(lambda pod=pod: cluster.evict(pod), f"{pod} may be evicted")  # type: ignore[misc]
         evicted_at.append(time.monotonic())

@@ -28,7 +28,7 @@ def prepare() -> None:
     programs.base_image()
 
 
-def package_of(binary: Path, machine: Host) -> Path:
+def package_of(binary: Path, machine: Host, source: Path) -> Path:
     """A folder with packages/ringmain_*.deb, without compression and debug symbols. A debug build's library is added to it.
 
     The image has no documentation, so a change of the manual makes no new package."""
@@ -37,14 +37,14 @@ def package_of(binary: Path, machine: Host) -> Path:
     def build(folder: Path) -> None:
         packages, tree = folder / "packages", machine.folder / "package"
         machine.compute("env", "DEB_BUILD_OPTIONS=noautodbgsym", "DPKG_DEB_COMPRESSOR_TYPE=none", "MAKEFLAGS=",
-                        "make", "-s", "-o", binary, "deb", f"BINARY={binary}", f"DEBDIR={packages}")
+                        "make", "-s", "-C", source, "-o", binary, "deb", f"BINARY={binary}", f"DEBDIR={packages}")
         for library in libraries:
             (package,) = packages.glob("*.deb")
             machine.compute("dpkg-deb", "--raw-extract", package, tree)
             machine.compute("strip", "--strip-debug", "-o", tree / "usr/lib" / library.name, library)
             machine.compute("dpkg-deb", "-Znone", "--build", tree, package)
 
-    recipe = sorted(path for pattern in ("tuning/*", "tuning/debian/**/*") for path in TOP.glob(pattern) if path.is_file())
+    recipe = sorted(path for pattern in ("tuning/*", "tuning/debian/**/*") for path in source.glob(pattern) if path.is_file())
     return cached("package", [hashlib.sha256(path.read_bytes()).hexdigest() for path in (binary, *libraries, *recipe)], build)
 
 
@@ -73,12 +73,12 @@ class Docker:
                                       mount --bind /volumes /var/lib/docker/volumes""")
         self.host.start("dockerd", "dockerd")
 
-    def build_image(self, binary: str) -> None:
+    def build_image(self, binary: str, source: Path) -> None:
         """Its name is ringmain. A failed import of the base raises an error, so that the build never looks for it in a registry."""
-        shutil.copytree(package_of(Path(binary).resolve(), self.host), self.first_stage)
+        shutil.copytree(package_of(Path(binary).resolve(), self.host, source), self.first_stage)
         self.host.wait_until(lambda: "API listen on" in (self.host.root / "var/log/dockerd.log").read_text(), "Docker has started")
         self.docker("import", "--change", "ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", programs.base_image(), BASE)
-        self.docker("build", "-t", "ringmain", "-f", programs.DOCKERFILE, "--build-context", f"build={self.first_stage}", ".")
+        self.docker("build", "-t", "ringmain", "-f", source / programs.DOCKERFILE, "--build-context", f"build={self.first_stage}", source)
 
     def enter(self) -> None:
         """From now on this process is a user of the Docker host: it has `docker`, and reaches the published ports on localhost."""
@@ -87,11 +87,11 @@ class Docker:
 
 
 @contextlib.contextmanager
-def running(binary: str) -> Iterator[Docker]:
-    """Docker with the image `ringmain`."""
+def running(binary: str, source: Path = TOP) -> Iterator[Docker]:
+    """Docker with the image `ringmain`, from the recipes in `source`."""
     prepare()
     with host.running("docker") as machine:
         docker = Docker(machine)
         docker.start()
-        docker.build_image(binary)
+        docker.build_image(binary, source)
         yield docker

@@ -19,6 +19,7 @@ import http.client
 import json
 import os
 import ssl
+import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -27,7 +28,8 @@ from tests.engines import docker, host, kubernetes_node, programs
 from tests.engines.host import Host
 from tests.engines.kubernetes_node import ADDRESS, API_PORT, CONFIG, NODE
 from tests.engines.programs import output
-from tests.harness.nodes import Cluster
+from tests.harness.nodes import TOP, Cluster
+from tests.harness.programs import build_release
 from tests.harness.requirements import succeeds
 from tests.harness.results import Skip
 
@@ -83,6 +85,13 @@ class Kubernetes:
         """Likewise."""
         return output("helm", *words, text=text, seconds=seconds)
 
+    def refusal(self, *words: str | Path) -> str:
+        """The message of a helm command that must fail."""
+        done = subprocess.run(["helm", *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=900, cwd=TOP)
+        if done.returncode == 0:
+            raise RuntimeError(f"helm does not refuse {words}")
+        return done.stderr
+
     def request(self, method: str, path: str, body: object = None) -> tuple[int, str]:
         with contextlib.closing(http.client.HTTPSConnection(ADDRESS, API_PORT, timeout=120, context=self._tls)) as connection:
             connection.request(method, path, None if body is None else json.dumps(body), {"Content-Type": "application/json"})
@@ -109,6 +118,11 @@ class Kubernetes:
         found = self.pod(pod)
         return _is_ready(found) and "deletionTimestamp" not in found["metadata"]
 
+    def uid(self, pod: str) -> str | None:
+        """None if the pod is gone, or is being deleted."""
+        found = self.pod(pod)
+        return found["metadata"]["uid"] if found and "deletionTimestamp" not in found["metadata"] else None
+
     def wait_until(self, condition: Callable[[], object], what: str, seconds: float = 300) -> None:
         self.host.wait_until(condition, what, seconds)
 
@@ -127,18 +141,44 @@ class Kubernetes:
         """Empty ones for the default storage class, which has no provisioner. A volume is not reused after its claim is deleted."""
         self.host.make_folder("/volumes")
         first = len(list((self.host.root / "volumes").iterdir()))
-        affinity = {"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "Exists"}]}]}}
         for name in (f"volume-{number}" for number in range(first, first + count)):
             self.host.make_folder(f"/volumes/{name}/lost+found")  # as on a new ext4 file system
             (self.host.root / f"volumes/{name}/lost+found").chmod(0o700)
+            affinity = {"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": f"absent/{name}", "operator": "DoesNotExist"}]}]}}
             spec = {"capacity": {"storage": "1Ti"}, "accessModes": ["ReadWriteOnce"], "storageClassName": "local",
                     "local": {"path": f"/volumes/{name}"}, "nodeAffinity": affinity}
             self.create("/api/v1/persistentvolumes", {"metadata": {"name": name}, "spec": spec})
 
-    def load_image(self, binary: str, name: str = "ringmain") -> None:
+    def volume_of(self, pod: str) -> str:
+        return str(self.get(f"/api/v1/namespaces/default/persistentvolumeclaims/data-{pod}")["spec"]["volumeName"])
+
+    def set_absent(self, pod: str, is_absent: bool) -> None:
+        """As if the machine with its volume were away: the pod's successor cannot be scheduled."""
+        self.kubectl("label", "node", NODE, f"absent/{self.volume_of(pod)}" + ("=true" if is_absent else "-"))
+
+    def unplug(self, pod: str) -> None:
+        """As if its machine had lost power: packets to its address get neither a response nor a reset."""
+        (neighbor,) = json.loads(self.host.run("ip", "-json", "neighbor", "show", self.pod(pod)["status"]["podIP"]))
+        (port,) = {entry["ifname"] for entry in json.loads(self.host.run("bridge", "-json", "fdb")) if entry["mac"] == neighbor["lladdr"]}
+        self.host.run("ip", "link", "set", port, "down")
+
+    def cache_names_for(self, seconds: int) -> None:
+        """A new pod's name leads to its predecessor for so long, which takes most of a rolling update's time."""
+        log = self.host.root / "var/log/coredns.log"
+        reloads = log.read_text().count("Reloading complete")
+        kubernetes_node.write_corefile(self.host, seconds)
+        self.host.run("sh", "-c", f"kill -USR1 $(cat {kubernetes_node.DNS_PID})")
+        self.wait_until(lambda: log.read_text().count("Reloading complete") > reloads, "CoreDNS has read its file")
+
+    def load_release(self, revision: str) -> str:
+        """The image that an earlier release's program and recipes make. Returns its tag."""
+        self.load_image(build_release(revision), f"ringmain:release-{revision}", programs.source_of(revision))
+        return f"release-{revision}"
+
+    def load_image(self, binary: str, name: str = "ringmain", source: Path = TOP) -> None:
         """Builds the image around this binary. Containers that start afterwards get it."""
         archive = self.host.root / "tmp/images.tar"
-        with docker.running(binary) as builder:
+        with docker.running(binary, source) as builder:
             builder.docker("tag", "ringmain", name)
             builder.docker("build", "-t", kubernetes_node.SANDBOX, "-", text=f'FROM {docker.BASE}\nENTRYPOINT ["sleep", "infinity"]\n')
             builder.docker("save", "--output", archive, name, kubernetes_node.SANDBOX)

@@ -44,17 +44,21 @@ restrict_oom_score_adj = true
 # host-local gives each new pod the next address, so a name that is still cached leads nowhere, as in a real cluster.
 POD_NETWORK = {"cniVersion": "1.0.0", "name": "pods", "plugins": [
     {"type": "bridge", "bridge": "pods", "isDefaultGateway": True, "hairpinMode": True, "ipam": {"type": "host-local", "subnet": POD_RANGE}}]}
-# The times are those of kubeadm's Corefile.
-COREFILE = f""". {{
+DNS_SECONDS = 30  # as in kubeadm's Corefile
+DNS_PID = "/run/coredns.pid"
+
+
+def write_corefile(host: Host, seconds: int) -> None:
+    host.write(f"{CONFIG}/Corefile", f""". {{
     bind {ADDRESS}
     errors
-    cache 30
+    cache {seconds}
     kubernetes cluster.local {{
-        ttl 30
+        ttl {seconds}
         kubeconfig {CONFIG}/admin.conf
     }}
 }}
-"""
+""")
 
 
 def _issue_certificates(host: Host) -> None:
@@ -70,7 +74,7 @@ def configure(host: Host) -> None:
     host.write(f"{CONFIG}/admin.conf", json.dumps(ADMINISTRATOR))
     (host.root / CONFIG.lstrip("/") / "admin.conf").chmod(0o600)
     host.write(f"{CONFIG}/kubelet.json", json.dumps(KUBELET))
-    host.write(f"{CONFIG}/Corefile", COREFILE)
+    write_corefile(host, DNS_SECONDS)
     host.write("/etc/containerd/config.toml", CONTAINERD)
     host.write("/etc/cni/net.d/pods.conflist", json.dumps(POD_NETWORK))
     host.write("/etc/hosts", f"127.0.0.1 localhost\n{ADDRESS} {NODE}\n")
@@ -110,4 +114,4 @@ def start_api_clients(host: Host) -> None:
     host.start("kube-proxy", "kube-proxy", KUBECONFIG, "--proxy-mode=iptables", f"--cluster-cidr={POD_RANGE}", "--oom-score-adj=0",
                "--feature-gates=KubeletInUserNamespace=true", "--conntrack-max-per-core=0", "--conntrack-tcp-timeout-established=0",
                "--conntrack-tcp-timeout-close-wait=0")
-    host.start("coredns", "coredns", "-conf", f"{CONFIG}/Corefile")
+    host.start("coredns", "coredns", "-conf", f"{CONFIG}/Corefile", "-pidfile", DNS_PID)

@@ -12,7 +12,7 @@ from tests.harness.cache import cached
 from tests.harness.nodes import TOP
 from tests.packaging.support import require
 
-DOCKERFILE = TOP / "tuning/container/Dockerfile"
+DOCKERFILE = "tuning/container/Dockerfile"
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 # Only the upstream versions are pinned, because a mirror drops a package when Debian revises it.
 # Debian 12's Docker has no BuildKit client. Debian 13's runs on Debian 12's glibc, but its runc does not.
@@ -61,6 +61,15 @@ def kubernetes() -> Path:
     return _from_conda_forge("kubernetes", *KUBERNETES)
 
 
+def source_of(revision: str) -> Path:
+    """The files of an earlier release of Ringmain."""
+
+    def extract(folder: Path) -> None:
+        output("bash", "-ec", 'set -o pipefail; git archive "$0" | tar -x -C "$1"', revision, folder)
+
+    return cached("source", [revision], extract)
+
+
 def _source(release: str) -> str:
     return f"deb [signed-by={KEYRING}] {output('sh', 'tests/support/debian_mirror.sh').strip()} {release} main"
 
@@ -96,7 +105,7 @@ def engines() -> Path:
 
 def base_image() -> Path:
     """An archive that stands in for debian:12-slim. It has no package sources, so it already has what the last stage installs."""
-    (listed,) = re.findall(r"apt-get install ([^&]*)", DOCKERFILE.read_text().rpartition("\nFROM ")[2])
+    (listed,) = re.findall(r"apt-get install ([^&]*)", (TOP / DOCKERFILE).read_text().rpartition("\nFROM ")[2])
     packages = sorted({word for word in listed.split() if word[0].isalnum()} | set(PACKAGE_DEPENDS.split()))
 
     def bootstrap(folder: Path) -> None:
