@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import copy
 import subprocess
 import threading
 import time
@@ -42,6 +43,9 @@ class TimedLoad(Load):
     """librdkafka's producer."""
 
     def __init__(self, clients: Cluster, topic: str) -> None:
+        # By default it waits 30 s for a connection to a deleted pod's address, whatever the brokers do.
+        clients = copy.copy(clients)
+        clients.client_settings = clients.client_settings | {"socket.connection.setup.timeout.ms": "5000"}
         super().__init__(clients, topic, PARTITIONS, environment={"PRODUCER_PAUSE_MS": "10"})
         self.delays = Delays("acks=all")
         threading.Thread(target=self._watch, daemon=True).start()
@@ -103,8 +107,12 @@ class Relay:
 def step(what: str, problems: list[str], *watched: Delays) -> Iterator[None]:
     """Prints how long it took, and adds a problem for each client that it held up for too long."""
     began = time.monotonic()
-    yield
-    longest = {each.name: each.take() for each in watched}
+    try:
+        yield
+        longest = {each.name: each.take() for each in watched}
+    except Exception as error:
+        error.add_note(f"in the step: {what}")
+        raise
     delays = "".join(f"; {name} waited {seconds:.1f} s" for name, seconds in longest.items())
     print(f"{what} took {time.monotonic() - began:.0f} s{delays}", flush=True)
     problems += [f"{what} held up {name} for {seconds:.0f} s" for name, seconds in longest.items() if seconds > LONGEST_DELAY]
