@@ -19,8 +19,8 @@ from tests.harness.requirements import Need
 PATH = "tuning/container/kubernetes.yaml"
 RELEASE_0_6 = "92c1fe1"
 HOURS = 8760  # a retention that the user has written into the file
-ADOPT = ("install", "ringmain", CHART, "--take-ownership", "--force-conflicts", "--values=tuning/helm/kubernetes-values.yaml", "--wait",
-         "--timeout=10m")
+ADOPT = ("upgrade", "--install", "ringmain", CHART, "--take-ownership", "--force-conflicts", "--values=tuning/helm/kubernetes-values.yaml",
+         "--wait", "--timeout=10m")
 
 
 def apply_edited(cluster: Kubernetes, source: Path, edits: dict[str, str]) -> None:
