@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import re
@@ -9,22 +10,26 @@ import shutil
 import socket
 import ssl
 import subprocess
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
 from tests.harness.manual import code_blocks
 from tests.harness.nodes import TOP, wait_for
-from tests.harness.programs import python_with
+from tests.harness.programs import build_release, python_with
 from tests.harness.results import Results
 from tests.harness.runner import Tier
 from tests.packaging.nspawn import Container
 from tests.packaging.operator_machine import (HOSTS, SECURITY, checked_load, earlier_package, invocations, operated, prepare_machines,
                                               prepare_upgrade, rolling_restart, start_earlier_cluster, versions)
 from tests.packaging.support import WAIT_SECONDS, run, test
-from tests.packaging.units import CONFIG, CONSUME, describe_tuned_machine
+from tests.packaging.units import CONFIG, CONSUME, describe_tuned_machine, package_of
 
 SMALL = {"ringmain.shards": 1, "ringmain.pin.threads": False}
 PLAYBOOK = Path("tuning/ansible/playbook.yml")
+FIRST_RELEASE_WITH_ROLE = "129ee32"  # 0.7
+# The user nobody, who owns this process's files and cannot use sudo.
+UNPRIVILEGED = ("unshare", "--user", "--map-user=65534", "--map-group=65534")
 
 
 def ansible() -> Path:
@@ -39,6 +44,11 @@ def prepare() -> None:
 def prepare_with_earlier_release() -> None:
     prepare_upgrade()
     ansible()
+
+
+def prepare_with_earlier_role() -> None:
+    prepare()
+    build_release(FIRST_RELEASE_WITH_ROLE)
 
 
 def environment(home: Path) -> dict[str, str]:
@@ -58,6 +68,11 @@ class Outcome:
     def fails_with(self, text: str) -> bool:
         return self.code != 0 and text in self.output
 
+    @property
+    def advice(self) -> list[str]:
+        """The option that accepts the refused changes."""
+        return re.findall(r"-e ringmain_accept_changes=[\w.,-]+", self.output)[0].split()
+
     def __str__(self) -> str:
         return self.output[-5000:]
 
@@ -69,13 +84,14 @@ class Play:
         self.settings: dict[str, object] = dict(SMALL)
         self.variables = {"ringmain_settings": self.settings, "ringmain_max_wait_seconds": 2 * WAIT_SECONDS, **variables}
         self.hosts: dict[str, dict[str, object]] = {}
+        self.user: tuple[str, ...] = ()
         if serial:
             PLAYBOOK.write_text(f"{PLAYBOOK.read_text()}  serial: {serial}\n")
 
     def attempt(self, *options: str, **variables: object) -> Outcome:
         Path("more.json").write_text(json.dumps({"ringmain_nodes": {"hosts": self.hosts, "vars": self.variables | variables}}))
         command = code_blocks("docs/ansible.md", "sh")[0].splitlines()[-1].split()
-        done = subprocess.run([*command, "-i", "more.json", *options], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+        done = subprocess.run([*self.user, *command, "-i", "more.json", *options], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, env=environment(Path.cwd()))
         return Outcome(done.returncode, done.stdout)
 
@@ -87,6 +103,19 @@ class Play:
 
 def configurations(servers: list[Container]) -> list[str]:
     return [(server.root / CONFIG.lstrip("/")).read_text() for server in servers]
+
+
+@contextlib.contextmanager
+def interruption(server: Container, has_restarted: bool = False) -> Iterator[None]:
+    """The role's SSH session on this machine ends before it stops the service, or when it has started it again."""
+    server.write("usr/local/bin/systemctl", f"""#!/bin/sh
+[ "$1" = {'start' if has_restarted else 'stop'} ] || exec /bin/systemctl "$@"
+{'/bin/systemctl start ringmain' if has_restarted else ''}
+kill -KILL 0
+""")
+    server.run("chmod +x /usr/local/bin/systemctl")
+    yield
+    server.run("rm /usr/local/bin/systemctl")
 
 
 def served_certificate(host: str, authority: Path) -> bytes | None:
@@ -113,6 +142,38 @@ def role_passes_ansible_lint(checks: Results, binary: str, work: Path) -> None:
                           capture_output=True, text=True, cwd=work / "ansible", env=environment(work))
     checks.check("it finds nothing", done.returncode == 0, done.stdout + done.stderr)
     checks.check("it has read the role", re.search(r"in [1-9]\d+ files processed", done.stderr), done.stderr)
+
+
+@test(Tier.ALL, prepare=prepare_with_earlier_role)
+def cluster_of_the_role_of_0_7_is_repaired_and_upgraded(checks: Results, binary: str, work: Path) -> None:
+    def use(checkout: Path) -> None:
+        shutil.rmtree("tuning/ansible/roles")
+        shutil.copytree(checkout / "tuning/ansible/roles", "tuning/ansible/roles")
+
+    source, program = work / "source", build_release(FIRST_RELEASE_WITH_ROLE)
+    run("git", "-C", TOP, "archive", "--prefix=source/", "--output", work / "source.tar", FIRST_RELEASE_WITH_ROLE).check_returncode()
+    run("tar", "-C", work, "-xf", work / "source.tar").check_returncode()
+    earlier = {"ringmain_package": str(package_of(program, work / "earlier", source)), "ringmain_command": program}
+    with operated(binary, work, *HOSTS) as (servers, client):
+        use(source)
+        shutil.copy(source / "tuning/ansible/inventory.yml", "tuning/ansible")
+        play = Play()
+        play.settings |= {"log.dirs": ["/var/lib/ringmain"], "log.retention.hours": 168, "auto.create.topics.enable": False, "broker.rack": 1}
+        play.run(**earlier)
+        client.log_in_as_admin()
+        with checked_load(checks, client):
+            files, old = configurations(servers), versions(servers)
+            play.attempt("--limit", "kafka3", ringmain_host_settings={"super.users": "User:admin"}, ringmain_max_wait_seconds=10, **earlier)
+            assert "super.users=User:admin\n" in configurations(servers)[2]
+            use(TOP)
+            before = invocations(servers[:2])
+            play.run(**earlier)
+            checks.check("only the node that refused the others is restarted", (invocations(servers[:2]), configurations(servers)) == (before, files))
+
+            del play.settings["log.retention.hours"]  # as in today's example
+            with rolling_restart(checks, servers):
+                play.run()
+            checks.check("all nodes run the new release", versions(servers) == {run(binary, "version").stdout.strip()} != old)
 
 
 @test(Tier.ALL, prepare=prepare)
@@ -156,7 +217,10 @@ def setting_is_changed_on_one_node_at_a_time(checks: Results, binary: str, work:
         with checked_load(checks, client):
             before, files = invocations(servers), configurations(servers)
             play.settings["num.partitions"] = 7
-            checks.check("check mode reports the change", play.run("--check").changed == list(HOSTS))
+            checked = play.run("--check", ringmain_host_settings={"log.retention.hour": 8760, "min.insync.replicas": 3})
+            checks.check("check mode reports the change", checked.changed == list(HOSTS) and "num.partitions: (not set) -> 7" in checked.output, checked)
+            checks.check("it warns of a misspelled key", re.search("Warning: .*log.retention.hour", checked.output), checked)
+            checks.check("and of a stored value", "the cluster stores min.insync.replicas=2" in checked.output, checked)
             play.hosts["kafka3"] = {"ringmain_host_settings": {"num.partitions": "many"}}
             invalid = play.attempt()
             checks.check("the last node's invalid setting is named", invalid.fails_with("num.partitions"), invalid)
@@ -165,35 +229,20 @@ def setting_is_changed_on_one_node_at_a_time(checks: Results, binary: str, work:
             checks.check("other controllers are refused", reordered.fails_with("does not change the controllers"), reordered)
             checks.check("no node has changed", (invocations(servers), configurations(servers)) == (before, files))
 
-            servers[0].write("etc/systemd/system/ringmain.service.d/refuse.conf", "[Unit]\nRefuseManualStop=yes\n")
-            interrupted = play.attempt("--limit", "kafka1")
+            with interruption(servers[0]):
+                interrupted = play.attempt("--limit", "kafka1")
             assert "num.partitions=7" in configurations(servers)[0] and invocations(servers) == before, interrupted
-            servers[0].run("rm /etc/systemd/system/ringmain.service.d/refuse.conf")
             with rolling_restart(checks, servers):
                 play.run()
             for node in "123":
                 described = client.run("config", "describe", "broker", node, "--all").stdout
                 checks.check("the setting applies, also after an interrupted run", re.search(r"^num.partitions\W+7\b", described, re.M))
 
-
-@test(Tier.ALL, prepare=prepare)
-def failed_node_stops_the_roll(checks: Results, binary: str, work: Path) -> None:
-    with operated(binary, work, *HOSTS) as (servers, client):
-        play = Play(ringmain_secure=False)
-        play.run()
-        with checked_load(checks, client):
             before, files = invocations(servers), configurations(servers)
-            play.settings["num.partitions"] = 7
-            play.hosts["kafka1"] = {"ringmain_host_settings": {"advertised.listeners": "PLAINTEXT://kafka1:9"}}
-            unreachable = play.attempt(ringmain_max_wait_seconds=15)
+            unreachable = play.attempt(ringmain_host_settings={"advertised.listeners": "PLAINTEXT://{{ inventory_hostname }}:9"})
             checks.check("a node that nobody reaches fails", unreachable.fails_with("The node is not in sync."), unreachable)
             checks.check("no other gets its turn", "do without kafka2" not in unreachable.output, unreachable)
-            refused = play.attempt("--limit", "kafka2", ringmain_max_wait_seconds=2)
-            checks.check("nor may it stop in a later run", refused.fails_with("ok-to-stop"), refused)
-            checks.check("the others are unchanged", (invocations(servers)[1:], configurations(servers)[1:]) == (before[1:], files[1:]))
-            play.hosts.clear()
-            with rolling_restart(checks, servers):
-                play.run()
+            checks.check("it is restored, and the others are unchanged", (invocations(servers)[1:], configurations(servers)) == (before[1:], files))
         play.hosts["kafka2"] = {"ringmain_host_settings": "no mapping"}
         checks.check("a host that has failed earlier stops the run", play.attempt().fails_with("Use --limit"))
         PLAYBOOK.write_text(f"{PLAYBOOK.read_text()}  strategy: free\n")
@@ -206,14 +255,22 @@ def cluster_of_release_0_6_is_taken_over_and_upgraded(checks: Results, binary: s
     with operated(binary, work, *HOSTS) as (servers, client):
         start_earlier_cluster(servers, earlier, client)
         old, play = versions(servers), Play(serial=1)
-        servers[0].run(f"echo log.retention.ms=-1 >>{CONFIG}")
+        servers[0].run(f"echo log.retention.ms=-1 >>{CONFIG}; sed -i '/^super.users/s/$/;User:ops/' {CONFIG}")
+        servers[1].write("etc/systemd/system/ringmain.service.d/override.conf",
+                         '[Service]\nEnvironment="RINGMAIN_EXTRA_OPTIONS=--env" KAFKA_LOG_RETENTION_HOURS=8760\n')
+        servers[1].run("systemctl daemon-reload")
         with checked_load(checks, client):
             refused = play.attempt()
-            checks.check("a key that would be lost is named", refused.fails_with(f"{CONFIG}: log.retention.ms."), refused)
-            play.settings["log.retention.ms"] = -1
+            checks.check("a key that would be lost is named", refused.fails_with("remove log.retention.ms: -1"), refused)
+            checks.check("so is one that would change", refused.advice[1].endswith("=log.retention.ms,super.users"), refused)
+            play.settings |= {"log.retention.ms": -1, "super.users": "User:ops"}
+            refused = play.attempt("--limit", "kafka2", "--check", ringmain_host_settings={"log.retention.ms": 604800000})
+            checks.check("a drop-in's retention is not overridden", refused.fails_with("604800000. That could delete records."), refused)
             with rolling_restart(checks, servers):
-                play.run()
+                play.run(*refused.advice)
             checks.check("all nodes run the new release", versions(servers) == {run(binary, "version").stdout.strip()} != old)
+            lost = play.attempt(ringmain_settings=SMALL)
+            checks.check("an inventory that loses the retention is refused", lost.fails_with("remove log.retention.ms: -1"), lost)
             play.run("--limit", "kafka3", ringmain_package=str(earlier))
             checks.check("a node can go back", versions(servers[2:]) == old)
 
@@ -265,7 +322,8 @@ def topics_and_users_are_applied_from_the_control_node(checks: Results, binary: 
         file = Path("cluster.yaml").resolve()
         Path("app.password").write_text("of-the-application\n")
         file.write_text("users: [{name: app, passwordFile: app.password}]\ntopics:\n- {name: orders, partitions: 2}\n")
-        play = Play(ringmain_controllers=["kafka1"], ringmain_apply_file=str(file))
+        play = Play(ringmain_controllers=["kafka1"], ringmain_apply_file=str(file), ansible_become=True)
+        play.user = UNPRIVILEGED
         check_secrets(checks, server, play.run("--limit", "kafka1", "-vvv").output, "of-the-application")
         client.log_in_as_admin()
         checks.check("the user exists", "app" in client.run("user", "list").stdout.split())
@@ -274,3 +332,6 @@ def topics_and_users_are_applied_from_the_control_node(checks: Results, binary: 
         checks.check("check mode reports a new topic", play.run("--limit", "kafka1", "--check").changed == ["kafka1"])
         topics = client.run("topic", "list").stdout.split()
         checks.check("only the first topic exists", "orders" in topics and "refunds" not in topics, topics)
+        changed = play.run("--limit", "kafka1", ringmain_super_users=["User:app"], ringmain_host_settings={"super.users": "User:ops"})
+        checks.check("the role logs in without sudo", "No node admits" not in changed.output, changed)
+        checks.check("super users are added", "super.users=User:ops;User:admin;User:CN=ringmain-node;User:app\n" in configurations([server])[0])

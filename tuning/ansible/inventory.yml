@@ -13,4 +13,3 @@ ringmain_nodes:
     ringmain_security_directory: "{{ playbook_dir }}/../../ringmain-security"
     ringmain_settings:
       log.dirs: [/var/lib/ringmain]
-      log.retention.hours: 168

@@ -20,6 +20,17 @@ argument_specs:
       ringmain_host_settings:
         description: Keys that take precedence over ringmain_settings, such as a host's broker.rack.
         type: dict
+      ringmain_accept_changes:
+        description:
+          - The keys whose change the role has refused, and which are to change anyway. Pass it with -e, for one run.
+        type: list
+        elements: str
+      ringmain_super_users:
+        description:
+          - Principals such as User:ops that are added to super.users.
+          - With ringmain_secure, that key always keeps the admin and the nodes' own principal.
+        type: list
+        elements: str
       ringmain_secure:
         description: Whether the nodes get the certificates, listeners and users of `ringmain secure`.
         type: bool
@@ -30,19 +41,26 @@ argument_specs:
           - The command runs only if a node's file is missing.
         type: path
       ringmain_command:
-        description: The program on the control node, for `ringmain secure` and `ringmain apply`.
+        description: The program on the control node, for `ringmain secure`, `ringmain apply` and the login.
         type: str
         default: ringmain
       ringmain_files:
         description:
           - Your own key stores and trust stores. Each key is a name in /etc/ringmain/files, and its value a file on the
-            control node. They are replaced without a restart.
+            control node. They are replaced without a restart, on one node at a time.
         type: dict
       ringmain_client_settings:
         description:
           - The client properties with which a node asks the cluster whether it may stop and whether it is in sync.
           - They need Describe on the cluster and on all topics. With ringmain_secure, the node's certificate is used.
+          - With DescribeConfigs on the cluster, the role also warns of stored settings that override the file.
         type: dict
+      ringmain_login_file:
+        description:
+          - The client properties with which the control node logs in to each node before and after a change. They need
+            bootstrap.servers, and DescribeConfigs on the cluster.
+          - The default is admin.properties if ringmain_secure is true. If it is empty, the role does not log in.
+        type: str
       ringmain_internal_port:
         description: The port of the inter-broker listener, by default 9094 with ringmain_secure and 9092 without.
         type: int

@@ -6,9 +6,12 @@
 - name: Bring the cluster to the configured state
   any_errors_fatal: true
   environment:
+    ROLE_ACCEPT_CHANGES: "{{ [ringmain_accept_changes] | flatten | join(',') | replace(' ', '') }}"
+    ROLE_OWN_ADDRESS: "{{ inventory_hostname }}:{{ ringmain_internal_port }}"
+    ROLE_PEER_ADDRESSES: "{{ ringmain_peers | product([ringmain_internal_port]) | map('join', ':') | join(' ') }}"
     ROLE_PACKAGE_FORMAT: "{{ ringmain_package_format }}"
     ROLE_START_OPTIONS: "{{ ringmain_start_options }}"
-    ROLE_TUNE_PROFILE: "{{ ringmain_tune_profile }}"
+    ROLE_TUNE_PROFILE: "{{ ringmain_tune_profile or '' }}"
     ROLE_WAIT_SECONDS: "{{ ringmain_max_wait_seconds }}"
   block:
     - name: Stop if a host has failed before this role # noqa: run-once[task]
@@ -20,11 +23,13 @@
     - name: Stage and validate the change
       ansible.builtin.import_tasks: stage.yml
 
-    - name: Report what would change on the node
+    - name: Report the changes and the warnings
       ansible.builtin.debug:
-        msg: "{{ ringmain_plan.action }}: {{ ringmain_plan.changes }}"
-      changed_when: true
-      when: ansible_check_mode and ringmain_plan.action != 'none'
+        msg: "{{ [ringmain_plan.action ~ ': ' ~ (ringmain_plan.changes or 'nothing differs')] + ringmain_report }}"
+      vars:
+        ringmain_report: "{{ ringmain_compared.stderr_lines | default([]) }}"
+      changed_when: ansible_check_mode and ringmain_plan.action != 'none'
+      when: ringmain_plan.action != 'none' or ringmain_report | length > 0
 
     - name: Change the nodes
       ansible.builtin.import_tasks: change.yml
@@ -36,7 +41,8 @@
           {{ [ringmain_command, 'apply', ringmain_apply_file, '--json'] + ringmain_apply_options
              + (['--dry-run'] if ansible_check_mode else []) }}
       delegate_to: localhost
-      become: false
+      vars:
+        ansible_become: false
       run_once: true
       check_mode: false
       register: ringmain_applied
