@@ -19,12 +19,16 @@ from tests.packaging.support import WAIT_SECONDS, mount, require, run, test
 NAMESPACE = "shop"
 
 
+def parse_objects(text: str) -> dict[tuple[str, str], Any]:
+    """By kind and name."""
+    require("docker-compose")  # it depends on the yaml module of Debian's Python
+    to_json = "import json, sys, yaml; json.dump(list(yaml.load_all(sys.stdin.buffer, yaml.CSafeLoader)), sys.stdout)"
+    return {(item["kind"], item["metadata"]["name"]): item for item in json.loads(run("/usr/bin/python3", "-c", to_json, text=text).stdout) if item}
+
+
 def read_manifest() -> dict[tuple[str, str], Any]:
     """The specifications by kind and name."""
-    require("docker-compose")  # it depends on the yaml module of Debian's Python
-    to_json = "import json, sys, yaml; json.dump(list(yaml.safe_load_all(sys.stdin)), sys.stdout)"
-    objects = json.loads(run("/usr/bin/python3", "-c", to_json, text=(RECIPE / "kubernetes.yaml").read_text()).stdout)
-    return {(item["kind"], item["metadata"]["name"]): item["spec"] for item in objects}
+    return {key: item["spec"] for key, item in parse_objects((RECIPE / "kubernetes.yaml").read_text()).items()}
 
 
 class StatefulSet:
@@ -110,6 +114,7 @@ def check_references(checks: Results, manifest: dict[tuple[str, str], Any], node
         checks.check(f"{kind} {name} selects the pods", selector == {"app": "ringmain"} and selector.items() <= labels.items())
     checks.check("names resolve before the pods are ready, and no pod waits for another",
                  headless["publishNotReadyAddresses"] and nodes.spec["podManagementPolicy"] == "Parallel")
+    checks.check("clients reach a pod that holds back evictions", manifest["Service", nodes.name]["publishNotReadyAddresses"])
     checks.check("one pod may be evicted", manifest["PodDisruptionBudget", nodes.name]["maxUnavailable"] == 1)
     checks.check("the user is the image's",
                  str(nodes.pod_spec["securityContext"]["runAsUser"]) == nodes.engine.image.settings["USER"])

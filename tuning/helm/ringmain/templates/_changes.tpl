@@ -214,6 +214,7 @@ kubectl set env --namespace {{ (first .).Release.Namespace }} statefulset/{{ inc
 {{- else if not (pick $settings "log.retention.hours" "log.retention.minutes" "log.retention.ms") -}}
 {{- $heading = "The volumes of an earlier installation exist, and the default retention would delete their records after seven days." -}}
 {{- $changes = include "ringmain.change" (list "retention" "(unknown)" $safety.retention) -}}
+{{- if not (get $safety "authorizer.class.name") }}{{ $changes = print $changes (include "ringmain.change" (list "auth.enabled" "(unknown)" "false")) }}{{ end -}}
 {{- end -}}
 {{- end -}}
 

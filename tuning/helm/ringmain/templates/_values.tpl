@@ -5,7 +5,7 @@ is a float64. The templates of this file take a list of a value and its path. Th
 
 {{/* Matches what YAML makes of such text. Another whole number, such as 2024, is taken to be as it was written. */}}
 {{- define "ringmain.converted" -}}
-^(true|false|null|-?([0-9]{1,3}|[0-9]+000|[0-9]+\.[0-9]*[1-9]|[0-9.]+e[+-][0-9]+))$
+^(true|false|-?(0|[1-9][0-9]{0,2}|[1-9][0-9]*000|(0|[1-9][0-9]*)\.[0-9]*[1-9]|[0-9.]+e[+-][0-9]+))$
 {{- end }}
 
 {{/* Matches the keys of brokers and topics whose values are names or other text. */}}
@@ -19,7 +19,7 @@ is a float64. The templates of this file take a list of a value and its path. Th
 {{- if kindIs "string" $value -}}
 {{- $value -}}
 {{- else if has (kindOf $value) (list "invalid" "map" "slice") -}}
-{{- fail (printf "%s needs text, a number or a boolean. Put it in quotes, or remove it." (last .)) -}}
+{{- fail (printf "%s is null, a list or a map, and needs a single value. Put it in quotes, or remove it." (last .)) -}}
 {{- else if and (kindIs "float64" $value) (or (ge $value 9007199254740992.0) (le $value -9007199254740992.0)) -}}
 {{- fail (printf "%s is so large that Helm rounds it. Put it in quotes, or use --set-string." (last .)) -}}
 {{- else -}}
