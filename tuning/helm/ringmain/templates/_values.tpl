@@ -10,7 +10,7 @@ is a float64. The templates of this file take a list of a value and its path. Th
 
 {{/* Matches the keys of brokers and topics whose values are names or other text. */}}
 {{- define "ringmain.textKeys" -}}
-\.(password|secret|key|token|chain|certificates|jaas\.config|(client|key)\.id|names?|prefix(es)?|rack|region|scope|audience|issuer|tags|users|principals|audit\.topics|mirror|file|location|dirs?|type|level|policy|auth|produce\.validation)$
+\.(password|secret|key|token|chain|truststore\.certificates|jaas\.config|(client|key)\.id|names?|prefix(es)?|rack|region|scope|expected\.(audience|issuer)|tags|users|principals|audit\.topics|mirror|file|location|dirs?|type|log\.level|policy|auth|produce\.validation)$
 {{- end }}
 
 {{/* A string, a number or a boolean, without quotes. */}}
