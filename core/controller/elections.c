@@ -162,7 +162,7 @@ static int32_t elect_successor(const struct controller *controller, const struct
 {
     for (const int32_t *id = partition->replicas; id < partition->replicas + partition->replica_count; id++)
         if (*id != partition->leader && ids_contain(partition->isr, partition->isr_count, *id) &&
-            controller_is_acceptable(controller->image, partition, *id) && !controller_is_unreached(controller, *id))
+            controller_is_acceptable(controller->image, partition, *id) && !controller_is_unreachable(controller, *id))
             return *id;
     return -1;
 }

@@ -249,16 +249,6 @@ static enum err enter_state(struct controller *controller, const struct image_br
     return next == BROKER_STOPPING ? controller_let_stop(controller, broker) : controller_fence(controller, broker);
 }
 
-/* If this heartbeat has other records, they may change the same partitions. The report then counts from the next. */
-static enum err session_take_reachability(struct controller *controller, struct session *session, bool is_unreachable)
-{
-    bool is_new = is_unreachable && !session->is_unreachable;
-    if (is_new && controller->records.count > 0)
-        return ERR_OK;
-    session->is_unreachable = is_unreachable;
-    return is_new ? controller_move_leaders(controller, session->id) : ERR_OK;
-}
-
 enum err controller_heartbeat(struct controller *controller, struct sessions *sessions,
                               const struct broker_heartbeat_request *request, int64_t now_ms,
                               struct broker_heartbeat_response *response)
@@ -278,6 +268,7 @@ enum err controller_heartbeat(struct controller *controller, struct sessions *se
         session->quick_count = 0;
     session->applied = request->current_metadata_offset;
     session->memory_bytes = request->ringmain_memory_bytes;
+    session->is_unreachable = request->ringmain_is_unreachable;
     enum broker_state next = next_state(sessions, session, image, broker, request);
     enum err err = enter_state(controller, broker, next);
     if (err == ERR_OK && request->offline_log_dirs.count > 0)
@@ -285,8 +276,9 @@ enum err controller_heartbeat(struct controller *controller, struct sessions *se
                                           request->offline_log_dirs.count);
     if (err == ERR_OK)
         err = controller_record_cordons(controller, broker, request);
-    if (err == ERR_OK)
-        err = session_take_reachability(controller, session, request->ringmain_is_unreachable);
+    if (err == ERR_OK && session->is_unreachable &&
+        controller->records.count == 0) /* others may change the same partitions */
+        err = controller_move_leaders(controller, broker->id);
     session->is_cordoned = controller_cordons_cover(broker, request);
     if (next == BROKER_STOPPING && session->stops_behind < 0)
         session->stops_behind = controller_next_offset(controller) + controller->records.count - 1;

@@ -82,6 +82,8 @@ static void reachability_fail(struct reachability *reachability, const char *ver
                               const char *cause)
 {
     struct reachability_round *round = &reachability->_running;
+    if (round->failure_count++ >= REACHABILITY_FAILURES_MAX)
+        return;
     struct page page = {round->reasons, round->reasons_length, sizeof round->reasons};
     page_add(&page, REACHABILITY_REASON "%s %d %s",
              reachability_image(reachability)->config->is_broker ? "broker" : "controller",
@@ -90,7 +92,6 @@ static void reachability_fail(struct reachability *reachability, const char *ver
         reachability_add_listener(reachability, &page);
     page_add(&page, "%s%s\n", cause == NULL ? "" : ": ", cause == NULL ? "" : cause);
     round->reasons_length = MIN(page.length, sizeof round->reasons - 1);
-    round->failure_count++;
 }
 
 void reachability_add_reasons(const struct reachability *reachability, struct page *page)
@@ -100,14 +101,13 @@ void reachability_add_reasons(const struct reachability *reachability, struct pa
 
 /* ---- the responses ----------------------------------------------------------------------------------------------- */
 
-static bool reachability_may_be_cached(const struct reachability *reachability, int32_t peer_id)
+static bool reachability_may_be_cached(const struct reachability *reachability)
 {
     const struct image_endpoint *endpoint = reachability_own_endpoint(reachability);
     int64_t running_ns = io_now_ns(reachability_io(reachability)) - reachability->_started_ns;
     struct io_address address;
     return running_ns < REACHABILITY_DNS_CACHE_SECONDS * NS_PER_SECOND && endpoint != NULL &&
-           !io_address_parse(endpoint->host, 0, &address) && strcasecmp(endpoint->host, "localhost") != 0 &&
-           !peer_contacts_include(&reachability->querying.control->shard->broker->contacts, peer_id);
+           !io_address_parse(endpoint->host, 0, &address) && strcasecmp(endpoint->host, "localhost") != 0;
 }
 
 /* A node that leaves doubts about the inter-broker listener is not asked about the controller listener. */
@@ -121,9 +121,10 @@ static void reachability_add_doubt(struct reachability *reachability, enum reach
 
 static void reachability_take_untried(struct reachability *reachability)
 {
-    reachability_add_doubt(reachability, REACHABILITY_DOUBTS_ALL);
-    if (reachability->_listener == NODE_ROUTE_BROKER &&
-        reachability_may_be_cached(reachability, reachability->_query.node_id))
+    const struct broker *broker = reachability->querying.control->shard->broker;
+    bool has_connected = peer_contacts_include(&broker->contacts, reachability->_query.node_id);
+    reachability_add_doubt(reachability, has_connected ? REACHABILITY_DOUBTS_PERMISSION : REACHABILITY_DOUBTS_ALL);
+    if (reachability->_listener == NODE_ROUTE_BROKER && !has_connected && reachability_may_be_cached(reachability))
         reachability_fail(reachability, "cannot confirm that it reaches ", true,
                           "the check waits until DNS caches have expired");
 }
@@ -147,6 +148,7 @@ static void reachability_take_response(struct reachability *reachability)
         round->has_success |= is_of_broker;
         return;
     case KAFKA_ERROR_INVALID_REQUEST:
+    case KAFKA_ERROR_UNSUPPORTED_VERSION:
     case KAFKA_ERROR_MISMATCHED_ENDPOINT_TYPE:
         reachability_take_untried(reachability);
         return;
@@ -155,22 +157,26 @@ static void reachability_take_response(struct reachability *reachability)
         reachability_fail(reachability, "does not reach ", true,
                           has_message ? text_quotable(response->error_message, text, sizeof text) : NULL);
         return;
-    default:
-        reachability_fail(reachability, "refuses this node's requests", false, kafka_error_name(response->error_code));
+    default: /* A controller of Apache Kafka requires Alter for this request. */
+        if (!reachability_image(reachability)->config->is_broker && reachability_is_denied(&reachability->_query))
+            reachability_take_untried(reachability);
+        else
+            reachability_fail(reachability, "refuses this node's requests", false,
+                              kafka_error_name(response->error_code));
     }
 }
 
-/* Where the others have connected, it does not matter whether this node can, which a NAT may prevent. */
+/* A NAT may keep a node from connecting to itself. So that counts only if nothing else shows that its name works. */
 static void reachability_take_own_attempt(struct reachability *reachability)
 {
     const struct node_query *query = &reachability->_query;
     struct reachability_round *round = &reachability->_running;
-    bool is_of_broker = reachability->_listener == NODE_ROUTE_BROKER, is_denied = reachability_is_denied(query);
+    bool is_of_broker = reachability->_listener == NODE_ROUTE_BROKER;
+    bool is_refused = reachability_is_denied(query) || query->err == ERR_AUTHENTICATION;
     const char *failure = reachability_attempt_failure(query);
-    if (failure == NULL || (!is_of_broker && query->err == ERR_NOT_FOUND) ||
-        (is_of_broker && round->broker_doubt == REACHABILITY_DOUBTS_PERMISSION && !is_denied))
+    if (!is_refused && (failure == NULL || !is_of_broker || round->broker_doubt != REACHABILITY_DOUBTS_ALL))
         return;
-    if (is_of_broker && is_denied) {
+    if (is_of_broker && is_refused) {
         round->has_failed_attempt = true;
         round->has_success = false;
     }
@@ -226,7 +232,8 @@ static struct reachability_step reachability_next_step(const struct reachability
         if (was_of_broker && round->is_last_confirmed && image->config->is_controller)
             return (struct reachability_step){previous.node_id, NODE_ROUTE_VOTER};
         int32_t peer_id = reachability_next_peer(reachability, previous.node_id);
-        if (peer_id >= 0 && round->failure_count < REACHABILITY_FAILURES_MAX)
+        bool would_be_reported = round->has_failed_attempt && !round->has_success;
+        if (peer_id >= 0 && (round->failure_count < REACHABILITY_FAILURES_MAX || would_be_reported))
             return (struct reachability_step){peer_id, image->config->is_broker ? NODE_ROUTE_BROKER : NODE_ROUTE_VOTER};
         if (round->broker_doubt != REACHABILITY_NO_DOUBT)
             return (struct reachability_step){image->node_id, NODE_ROUTE_BROKER};
@@ -270,8 +277,8 @@ static void reachability_end_round(struct reachability *reachability)
     const struct reachability_round *round = &reachability->_ended;
     reachability->_ended = reachability->_running;
     reachability->_is_running = false;
-    reachability->_is_confirmed = round->failure_count == 0;
-    if (round->has_success || reachability->_is_confirmed)
+    reachability->_is_confirmed = round->failure_count == 0 && round->has_peers;
+    if (round->has_success || round->failure_count == 0)
         reachability->_failed_round_count = 0;
     else if (round->has_failed_attempt && reachability->_failed_round_count < REACHABILITY_FAILED_ROUNDS)
         reachability->_failed_round_count++;
@@ -318,11 +325,15 @@ static void reachability_query_done(struct node_query *query)
 static bool reachability_begin_round(struct reachability *reachability)
 {
     const struct control *control = reachability->querying.control;
-    bool lacks_peer =
-        !control->shard->image->config->is_broker && quorum_leader(metadata_quorum(control->metadata)) < 0;
-    if (reachability->_is_running || reachability->_is_confirmed || !health_is_running(control) || lacks_peer)
+    const struct image *image = control->shard->image;
+    if (reachability->_is_running || reachability->_is_confirmed || !health_is_running(control))
         return reachability->_is_running;
-    reachability->_running = (struct reachability_round){0};
+    reachability->_running = (struct reachability_round){.has_peers = reachability_next_peer(reachability, -1) >= 0};
+    if (!reachability->_running.has_peers && image->config->is_broker && image->broker_count > 1) {
+        /* The others may be fenced because this node refuses them. */
+        reachability->_running.broker_doubt = REACHABILITY_DOUBTS_PERMISSION;
+        reachability->_running.has_voter_doubt = image->config->is_controller;
+    }
     reachability->_is_running = true;
     return reachability_continue(reachability, (struct reachability_step){.node_id = -1});
 }

@@ -9,8 +9,9 @@
  * A broker asks all unfenced brokers about each of its roles. A node that is only a controller asks the active one.
  *
  * Release 0.7 tries only the inter-broker listener, and needs no permission there. Earlier releases and Apache Kafka
- * try nothing. In their place this node connects to its own listener. That does not show how they resolve its name, so
- * unless they have connected already (net/broker/peer_contacts.h), a new process also waits for DNS caches to expire.
+ * try nothing. In their place, or if all are fenced, this node connects to its own listener. That does not show how
+ * they resolve its name, so unless they have connected already (net/broker/peer_contacts.h), a new process also waits
+ * for DNS caches to expire.
  *
  * If brokers have tried the inter-broker listener and none has succeeded, twice in a row, the heartbeats report that,
  * and the controller elects other leaders. Such a round repeats by itself. Nothing is sent before the first check.
@@ -39,7 +40,7 @@ enum reachability_doubt { REACHABILITY_NO_DOUBT, REACHABILITY_DOUBTS_PERMISSION,
 
 struct reachability_round {
     enum reachability_doubt broker_doubt;
-    bool has_voter_doubt;
+    bool has_peers, has_voter_doubt;
     bool is_last_confirmed; /* by the previous response */
     int failure_count;
     bool has_success, has_failed_attempt; /* on the inter-broker listener */

@@ -39,12 +39,13 @@ static void report_reachable_done(struct node_query *query)
     report->error = failure == NULL ? KAFKA_ERROR_NONE : KAFKA_ERROR_BROKER_NOT_AVAILABLE;
     if (failure != NULL && query->err != ERR_CANCELED && query->err != ERR_NO_MEMORY) /* those are this node's own */
         report->message = slice_from_string(failure);
+    report->body = SLICE_LITERAL(REACHABILITY_CONFIRMED);
     node_query_close(query);
     report->done(report);
 }
 
-/* The connection verifies the node id and the cluster id. A controller that is not a voter is not contacted by any
- * node. */
+/* The connection verifies the node id and the cluster id. A controller that is not a voter has no known address, which
+ * gives neither an error nor a confirmation. */
 bool report_reachable(struct report *report)
 {
     bool is_of_voter = slice_equal_string(report->view, REACHABILITY_VOTER_VIEW);
@@ -52,7 +53,6 @@ bool report_reachable(struct report *report)
     report->error = slice_is_null(report->subject) ? KAFKA_ERROR_NONE : KAFKA_ERROR_INVALID_REQUEST;
     if (id < 0)
         return true;
-    report->body = SLICE_LITERAL(REACHABILITY_CONFIRMED);
     report->_call = (struct node_query){.done = report_reachable_done, .arena = &report->_arena};
     reachability_prepare_attempt(&report->_call, &report->_request, (int32_t)id,
                                  is_of_voter ? NODE_ROUTE_VOTER : NODE_ROUTE_BROKER);

@@ -127,6 +127,19 @@ def a_controller_that_refuses_the_others_is_not_in_sync(cluster: Cluster) -> lis
     return []
 
 
+@scenario(Tier.ALL, nodes="Rbc,Rb", start=False, settings={"ringmain.shards": "1"})
+def the_only_controller_is_not_in_sync_after_it_has_fenced_the_others(cluster: Cluster) -> list[str]:
+    secure(cluster, brokers="SASL_SSL/PLAIN", controllers="SSL")
+    open_metrics_ports(cluster)
+    cluster.start()
+    node = cluster.nodes[0]
+    node.stop()
+    node.settings["super.users"] = "User:admin"
+    node.launch()
+    wait_until(lambda: fails_with(node, "itself does not reach"), "/in-sync fails without any other unfenced broker")
+    return []
+
+
 def upgrade_with_mistake(cluster: Cluster, release: str) -> list[str]:
     """The other nodes cannot check the permission, so the first new one does."""
     for each in cluster.nodes:

@@ -634,6 +634,9 @@ static void an_unreachable_broker_leads_only_what_no_other_can(void **state)
     assert_string_equal(told_after_balancing(cluster, "three"), "3 123 - -");
     assert_string_equal(told(cluster, "two"), "1 12 - -");
     assert_string_equal(told(cluster, "one"), "1 1 - -");
+    report_reachability(cluster, 2, false);
+    report_reachability(cluster, 1, true);
+    assert_string_equal(told(cluster, "two"), "2 12 - -");
     report_reachability(cluster, 1, false);
     assert_string_equal(told_after_balancing(cluster, "three"), "1 123 - -");
 }
