@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import json
+import subprocess
 from collections.abc import Callable
 from typing import NamedTuple
 
@@ -69,7 +70,13 @@ def fails_with(node: Node, reason: str) -> bool:
 
 
 def leaders(cluster: Cluster, topic: str) -> set[int]:
-    return {cluster.partition(topic, index)["leader"] for index in range(3)}
+    """`topic describe` would wait for the node with the wrong value."""
+    settings = (f"-X{key}={value}" for key, value in cluster.client_settings.items())
+    listed = subprocess.run(["kcat", "-b", cluster.nodes[0].address, *settings, "-L", "-J", "-m60", "-t", topic],
+                            capture_output=True, check=True, timeout=120)
+    found = {partition["leader"] for partition in json.loads(listed.stdout)["topics"][0]["partitions"]}
+    require(bool(found), f"{topic} has partitions")
+    return found
 
 
 def require_no_leadership(cluster: Cluster, node: Node, count: int) -> None:
@@ -81,7 +88,7 @@ def require_no_leadership(cluster: Cluster, node: Node, count: int) -> None:
     require(node.id not in leaders(cluster, "orders") | leaders(cluster, f"new-{count}"), "the others still lead")
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], start=False, settings=SETTINGS, seconds=900)
+@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA, Need.KCAT], start=False, settings=SETTINGS, seconds=900)
 def a_wrong_value_stops_at_the_first_node(cluster: Cluster) -> list[str]:
     security = start(cluster)
     other, _, node = cluster.nodes
