@@ -83,8 +83,8 @@ install_package() {
     fi
 }
 
-# PACKAGE OPTION...: finds what `ringmain setup` would refuse while the node still runs, and keeps a program that can ask
-# the cluster. If the package is too old for one of them, the installed program does it.
+# PACKAGE OPTION...: finds what `ringmain setup` would refuse while the node still runs, and keeps a program that can
+# ask the cluster. If the package is too old for one of them, the installed program does it.
 check_change() {
     local program=$STATE/unpacked/usr/bin/ringmain checker
     rm -rf "$STATE/unpacked"
@@ -115,8 +115,9 @@ restore_drop_in() {
 
 wait_until_ok_to_stop() {
     [[ -n $(internal_address) && -n $(node_id) ]] ||
-        fail "This node is running, but $CONFIG names no listener INTERNAL or no directory with its data, so the script" \
-            "cannot ask whether it may stop. Run \`systemctl stop ringmain\` on all nodes, and repeat this command."
+        fail "This node is running, but $CONFIG names no listener INTERNAL or no directory with its data, so the" \
+            "script cannot ask whether it may stop." \
+            "Run \`systemctl stop ringmain\` on all nodes, and repeat this command."
     ask_cluster "$MAX_WAIT" ok-to-stop "$(node_id)" ||
         fail "If a node is damaged, run \`systemctl stop ringmain\` there, and repeat this command with only its file."
 }

@@ -110,7 +110,12 @@ def hosts_are_found_wherever_the_unit_has_them(checks: Results, binary: str, wor
         checks.check(line, done.returncode == 0 and "hosts:" not in done.stdout and CONFIG.read_text() == before
                      and "RINGMAIN_OPTIONS" not in DROP_IN.read_text(), done)
     copy.unlink()
-    checks.check("a node with data gets no listener unasked", changes(setup()) == [] and CONFIG.read_text() == before)
+    late.write_text("[Service]\nEnvironmentFile=/etc/default/ringmain\n")
+    done = setup("--cluster", OTHER_HOSTS)
+    checks.check("an environment file is named, and not copied", "EnvironmentFile=" in done.stderr and RETENTION not in DROP_IN.read_text(), done)
+    late.unlink()
+    DROP_IN.write_text("[Service]\nUser=nobody\n")
+    checks.check("a node with data gets no listener unasked", setup().returncode == 0 and CONFIG.read_text() == before)
 
 
 @test(Tier.ALL)

@@ -4,6 +4,13 @@
 #include "net/start/secret_values.h"
 #include "net/tools/cli/cli.h"
 
+static const char *setup_shown(const char *value, bool is_secret)
+{
+    if (value == NULL)
+        return "(not set)";
+    return is_secret ? "(hidden)" : value;
+}
+
 /* The path is printed before its first change. */
 static void setup_print_change(const char **path, const char *key, const char *old, const char *new, bool is_secret)
 {
@@ -12,13 +19,7 @@ static void setup_print_change(const char **path, const char *key, const char *o
     if (*path != NULL)
         printf("Changes in %s:\n", *path);
     *path = NULL;
-    printf("  %s: %s -> %s\n", key,
-           old == NULL ? "(not set)"
-           : is_secret ? "(hidden)"
-                       : old,
-           new == NULL ? "(not set)"
-           : is_secret ? "(hidden)"
-                       : new);
+    printf("  %s: %s -> %s\n", key, setup_shown(old, is_secret), setup_shown(new, is_secret));
 }
 
 static void setup_print_setting(const char **path, const char *key, const char *old, const char *new)

@@ -223,6 +223,8 @@ static const char *setup_chosen_options(const struct setup *setup)
     const char *hosts = setup_hosts_option(arena, &setup->chosen), *now = setup_hosts_option(arena, &setup->current);
     if (hosts == NULL || now == NULL || strcmp(hosts, now) == 0)
         return options;
+    if (setup->unit.has_later_options) /* they stay in effect, and may be from a file with passwords */
+        return hosts;
     const char *old = strstr(options, "--cluster ");
     old = old != NULL ? old : strstr(options, "--join ");
     if (old == NULL)
