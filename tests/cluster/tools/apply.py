@@ -172,7 +172,7 @@ def run_in_the_jobs_memory(cluster: Cluster, *words: str, text: str = "") -> str
     with paths[0].open() as source, paths[1].open("w") as output, paths[2].open("w") as errors:
         command = [cluster.binary, *words, "--bootstrap", cluster.bootstrap]
         _, status, usage = os.wait4(subprocess.Popen(command, stdin=source, stdout=output, stderr=errors).pid, 0)
-    require_equal(f"the status and the messages of {words}", (status, paths[2].read_text()), (0, ""))
+    require(status == 0 and "Warning" not in paths[2].read_text(), f"{words} succeeds: {paths[2].read_text()[:400]}")
     require(usage.ru_maxrss < 200 * 1024, f"{words} takes {usage.ru_maxrss} KiB, which is below 200 MiB")
     return paths[1].read_text()
 

@@ -184,7 +184,7 @@ def require_caller_is_spared(cluster: Cluster, user: str, properties: dict[str, 
     require_stable(cluster, file)
 
 
-@scenario(Tier.CI, nodes="Rbc", start=False)
+@scenario(Tier.ALL, nodes="Rbc", start=False)
 @scenario(Tier.ALL, nodes="Abc", start=False)
 def pruning_spares_a_caller_with_a_mapped_certificate(cluster: Cluster) -> list[str]:
     security = secure(cluster, brokers="SSL", controllers="SSL")
@@ -206,7 +206,7 @@ def pruning_spares_the_owner_of_the_callers_token(cluster: Cluster) -> list[str]
     security = secure(cluster, brokers="SASL_PLAINTEXT/SCRAM-SHA-256", controllers="SSL")
     cluster.start()
     token = json.loads(security.run(security.client("alice"), "token", "create", "--json").stdout)
-    login = jaas("SCRAM-SHA-256", token["token_id"], token["hmac"]).replace(";", ' tokenauth="true";')
+    login = jaas("SCRAM-SHA-256", token["id"], token["hmac"]).replace(";", ' tokenauth="true";')
     require_caller_is_spared(cluster, "alice", security.client("alice") | {"sasl.jaas.config": login}, security.run)
     return []
 

@@ -57,7 +57,7 @@ def fill_topics(cluster: Cluster, chance: random.Random) -> None:
     offers = [(key, value) for key in keys for value in VALUES] + [("ringmain.mirror", "site-a/source/" + "A" * 22)] * 10
     for _ in range(150):
         configs = [[{"Name": key, "Value": value}] for key, value in chance.sample(offers, len(TOPICS))]
-        resources = [{"ResourceType": 2, "ResourceName": name, "Configs": config} for name, config in zip(TOPICS, configs)]
+        resources = [{"ResourceType": 2, "ResourceName": name, "Configs": config} for name, config in zip(TOPICS, configs, strict=True)]
         call(cluster, "IncrementalAlterConfigs", Resources=resources)
 
 

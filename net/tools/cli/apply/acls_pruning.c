@@ -83,9 +83,8 @@ static unsigned pruning_own_operations(const struct principals *principals, cons
 static bool pruning_caller_depends_on(const struct plan *plan, const struct acl_binding *acl)
 {
     const struct principals *principals = &plan->apply->principals;
-    for (int i = 0; i < principals->callers.count; i++)
-        if (names_contain(&principals->super_users, principals->callers.items[i]))
-            return false;
+    if (principals->is_caller_super_user)
+        return false;
     unsigned needed = pruning_needed_operations(&plan->apply->wanted, acl) & pruning_operations(acl);
     return needed != 0 && (needed & ~pruning_own_operations(principals, &plan->found, acl) &
                            ~pruning_own_operations(principals, &plan->apply->wanted, acl)) != 0;

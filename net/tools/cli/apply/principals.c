@@ -156,11 +156,29 @@ static void principals_learn_nodes(struct principals *principals, struct arena *
     principals->knows_nodes = are_named || (principals->super_users.count > 0 && !admits_anybody);
 }
 
+/* Where super.users is hidden, it follows from the ACLs: the caller alters the cluster, and none allows that. */
+static bool principals_is_caller_super_user(const struct principals *principals, const struct inventory *found)
+{
+    for (int i = 0; i < principals->callers.count; i++)
+        if (names_contain(&principals->super_users, principals->callers.items[i]))
+            return true;
+    for (int i = 0; i < found->acl_count; i++) {
+        const struct acl_binding *acl = &found->acls[i].binding;
+        struct slice user = principals_user_of(acl->principal);
+        if (acl->resource == ACL_CLUSTER && acl->permission == ACL_ALLOW &&
+            (acl->operation == ACL_ALTER || acl->operation == ACL_ALL) &&
+            (slice_equal_string(user, "*") || principals_has(&principals->callers, user)))
+            return false;
+    }
+    return principals->super_users.count == 0 && !principals->allows_everyone;
+}
+
 bool principals_learn(struct principals *principals, struct cli *cli, const struct inventory *found)
 {
     principals_learn_caller(principals, cli, found);
     if (!principals_read_settings(principals, cli))
         return false;
     principals_learn_nodes(principals, &cli->arena, found);
+    principals->is_caller_super_user = principals_is_caller_super_user(principals, found);
     return !cli->arena.failed || cli_out_of_memory();
 }

@@ -19,6 +19,7 @@ struct principals {
     /* From principals_learn: */
     struct names callers, super_users, nodes;
     bool keeps_administrators; /* every ACL that allows Alter on the cluster stays */
+    bool is_caller_super_user;
     bool nodes_may_use_scram;
     bool knows_nodes;     /* each node is among `nodes` or `super_users` */
     bool allows_everyone; /* allow.everyone.if.no.acl.found is known to be true */

@@ -43,7 +43,7 @@ static PRINTF_LIKE(2, 3) bool pruning_topic_exists(const struct inventory *found
     return INVENTORY_FIND(&name, found->topics, found->topic_count, array_compare_slices) != NULL;
 }
 
-/* Either the rest of the name has the word connect, or all three topics exist with it. */
+/* Either the rest of the name has "connect", or all three topics exist with it. */
 static bool pruning_has_connect_name(const struct inventory *found, const char *name)
 {
     int stem = -1;
