@@ -75,6 +75,11 @@ def chart_keeps_what_nodes_and_clients_need(binary: str) -> list[str]:
         require(f": {key} must" in message, f"the refusal names {key}: {message}")
         accepted = render(values | USER, SECURED, *advice(message))
     render(values | USER, SECURED, UPGRADE, live=accepted)  # a cluster that runs with the value keeps it
+    for limit in ("16Mi", "512m", 1000000):
+        small = {"resources": {"limits": {"memory": limit}}}
+        render(small, UPGRADE, live=render(small, *advice(refusal(small))))
+    for enough in ("128Mi", "0.5Gi", "1Ti", 1000000000, None):
+        render({"resources": {"limits": {"memory": enough}}})
     require("User:ANONYMOUS" in refusal({"config": {"authorizer.class.name": AUTHORIZER}}), "an authorizer without logins is refused")
     require("must not have app" in refusal({"jobs": {"podLabels": {"app": "ringmain"}}}), "a job cannot join the Service")
     render({"config": HARMLESS, "external": {"enabled": True}} | USER, SECURED)

@@ -1,11 +1,23 @@
+{{/* The memory limit of the broker of a pod's spec, in bytes, or nothing. */}}
+{{- define "ringmain.memoryLimit" -}}
+{{- $units := dict "" 1 "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 -}}
+{{- range .containers -}}
+{{- $limit := ((.resources).limits).memory | toJson | trimAll `"` -}}
+{{- $number := regexFind "^[0-9.]+" $limit -}}
+{{- $unit := get $units (trimPrefix $number $limit) -}}
+{{- if and (eq .name "ringmain") $unit (float64 $number) }}{{ mulf $number $unit | ceil | int64 }}{{ end -}}
+{{- end -}}
+{{- end }}
+
 {{/*
 Fails for a key of config or extraEnv that is certain to lock out the clients or to stop the nodes. The probes stop an update
 whose first pod the other nodes cannot use, but they see nothing of the clients' listeners.
-It takes the chart's context, and the new and the running settings.
+It takes the chart's context, and the specs of the new and the old pods.
 */}}
 {{- define "ringmain.checkLockouts" -}}
 {{- $v := .context.Values -}}
-{{- $new := .new -}}
+{{- $old := include "ringmain.settings" .old | fromJson -}}
+{{- $new := include "ringmain.settings" .new | fromJson -}}
 {{- $client := ternary "CLIENT" "PLAINTEXT" $v.tls.enabled -}}
 {{- $listener := include "ringmain.listener" (list $new $client) | fromJson -}}
 {{- $problems := dict -}}
@@ -65,11 +77,18 @@ It takes the chart's context, and the new and the running settings.
 {{- $_ := set $problems "authorizer.class.name" "needs tls.enabled and auth.enabled, or it refuses the nodes and all clients as User:ANONYMOUS" -}}
 {{- end -}}
 
+{{- /* With much less, a broker still starts and passes its probes, but has no memory for connections. */ -}}
+{{- $_ := set $old "resources.limits.memory" (include "ringmain.memoryLimit" .old) -}}
+{{- with include "ringmain.memoryLimit" .new -}}
+{{- $_ := set $new "resources.limits.memory" . -}}
+{{- if lt (int64 .) 128000000 }}{{ $_ := set $problems "resources.limits.memory" "must be at least 128M, or the brokers can run out of memory for connections" }}{{ end -}}
+{{- end -}}
+
 {{- /* A value from a Secret or another variable is not known here, and one that the cluster already runs with is no change. */ -}}
 {{- range $key, $problem := $problems -}}
 {{- $value := get $new $key -}}
-{{- if not (or (regexMatch `^from |\$[({]` $value) (has $key ($v.uncheckedConfig | default list)) (and (hasKey $.old $key) (eq $value (get $.old $key)))) -}}
-{{- fail (printf "%s %s. Correct it in config or extraEnv. If the value is intended, add: --set uncheckedConfig[%d]=%s" $key $problem (len ($v.uncheckedConfig | default list)) $key) -}}
+{{- if not (or (regexMatch `^from |\$[({]` $value) (has $key ($v.uncheckedConfig | default list)) (and (hasKey $old $key) (eq $value (get $old $key)))) -}}
+{{- fail (printf "%s %s. Correct it in the values. If the value is intended, add: --set uncheckedConfig[%d]=%s" $key $problem (len ($v.uncheckedConfig | default list)) $key) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}
