@@ -264,8 +264,8 @@ def cluster_of_release_0_6_is_taken_over_and_upgraded(checks: Results, binary: s
             checks.check("a key that would be lost is named", refused.fails_with("remove log.retention.ms: -1"), refused)
             checks.check("so is one that would change", refused.advice[1].endswith("=log.retention.ms,super.users"), refused)
             play.settings |= {"log.retention.ms": -1, "super.users": "User:ops"}
-            refused = play.attempt("--limit", "kafka2", "--check", ringmain_host_settings={"log.retention.ms": 604800000})
-            checks.check("a drop-in's retention is not overridden", refused.fails_with("604800000. That could delete records."), refused)
+            shorter = play.attempt("--limit", "kafka2", "--check", ringmain_host_settings={"log.retention.ms": 604800000})
+            checks.check("a drop-in's retention is not overridden", shorter.fails_with("604800000. That could delete records."), shorter)
             with rolling_restart(checks, servers):
                 play.run(*refused.advice)
             checks.check("all nodes run the new release", versions(servers) == {run(binary, "version").stdout.strip()} != old)

@@ -132,6 +132,7 @@ CHANGES = [
     Change("ssl.key.password=5ec7e7", "ssl.key.password=5ec7e8", "ssl.key.password", shows="[hidden] -> [hidden]"),
     Change("my.plugin.license=5ec7e7\nssl.key.password=\n5ec7e7", "ssl.key.password=", "[hidden],my.plugin.license"),
     Change("ssl.truststore.certificates=a", "", "ssl.truststore.certificates", files={"/stage/files/truststore.pem": "b"}),
+    Change("ssl.truststore.certificates=\\\n  a\\n\\\n  b\\n", "ssl.truststore.location=/a", files={"/stage/files/truststore.pem": "a\nb\n"}),
     Change("", "", "own.p12", files={"/stage/files/own.p12": "a", "/etc/ringmain/files/own.p12": "b"}),
     Change("", f"{HOURS}=168", HOURS, files={"/data/joined.properties": f"{MS}=-1"}),
     *(Change(spelling, staged, refused) for staged, refused in ((YEAR, ""), (f"{HOURS}=168", HOURS)) for spelling in (
@@ -178,7 +179,7 @@ def plan(change: Change, accepted: str = "") -> subprocess.CompletedProcess[str]
     files = {"/etc/ringmain/ringmain.properties": f"{'' if change.written is None else header}\nlog.dirs=/data\n{change.node}",
              "/stage/ringmain.properties": f"{header}\nlog.dirs=/data\n{change.staged}\n", "/stage/client.properties": "no.such.key=",
              "/stage/written.properties": f"log.dirs=/data\n{change.written or ''}", "/data/meta.properties": "node.id=1\n",
-             "/stage/node.sh": Path("/tmp/node.sh").read_text(), **{f"/unit/{name}": text for name, text in unit.items()}, **change.files}
+             "/stage/node.sh": Path("/tmp/node.sh").read_text(), **{f"/unit/{name}": f"{text}\n" for name, text in unit.items()}, **change.files}
     for path, text in files.items():
         Path(path).parent.mkdir(parents=True, exist_ok=True)
         Path(path).write_bytes(text.encode())

@@ -119,8 +119,9 @@ check_peers() {
     if ! is_serving || ask cluster ok-to-stop "$(node_id)" --max-wait ${PATIENCE_SECONDS}s; then return 0; fi
     for peer in $ROLE_PEER_ADDRESSES; do
         ask cluster voters --bootstrap "$peer" --timeout ${PATIENCE_SECONDS}s >/dev/null ||
-            fail "This node is damaged, but it stays up because $peer does not work either. To repair it anyway," \
-                "run \`systemctl stop ringmain\` on it, and then the playbook with the settings that worked."
+            fail "Neither this node nor $peer answers the role, so this node stays up. Check ringmain_client_settings." \
+                "If the node is damaged, run \`systemctl stop ringmain\` on it, and then the playbook with the" \
+                "settings that worked."
     done
 }
 
@@ -190,10 +191,10 @@ step_reload() {
 step_ok_to_stop() {
     local node
     node=$(node_id)
+    check_certificates
     if refuses_peers || { is_unfinished && ! ask cluster wait --node "$node" --max-wait 3s; }; then
         check_peers
     else
-        check_certificates
         ask cluster ok-to-stop "$node" --max-wait "${ROLE_WAIT_SECONDS}s"
     fi
 }
