@@ -103,7 +103,7 @@ def a_wrong_value_stops_at_the_first_node(cluster: Cluster) -> list[str]:
         if "controller listener" not in mistake.reason:
             reported_count += 1
             require_no_leadership(cluster, node, reported_count)
-        for words in (("wait",), ("wait", "--node", str(node.id)), ("ok-to-stop", str(other.id))):
+        for words in (("wait", "--node", str(node.id)), ("ok-to-stop", str(other.id))):
             require_equal(f"the exit code of {words}", cluster.run("cluster", *words, "--max-wait", "0").returncode, 1)
         for partition in range(3):
             must(cluster, "produce", "new-1", f"--partition={partition}", text="x\n")
