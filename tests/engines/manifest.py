@@ -7,12 +7,12 @@ import re
 from pathlib import Path
 
 from tests.engines import kubernetes, programs
-from tests.engines.kubernetes import Clients, Kubernetes
+from tests.engines.kubernetes import Kubernetes
 from tests.engines.release import CHART, PODS, images, is_rolled_out
 from tests.engines.scenario import scenario
 from tests.engines.traffic import PARTITIONS, TimedLoad, step
 from tests.harness.checks import must, require, require_equal
-from tests.harness.nodes import TOP
+from tests.harness.nodes import TOP, Cluster
 from tests.harness.programs import build_release
 from tests.harness.requirements import Need
 
@@ -32,7 +32,7 @@ def apply_edited(cluster: Kubernetes, source: Path, edits: dict[str, str]) -> No
     cluster.wait_until(lambda: is_rolled_out(cluster), "all pods have the file's template", 600)
 
 
-def require_retention(clients: Clients) -> None:
+def require_retention(clients: Cluster) -> None:
     for broker in range(len(PODS)):
         described = must(clients, "config", "describe", "broker", str(broker), "--all")
         require(bool(re.search(rf"^log\.retention\.hours\W+{HOURS}\b", described, re.M)), f"broker {broker} keeps its retention: {described}")
@@ -53,7 +53,7 @@ def adopt(cluster: Kubernetes) -> None:
     require(is_rolled_out(cluster), "helm has waited for all pods")
 
 
-def update_and_adopt(cluster: Kubernetes, clients: Clients) -> list[str]:
+def update_and_adopt(cluster: Kubernetes, clients: Cluster) -> list[str]:
     old_tag, problems = cluster.load_release(RELEASE_0_6), list[str]()
     variable = rf'\1- {{name: KAFKA_LOG_RETENTION_HOURS, value: "{HOURS}"}}\g<0>'
     apply_edited(cluster, programs.source_of(RELEASE_0_6),

@@ -5,16 +5,17 @@ from __future__ import annotations
 import time
 
 from tests.engines import kubernetes
-from tests.engines.kubernetes import Clients, Kubernetes
+from tests.engines.kubernetes import Kubernetes
 from tests.engines.programs import output
 from tests.engines.release import CHART, PODS
 from tests.engines.scenario import scenario
 from tests.engines.traffic import PARTITIONS, Relay, TimedLoad, step
 from tests.harness.checks import must, require, require_equal
+from tests.harness.nodes import Cluster
 from tests.harness.requirements import Need
 
 
-def kill_pod(cluster: Kubernetes, clients: Clients, pod: str) -> list[str]:
+def kill_pod(cluster: Kubernetes, clients: Cluster, pod: str) -> list[str]:
     relay, problems = Relay(clients, "numbers"), list[str]()
     with step(f"the loss of {pod}", problems, relay.delays):
         cluster.unplug(pod)
@@ -25,7 +26,7 @@ def kill_pod(cluster: Kubernetes, clients: Clients, pod: str) -> list[str]:
     return problems
 
 
-def restart_without_one_machine(cluster: Kubernetes, clients: Clients) -> None:
+def restart_without_one_machine(cluster: Kubernetes, clients: Cluster) -> None:
     """The pod that stops last does not return, so the partitions of `logs` that it has a replica of stay offline."""
     *returning, absent = PODS
     clients.create("logs", "--config=min.insync.replicas=1", partitions=6, replicas=2)
@@ -47,7 +48,7 @@ def restart_without_one_machine(cluster: Kubernetes, clients: Clients) -> None:
         time.sleep(1)
 
 
-def survive_outages(cluster: Kubernetes, clients: Clients) -> list[str]:
+def survive_outages(cluster: Kubernetes, clients: Cluster) -> list[str]:
     cluster.helm("install", "ringmain", CHART, "--wait", "--set=resources.requests.cpu=100m")
     for topic in ("orders", "numbers"):
         clients.create(topic, partitions=PARTITIONS)

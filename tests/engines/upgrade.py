@@ -7,14 +7,14 @@ from tests.engines.release import CHART, Release, images, is_rolled_out
 from tests.engines.scenario import scenario
 from tests.engines.traffic import PARTITIONS, Relay, TimedLoad, step
 from tests.harness.checks import require, require_equal
-from tests.harness.nodes import TOP
+from tests.harness.nodes import TOP, Cluster
 from tests.harness.programs import build_release
 from tests.harness.requirements import Need
 
 RELEASE_0_7 = "129ee32"
 
 
-def upgrade_and_roll_back(cluster: kubernetes.Kubernetes, clients: kubernetes.Clients) -> list[str]:
+def upgrade_and_roll_back(cluster: kubernetes.Kubernetes, clients: Cluster) -> list[str]:
     old_tag, problems = cluster.load_release(RELEASE_0_7), list[str]()
     release = Release(cluster, clients, programs.source_of(RELEASE_0_7))
     release.install(image__tag=old_tag)

@@ -89,7 +89,8 @@ def account_and_annotations(release: Release) -> None:
 
 def many_topics(release: Release) -> None:
     names = [f"shop.orders.region-{number:04}" for number in range(TOPIC_COUNT)]
-    upgrade(release, ACCOUNT_AND_JOBS + "topics:\n" + "".join(f"  - {{name: {name}, partitions: 1, config: {{retention.ms: -1}}}}\n" for name in names))
+    entries = "".join(f"  - {{name: {name}, partitions: 1, config: {{retention.ms: -1}}}}\n" for name in names)
+    upgrade(release, f"{ACCOUNT_AND_JOBS}topics:\n{entries}")
     require_equal("the topics that are missing or surplus", topics(release) ^ {"no", *names}, set())
 
 
