@@ -528,11 +528,17 @@ update_reasons() {
 
 is_unfinished() { [[ -e $STATE/restarting || -e $STATE/previous ]]; }
 
-# With the credentials that the role has staged.
+# With the credentials that the role has staged. The node passes the first request on to the active controller, so it
+# tests only the connection. The second tests the node's authorizer.
 refuses_peers() {
-    local answer
-    [ -e client ] && ! answer=$(ask cluster voters --bootstrap "$ROLE_OWN_ADDRESS" --timeout 5s 2>&1) &&
-        [[ $answer =~ $REFUSAL ]]
+    local answer node
+    [ -e client ] || return
+    node=$(node_id)
+    if answer=$(ask cluster voters --bootstrap "$ROLE_OWN_ADDRESS" --timeout 5s 2>&1); then
+        answer=$(ask cluster wait --node "$node" --max-wait 0 --timeout 5s 2>&1 |
+            grep -E "Broker $node (cannot be queried|has not reported|reports .*reach this)") || true
+    fi
+    [[ $answer =~ $REFUSAL ]]
 }
 
 # Prints the action as JSON. The changes and the warnings go to standard error.
