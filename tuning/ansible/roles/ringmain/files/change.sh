@@ -113,7 +113,7 @@ check_certificates() {
 }
 
 # A damaged node can keep `ok-to-stop` from succeeding. It may then stop if the others have a quorum, and none of them
-# is down.
+# is down or damaged too.
 check_peers() {
     local peer
     if ! is_serving || ask cluster ok-to-stop "$(node_id)" --max-wait ${PATIENCE_SECONDS}s; then return 0; fi

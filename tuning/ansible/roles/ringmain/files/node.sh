@@ -25,7 +25,7 @@ STAGE=$PWD STATE=${PWD%.check} CONFIG=/etc/ringmain/ringmain.properties FILES=/e
 DROP_INS=/etc/systemd/system/ringmain.service.d PACKAGE_FORMAT=${ROLE_PACKAGE_FORMAT:-deb}
 PACKAGE=$STAGE/ringmain.$PACKAGE_FORMAT STAGED_BINARY=$STAGE/unpacked/usr/bin/ringmain
 # The client's messages for an answer that waiting does not change.
-REFUSAL='AUTHORIZATION_FAILED|AUTHENTICATION_FAILED|is denied|refuses this|SASL|TLS|certificate'
+REFUSAL='support or permit|AUTHORIZATION_FAILED|AUTHENTICATION_FAILED|is denied|refuses this|SASL|TLS|certificate'
 
 # The settings of the node's file and of the staged one, and the same with what the unit's options and variables set.
 declare -A old_file new_file old new
@@ -528,17 +528,11 @@ update_reasons() {
 
 is_unfinished() { [[ -e $STATE/restarting || -e $STATE/previous ]]; }
 
-# With the credentials that the role has staged. The node passes the first request on to the active controller, so it
-# tests only the connection. The second tests the node's authorizer.
+# With the credentials that the role has staged.
 refuses_peers() {
-    local answer node
-    [ -e client ] || return
-    node=$(node_id)
-    if answer=$(ask cluster voters --bootstrap "$ROLE_OWN_ADDRESS" --timeout 5s 2>&1); then
-        answer=$(ask cluster wait --node "$node" --max-wait 0 --timeout 5s 2>&1 |
-            grep -E "Broker $node (cannot be queried|has not reported|reports .*reach this)") || true
-    fi
-    [[ $answer =~ $REFUSAL ]]
+    local answer
+    [ -e client ] && ! answer=$(ask cluster voters --bootstrap "$ROLE_OWN_ADDRESS" --timeout 5s 2>&1) &&
+        [[ $answer =~ $REFUSAL ]]
 }
 
 # Prints the action as JSON. The changes and the warnings go to standard error.
