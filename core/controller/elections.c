@@ -50,7 +50,7 @@ static struct verdict elect_one(struct controller *controller, struct slice topi
         return (struct verdict){KAFKA_ERROR_ELECTION_NOT_NEEDED, "Leader election not needed for topic partition."};
     if (!is_unclean && partition->leader >= 0 && controller_is_unreachable(controller, partition->replicas[0]))
         return refuse(arena, KAFKA_ERROR_PREFERRED_LEADER_NOT_AVAILABLE,
-                      "The other brokers cannot replicate from the preferred leader, broker %d.", partition->replicas[0]);
+                      "The other brokers cannot replicate from the preferred leader.");
     if (!partition_change_init(&change, controller, topic, index))
         return NO_MEMORY;
     change.election = is_unclean ? ELECT_UNCLEAN : ELECT_PREFERRED;

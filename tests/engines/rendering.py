@@ -42,6 +42,8 @@ def _discovery() -> dict[str, Any]:
 @contextlib.contextmanager
 def _api_server(objects: Objects) -> Iterator[str]:
     pages = _discovery() | {f"/{kind.lower()}s/{name}": item for (kind, name), item in objects.items()}
+    pages["/statefulsets"] = {"apiVersion": "apps/v1", "kind": "StatefulSetList",
+                              "items": [item for (kind, _), item in objects.items() if kind == "StatefulSet"]}
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:

@@ -3,6 +3,9 @@
 #include "io/base/array.h"
 #include "net/http/health.h"
 
+/* With less, a broker starts and replicates, but refuses consumer groups and soon connections. */
+enum { IN_SYNC_MEMORY_MIN_BYTES = 8 << 20 };
+
 /* A broker is unfenced only when it has caught up. */
 static void in_sync_add_metadata(const struct control *control, struct page *page)
 {
@@ -37,13 +40,25 @@ static void in_sync_add_replicas(const struct image *image, struct page *page)
                  (long long)leaderless, (long long)count);
 }
 
+static void in_sync_add_memory(const struct control *control, struct page *page)
+{
+    size_t bytes = mem_node_bytes(io_mem(control->shard->io));
+    if (bytes < IN_SYNC_MEMORY_MIN_BYTES)
+        page_add(page,
+                 "low-memory: %zu bytes are too few to serve clients; raise ringmain.memory.bytes or the container's "
+                 "limit\n",
+                 bytes);
+}
+
 void in_sync_add_reasons(const struct reachability *reachability, struct page *page)
 {
     const struct control *control = reachability->querying.control;
     if (!health_is_running(control))
         return;
     in_sync_add_metadata(control, page);
-    if (control->shard->image->config->is_broker)
+    if (control->shard->image->config->is_broker) {
         in_sync_add_replicas(control->shard->image, page);
+        in_sync_add_memory(control, page);
+    }
     reachability_add_reasons(reachability, page);
 }

@@ -147,6 +147,19 @@ def the_only_controller_is_not_in_sync_after_it_has_fenced_the_others(cluster: C
     return []
 
 
+@scenario(Tier.CI, nodes="Rbc", start=False, settings={"ringmain.shards": "1", "ringmain.memory.bytes": "7000000"})
+def a_broker_with_too_little_memory_is_not_in_sync(cluster: Cluster) -> list[str]:
+    (node,) = cluster.nodes
+    open_metrics_ports(cluster)
+    cluster.start()
+    wait_until(lambda: fails_with(node, "raise ringmain.memory.bytes"), "/in-sync names the cause")
+    node.stop()
+    node.settings["ringmain.memory.bytes"] = str(16 << 20)
+    node.start()
+    wait_until(lambda: get(node, "/in-sync")[0] == 200, "the broker is in sync")
+    return []
+
+
 def upgrade_with_mistake(cluster: Cluster, release: str) -> list[str]:
     """The other nodes cannot check the permission, so the first new one does."""
     for each in cluster.nodes:

@@ -63,7 +63,8 @@ def fill_topics(cluster: Cluster, chance: random.Random) -> None:
 
 def fill_access(cluster: Cluster, chance: random.Random) -> None:
     """The broker refuses some of these."""
-    creations, entries = [], []
+    creations: list[dict[str, Any]] = []
+    entries = []
     for _ in range(300):
         resource = chance.randint(2, 7)
         creations.append(
@@ -77,12 +78,13 @@ def fill_access(cluster: Cluster, chance: random.Random) -> None:
                 "PermissionType": chance.randint(2, 3),
             }
         )
-        creations += [creations[-1] | chance.choice([{"Operation": chance.randint(2, 15)}, {"Host": chance.choice(HOSTS)}])]
+        variants: list[dict[str, Any]] = [{"Operation": chance.randint(2, 15)}, {"Host": chance.choice(HOSTS)}]
+        creations.append(creations[-1] | chance.choice(variants))
     call(cluster, "CreateAcls", Creations=creations)
     for _ in range(150):
         types = chance.choice(ENTITIES)
         names = ["10.0.0.1", "::2", "0:0:0:0:0:0:0:2"] if types == ["ip"] else NAMES
-        entity = [{"EntityType": kind, "EntityName": chance.choice(names)} for kind in types]
+        entity: list[dict[str, Any]] = [{"EntityType": kind, "EntityName": chance.choice(names)} for kind in types]
         keys = ["connection_creation_rate"] if types == ["ip"] else chance.sample(RATES, chance.randint(1, 2))
         limits = LIMITS
         if chance.random() < 0.2:  # a default may apply to this test's own connections

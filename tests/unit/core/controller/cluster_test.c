@@ -3,48 +3,9 @@
 #include "core/controller/resignation.h"
 #include "core/controller/partition_change.h"
 #include "core/wire/error.h"
-#include "tests/unit/core/controller/cluster.h"
+#include "tests/unit/core/controller/cluster_topics.h"
 
 #include <stdio.h>
-
-static const struct image_topic *create(struct cluster *cluster, const char *name, const int32_t *replicas,
-                                        int32_t count)
-{
-    struct controller controller = cluster_controller(cluster);
-    struct create_topics_request_creatable_replica_assignment assignment = {
-        .broker_ids = {(int32_t *)(uintptr_t)replicas, count}};
-    struct create_topics_request_creatable_topic topic = {.name = slice_from_string(name),
-                                                          .num_partitions = -1,
-                                                          .replication_factor = -1,
-                                                          .assignments = {&assignment, 1}};
-    struct create_topics_request request = {.topics = {&topic, 1}, .timeout_ms = 1000};
-    struct create_topics_response response;
-    assert_int_equal(controller_create_topics(&controller, &request, &response), ERR_OK);
-    assert_int_equal(response.topics.items[0].error_code, 0);
-    cluster_commit(cluster, &controller.records);
-    return image_topic_by_name(cluster->image, slice_from_string(name));
-}
-
-static const struct image_partition *first_partition(struct cluster *cluster, const char *name)
-{
-    return &image_topic_by_name(cluster->image, slice_from_string(name))->partitions[0];
-}
-
-/* "leader isr elr last-known", ids without blanks. */
-static const char *told(struct cluster *cluster, const char *name)
-{
-    static char text[128];
-    const struct image_partition *partition = first_partition(cluster, name);
-    const int32_t *lists[] = {partition->isr, partition->elr, partition->last_known_elr};
-    const int32_t counts[] = {partition->isr_count, partition->elr_count, partition->last_known_elr_count};
-    int at = snprintf(text, sizeof text, "%d", partition->leader);
-    for (int l = 0; l < 3; l++) {
-        at += snprintf(text + at, sizeof text - (size_t)at, " %s", counts[l] == 0 ? "-" : "");
-        for (int32_t i = 0; i < counts[l]; i++)
-            at += snprintf(text + at, sizeof text - (size_t)at, "%d", lists[l][i]);
-    }
-    return text;
-}
 
 static void fence(struct cluster *cluster, int32_t id)
 {
@@ -598,49 +559,6 @@ static void leaders_go_back_where_they_are_preferred(void **state)
     assert_string_equal(told(cluster, "t"), "1 231 - -");
 }
 
-static void report_reachability(struct cluster *cluster, int32_t id, bool is_unreachable)
-{
-    struct controller controller = cluster_controller(cluster);
-    struct broker_heartbeat_response response;
-    const struct broker_heartbeat_request request = {.broker_id = id,
-                                                     .broker_epoch = image_broker_by_id(cluster->image, id)->epoch,
-                                                     .current_metadata_offset = cluster->image->offset,
-                                                     .ringmain_is_unreachable = is_unreachable};
-    controller.sessions = &cluster->sessions;
-    assert_int_equal(controller_heartbeat(&controller, &cluster->sessions, &request, cluster->now_ms, &response),
-                     ERR_OK);
-    cluster_commit(cluster, &controller.records);
-}
-
-static const char *told_after_balancing(struct cluster *cluster, const char *name)
-{
-    struct controller controller = cluster_controller(cluster);
-    bool more;
-    controller.sessions = &cluster->sessions;
-    assert_int_equal(controller_balance_leaders(&controller, &more), ERR_OK);
-    cluster_commit(cluster, &controller.records);
-    return told(cluster, name);
-}
-
-/* Kafka has no such report. */
-static void an_unreachable_broker_leads_only_what_no_other_can(void **state)
-{
-    struct cluster *cluster = *state;
-    create(cluster, "three", (int32_t[]){1, 2, 3}, 3);
-    create(cluster, "two", (int32_t[]){1, 2}, 2);
-    create(cluster, "one", (int32_t[]){1}, 1);
-    report_reachability(cluster, 2, true);
-    report_reachability(cluster, 1, true);
-    assert_string_equal(told_after_balancing(cluster, "three"), "3 123 - -");
-    assert_string_equal(told(cluster, "two"), "1 12 - -");
-    assert_string_equal(told(cluster, "one"), "1 1 - -");
-    report_reachability(cluster, 2, false);
-    report_reachability(cluster, 1, true);
-    assert_string_equal(told(cluster, "two"), "2 12 - -");
-    report_reachability(cluster, 1, false);
-    assert_string_equal(told_after_balancing(cluster, "three"), "1 123 - -");
-}
-
 static void replicas_are_spread_over_racks(void **state)
 {
     struct cluster *cluster = *state;
@@ -800,7 +718,6 @@ int main(void)
         CLUSTER_TEST(a_replaced_reassignment_drops_the_replica_that_it_was_adding),
         CLUSTER_TEST(new_partitions_get_the_factor_that_the_first_has_after_its_reassignment),
         CLUSTER_TEST(leaders_go_back_where_they_are_preferred),
-        CLUSTER_TEST(an_unreachable_broker_leads_only_what_no_other_can),
         CLUSTER_TEST(replicas_are_spread_over_racks),
         CLUSTER_TEST(leaders_and_replicas_are_even),
         CLUSTER_TEST(who_has_stopped_keeps_its_share_of_new_topics),

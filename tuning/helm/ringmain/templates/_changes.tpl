@@ -21,6 +21,7 @@ It has no secrets.
     "ringmain.tier.url" "" "rsm.config.storage.s3.bucket.name" "" "rsm.config.key.prefix" "" "remote.log.storage.system.enable" ""
     "ringmain.durability" "flushed" "authorizer.class.name" "" "ringmain.without.authorizer" "false" "allow.everyone.if.no.acl.found" "false" -}}
 {{- range $key, $_ := $safety }}{{ with get $ $key }}{{ $_ := set $safety $key (regexReplaceAll "://[^/@]*@" . "://") }}{{ end }}{{ end -}}
+{{- if and (hasKey . "log.cleanup.policy") (not (get . "log.cleanup.policy")) }}{{ $_ := set $safety "log.cleanup.policy" "(empty)" }}{{ end -}}
 {{- $retention := "log.retention.hours=168" -}}
 {{- range list "log.retention.hours" "log.retention.minutes" "log.retention.ms" -}}
 {{- if get $ . }}{{ $retention = printf "%s=%s" . (get $ .) }}{{ end -}}
@@ -74,7 +75,7 @@ It has no secrets.
 {{- $after := include "ringmain.limit" $is -}}
 {{- $isUnsafe = and (ne $after "1e30") (or (not $before) (not $after) (lt (float64 $after) (float64 $before))) -}}
 {{- else if eq $key "log.cleanup.policy" -}}
-{{- range nospace $is | splitList "," }}{{ $isUnsafe = or $isUnsafe (not (contains . $was)) }}{{ end -}}
+{{- range without (nospace $is | splitList ",") "(empty)" }}{{ $isUnsafe = or $isUnsafe (not (contains . $was)) }}{{ end -}}
 {{- else if hasPrefix "sasl." $key | or (eq $key "log.dirs") -}}
 {{- range nospace $was | splitList "," }}{{ $isUnsafe = or $isUnsafe (not (has . (nospace $is | splitList ","))) }}{{ end -}}
 {{- else if hasKey $unsafeValues $key -}}
@@ -163,6 +164,19 @@ kubectl set env --namespace {{ (first .).Release.Namespace }} statefulset/{{ inc
 {{- range last . }} {{ .name }}-{{ end -}}
 {{- end }}
 
+{{/* The names of the clusters that the release has before an upgrade. */}}
+{{- define "ringmain.otherNames" -}}
+{{- $names := list -}}
+{{- if .Release.IsUpgrade -}}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items -}}
+{{- if and (dig "annotations" "ringmain/fixed" "" .metadata) (eq $.Release.Name (dig "labels" "app.kubernetes.io/instance" "" .metadata)) -}}
+{{- $names = append $names .metadata.name -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- join ", " $names -}}
+{{- end }}
+
 {{/* It takes the chart's context, the running StatefulSet, which may be empty, and the new one. */}}
 {{- define "ringmain.checkChanges" -}}
 {{- $c := .context -}}
@@ -205,6 +219,10 @@ kubectl set env --namespace {{ (first .).Release.Namespace }} statefulset/{{ inc
 {{- end -}}
 {{- end -}}
 {{- $changes = print $changes (include "ringmain.unsafeChanges" (list (get $record "exposure" | default "{}" | fromJson) $exposure)) -}}
+
+{{- else if include "ringmain.otherNames" $c -}}
+{{- $heading = "Helm would delete the running cluster, and start another under a new name. Is a values file with fullnameOverride missing?" -}}
+{{- $changes = include "ringmain.change" (list "name" (include "ringmain.otherNames" $c) $name) -}}
 
 {{- /* The StatefulSet has labeled its claims, so one that was created in advance does not count. */ -}}
 {{- else if eq $name (dig "metadata" "labels" "app" "" (lookup "v1" "PersistentVolumeClaim" $namespace (printf "data-%s-0" $name))) -}}

@@ -133,7 +133,8 @@ is_hopeless() {
     if [[ -e restarting && $(unit NRestarts) != 0 ]]; then
         true
     elif is_serving; then
-        [[ $1 =~ $REFUSAL || $1 == *"does not reach"*refused* || ($1 == *"cannot be queried"* && $1 != *time*) ]]
+        [[ $1 =~ $REFUSAL|low-memory || $1 == *"does not reach"*refused* ||
+            ($1 == *"cannot be queried"* && $1 != *time*) ]]
     else
         has_logged "level=(warn|error) .*(AUTHORIZATION_FAILED|is failing.*($REFUSAL))" --since=-30s ||
             { has_logged "there is no active controller" && ! has_logged "an active controller was elected"; }
