@@ -43,8 +43,11 @@ static void an_unreachable_broker_leads_only_what_no_other_can(void **state)
     assert_string_equal(told_after_balancing(cluster, "three"), "1 123 - -");
 }
 
-int main(void){
-#define CLUSTER_TEST(an_unreachable_broker_leads_only_what_no_other_can) ,
-};
-return cmocka_run_group_tests(tests, NULL, NULL);
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(an_unreachable_broker_leads_only_what_no_other_can, cluster_set_up,
+                                        cluster_tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
 }
