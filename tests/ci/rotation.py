@@ -18,9 +18,20 @@ FAILED = "failed:"  # before the commit, so that two failures differ
 COMMITS_PER_EXTRA_SHARE = 100
 # A part is one share, unless it is divided here. A test's name decides its share, so that new tests move no other.
 DIVIDED = {"groups": 2, "operations": 3, "peers": 3, "replication": 2, "tier": 2, "tools": 2}
-OWN_SHARE = {  # by a part of the name
+OWN_SHARE = {  # by the first of these that is a part of the name
     "ten_minutes_of_full_load": "full-load",
+    "ansible_role.value_that_breaks": "ansible-wrong-values",
+    "failures_of_ansible_role.": "ansible-failures",
+    "ansible_role.cluster_of_": "ansible-upgrades",
     "ansible_role.": "ansible",
+    "rendered_guards.": "chart",
+    "rendered_values.": "chart",
+    "chart_text.": "chart",
+    "upgrade.chart_": "kubernetes-upgrades",
+    "manifest.example_": "kubernetes-upgrades",
+    "wrong_values.wrong_values_stop": "kubernetes-wrong-values",
+    "outage.clients_outlast": "kubernetes-failures",
+    "values.values_arrive": "kubernetes-failures",
     "distributions.": "distributions",
     "drill.": "drill",
 }
