@@ -162,7 +162,7 @@ def main(folder: str) -> int:
     for name in arguments.names or ("ci", "rotation", "rest"):
         selected += catalog.select(name, due) or parser.error(f"no part, share or test is named {name!r}; --list prints them")
     if arguments.list:
-        print(*sorted({f"{catalog.groups[case.name]:22}{case.mode.name.lower():11}{case.name}" for case in selected}), sep="\n")
+        print(*sorted({f"{catalog.groups[case.name]:31}{case.mode.name.lower():11}{case.name}" for case in selected}), sep="\n")
         return 0
     if not Path(arguments.build).is_dir():
         parser.error(f"{arguments.build} does not exist; run `make tests` first")
