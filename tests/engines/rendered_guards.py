@@ -36,7 +36,7 @@ LOCKOUTS = [("listener.security.protocol.map", "CLIENT:SASL_PLAINTEXT"), ("liste
             ("sasl.enabled.mechanisms", "PLAIN"), ("listener.name.client.sasl.enabled.mechanisms", "OAUTHBEARER"),
             ("inter.broker.listener.name", "CLIENT"), ("controller.listener.names", "RAFT"), ("authorizer.class.name", ""),
             ("listener.name.internal.ssl.client.auth", "none"), ("max.connections.per.ip", "0"), ("ringmain.metrics.host", "127.0.0.1"),
-            ("ringmain.http.listener.name", "")]
+            ("ringmain.http.listener.name", ""), ("ringmain.memory.bytes", "4000000")]
 VARIABLE_LOCKOUTS = [("listeners", "CLIENT://:9096"), ("advertised.listeners", "CLIENT://kafka:9092"), ("node.id", "1")]
 HARMLESS = {"sasl.enabled.mechanisms": "SCRAM-SHA-512,OAUTHBEARER", "max.connections": 1000, "ringmain.metrics.host": "::",
             "listener.security.protocol.map": "EXTERNAL:SSL"}

@@ -40,6 +40,7 @@ MISTAKES: dict[str, Mapping[str, object]] = {
     "a mechanism that the clients do not use": {"config": {"sasl.enabled.mechanisms": "SCRAM-SHA-256"}},
     "an unknown authorizer": {"config": {"authorizer.class.name": "com.example.Authorizer"}},
     "a memory limit that is far too small": {"resources": {"requests": {"memory": "16Mi"}, "limits": {"memory": "16Mi"}}},
+    "too little memory for the shards": {"config": {"ringmain.memory.bytes": 4000000}},
     "the smallest memory limit that the chart accepts": {"resources": {"requests": {"memory": "128M"}, "limits": {"memory": "128M"}}},
     "a request that no machine has": {"resources": {"requests": {"memory": "400Ti"}, "limits": {"memory": "400Ti"}}},
 }

@@ -3,8 +3,8 @@
 #include "io/base/array.h"
 #include "net/http/health.h"
 
-/* With less, a broker starts and replicates, but refuses consumer groups and soon connections. */
-enum { IN_SYNC_MEMORY_MIN_BYTES = 8 << 20 };
+/* With a quarter of this, a broker starts and replicates, but refuses groups, large records and connections. */
+enum { IN_SYNC_MEMORY_MIN_BYTES = 16 << 20 };
 
 /* A broker is unfenced only when it has caught up. */
 static void in_sync_add_metadata(const struct control *control, struct page *page)
