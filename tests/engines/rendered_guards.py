@@ -103,6 +103,11 @@ def check_upgrades() -> None:
     check_upgrade({"config": {"log.cleanup.policy": "compact"}}, {}, ["log.cleanup.policy: compact -> delete"])
     check_upgrade({"config": {"log.cleanup.policy": []}}, {}, ["log.cleanup.policy: (empty) -> delete"])
     check_upgrade({}, {"config": {"log.cleanup.policy": ""}}, [])
+    prune = {"applyOptions": ["--prune=topics", "--yes"]}
+    check_upgrade(prune | {"managedPrefixes": {"topics": ["a"]}}, prune, ["managedPrefixes: restricted -> open"])
+    check_upgrade(prune | {"managedPrefixes": {"topics": ["a"]}}, {}, [])
+    check_upgrade({"external": {"enabled": True}}, {}, ["protocol of EXTERNAL: PLAINTEXT -> (not set)"])
+    check_upgrade({}, {"config": {"unclean.leader.election.enable": True}}, ["unclean.leader.election.enable: false -> true"])
     check_upgrade({"fullnameOverride": "kafka"}, {}, ["name: kafka -> ringmain"])
     check_upgrade({"config": {"ringmain.tier.url": "s3://key:secret@a"}}, {}, ["ringmain.tier.url: s3://a -> (not set)"])
     check_upgrade({}, {"config": {"ringmain.tier.url": "s3://a"}, "external": {"enabled": True}, "networkPolicy": {"enabled": True}}, [])

@@ -106,7 +106,8 @@ def chart_values_arrive_or_are_refused(binary: str) -> list[str]:
     extra = variables(pod_of(render("extraEnv: [{name: A, value: 'no'}, {name: B, value: '$(A)\\'}]")[STATEFUL_SET])["containers"][0])
     require_equal("variables", (extra["A"], extra["B"]), ("no", "no\\"))
     require("extraEnv[0].value needs text" in refusal("extraEnv: [{name: A, value: no}]"), "a converted variable is refused")
-    require("managedPrefixes" not in lists(render("topics: [{name: a}]\nmanagedPrefixes: {}")), "no prefixes give no key")
+    for line, expected in (("", None), ("managedPrefixes: {}", {}), ("managedPrefixes:", {})):
+        require_equal(f"the prefixes of {line!r}", lists(render(f"topics: [{{name: a}}]\n{line}")).get("managedPrefixes"), expected)
     return []
 
 

@@ -8,6 +8,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
+from tests.harness.nodes import wait_for
 from tests.harness.results import Results
 from tests.harness.runner import Tier
 from tests.packaging.ansible_role import Play, configurations, interruption, prepare
@@ -104,6 +105,14 @@ def value_that_locks_clients_out_is_taken_back(checks: Results, binary: str, wor
         refused = play.attempt(ringmain_host_settings=OWN_STORE)
         checks.check("but not to a second node", refused.fails_with("does not admit a client") and invocations(servers)[1:] == before[1:], refused)
         play.run()
+
+        drives = {"log.dirs": "/var/lib/ringmain,/srv/new"}
+        with interruption(servers[0], has_restarted=True):
+            play.attempt(ringmain_host_settings=drives | OWN_STORE)
+        created = client.run("topic", "create", "new", "--partitions", "6", "--replication-factor", "3", "--timeout", "5s")
+        checks.check("the new drive gets replicas", wait_for(lambda: any((servers[0].root / "srv/new").glob("new-*")), 60), created)
+        restored = play.attempt(ringmain_host_settings=drives | OWN_STORE)
+        checks.check("the change is taken back, and the drive stays", restored.fails_with(RESTORED) and "/srv/new" in configurations(servers)[0], restored)
 
 
 @test(Tier.ALL, prepare=prepare)

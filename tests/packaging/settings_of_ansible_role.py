@@ -116,6 +116,9 @@ def managed(node: str, staged: str, refused: str = "") -> Change:
 HOURS, MS, YEAR = "log.retention.hours", "log.retention.ms", "log.retention.hours=8760"
 OPTIONS = "RINGMAIN_OPTIONS=--cluster kafka1"
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+EMPTY_DISK, NEW_MACHINE = {"/data/meta.properties": ""}, {"Environment": ""}
+PEER = {"/unit/cluster": '{"brokers": [{"id": 2, "host": "b", "state": "up"}, {"id": 3, "host": "c", "state": "fenced"}]}',
+        "/unit/config": f"{HOURS}    8760   file, read-only\nnode.id    2    file, read-only\n"}
 CHANGES = [
     Change(YEAR, f"{HOURS}=168", HOURS, shows=f"{HOURS}: 8760 -> 168"),
     Change(YEAR, "", HOURS, shows="would remove"),
@@ -165,6 +168,10 @@ CHANGES = [
     managed("", "allow.everyone.if.no.acl.found=True", "allow.everyone.if.no.acl.found"),
     managed("allow.everyone.if.no.acl.found=true", ""),
     Change(YEAR, "", HOURS, written=""),
+    Change(YEAR, "", HOURS, written=YEAR, files=EMPTY_DISK),
+    Change("", "", HOURS, unit=NEW_MACHINE, files=EMPTY_DISK | PEER, shows=f"{HOURS}: 8760 -> (not set)"),
+    Change("", f"{YEAR}\nnum.partitions=2", unit=NEW_MACHINE, files=EMPTY_DISK | PEER),
+    Change("", f"{HOURS}=1", unit=NEW_MACHINE, files=EMPTY_DISK),
     Change("num.partitions=2", "", written="", shows="num.partitions: 2 -> (not set)"),
     Change("super.users=User:a", "super.users=User:a;User:b", "super.users", written="super.users=User:a;User:b"),
     Change(AUTHORIZER, "", written=AUTHORIZER, files={"/stage/previous/ringmain.properties": "log.dirs=/data"}),
@@ -190,10 +197,11 @@ def plan(change: Change, accepted: str = "") -> subprocess.CompletedProcess[str]
 
 @test(Tier.ALL)
 def change_that_was_not_asked_for_is_refused(checks: Results, binary: str, work: Path) -> None:
-    """The node's script runs with a described service, and with a program that has no cluster to ask."""
+    """The node's script runs with a described service, and with a program whose answers are described too."""
     require("dpkg-query")
     shutil.copy(binary, work / "program")
-    stand_ins = {"systemctl": 'cat "/unit/$4" 2>/dev/null || true', "dpkg-deb": "echo 1", "client": '[ "$1" != start ] || exec /tmp/program "$@"'}
+    stand_ins = {"systemctl": 'cat "/unit/$4" 2>/dev/null || true', "dpkg-deb": "echo 1",
+                 "client": '[ "$1" != start ] || exec /tmp/program "$@"; [ "$2" != describe ] || cat "/unit/$1" 2>/dev/null || true'}
     for name, script in stand_ins.items():
         (work / name).write_text(f"#!/bin/sh\n{script}\n")
         (work / name).chmod(0o755)

@@ -59,8 +59,8 @@ topics: []
 users: []
 acls: []
 quotas: []
-# Limits pruning to names with these prefixes, such as {topics: [shop.], groups: [shop-]}.
-managedPrefixes: {}
+# Limits pruning to names with these prefixes. It has no default, because an empty map prunes nothing.
+# managedPrefixes: {topics: [shop.], groups: [shop-]}
 # The text of a file for that command, as from `--set-file applyFile=cluster.yaml`. A list can be in it or above, not in both.
 applyFile: ""
 # Further options of that command, such as ["--prune=acls,quotas"]. Pruning users or topics also needs "--yes", which

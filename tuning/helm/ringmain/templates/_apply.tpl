@@ -65,8 +65,8 @@ ends with its path in the values. The chart's entries join only a list that has 
 {{ end -}}
 {{- end -}}
 {{- end -}}
-{{- with $v.managedPrefixes -}}
-managedPrefixes: {{ include "ringmain.applyValue" (list . "managedPrefixes" true) }} # managedPrefixes
+{{- if hasKey $v "managedPrefixes" -}}
+managedPrefixes: {{ include "ringmain.applyValue" (list ($v.managedPrefixes | default dict) "managedPrefixes" true) }} # managedPrefixes
 {{ end -}}
 {{- end }}
 

@@ -19,7 +19,8 @@ It has no secrets.
 {{- $safety := dict "log.retention.bytes" "-1" "log.cleanup.policy" "delete" "log.cleaner.delete.retention.ms" "86400000"
     "log.cleaner.min.compaction.lag.ms" "0" "offsets.retention.minutes" "10080" "log.dirs" "" "metadata.log.dir" ""
     "ringmain.tier.url" "" "rsm.config.storage.s3.bucket.name" "" "rsm.config.key.prefix" "" "remote.log.storage.system.enable" ""
-    "ringmain.durability" "flushed" "authorizer.class.name" "" "ringmain.without.authorizer" "false" "allow.everyone.if.no.acl.found" "false" -}}
+    "ringmain.durability" "flushed" "authorizer.class.name" "" "ringmain.without.authorizer" "false" "allow.everyone.if.no.acl.found" "false"
+    "unclean.leader.election.enable" "false" -}}
 {{- range $key, $_ := $safety }}{{ with get $ $key }}{{ $_ := set $safety $key (regexReplaceAll "://[^/@]*@" . "://") }}{{ end }}{{ end -}}
 {{- if and (hasKey . "log.cleanup.policy") (not (get . "log.cleanup.policy")) }}{{ $_ := set $safety "log.cleanup.policy" "(empty)" }}{{ end -}}
 {{- $retention := "log.retention.hours=168" -}}
@@ -39,13 +40,16 @@ It has no secrets.
 {{- toJson $safety -}}
 {{- end }}
 
-{{/* Whom the other objects of the release admit, as JSON. */}}
+{{/* Whom the other objects of the release admit, and what its job may prune, as JSON. */}}
 {{- define "ringmain.exposure" -}}
 {{- $v := .Values -}}
 {{- $isRestricted := dict "networkPolicy.enabled" $v.networkPolicy.enabled
     "networkPolicy.clients" (and $v.networkPolicy.enabled $v.networkPolicy.clients)
     "networkPolicy.http" (and $v.networkPolicy.enabled $v.networkPolicy.http) -}}
 {{- if $v.external.enabled }}{{ $_ := set $isRestricted "external.loadBalancerSourceRanges" $v.external.loadBalancerSourceRanges }}{{ end -}}
+{{- if contains "--prune" (join " " $v.applyOptions) -}}
+{{- $_ := set $isRestricted "managedPrefixes" (or (hasKey $v "managedPrefixes") (regexMatch `(?m)^[^#]*managedPrefixes"?:` ($v.applyFile | default ""))) -}}
+{{- end -}}
 {{- range $key, $value := $isRestricted }}{{ $_ := set $isRestricted $key (ternary "open" "restricted" (empty $value)) }}{{ end -}}
 {{- toJson $isRestricted -}}
 {{- end }}
@@ -65,11 +69,14 @@ It has no secrets.
 {{- $old := first . -}}
 {{- $new := last . -}}
 {{- $getsAuthorizer := and (not (get $old "authorizer.class.name")) (get $new "authorizer.class.name") -}}
-{{- $unsafeValues := dict "authorizer.class.name" "" "ringmain.without.authorizer" "true" "allow.everyone.if.no.acl.found" "true" "ringmain.durability" "os" -}}
+{{- $unsafeValues := dict "authorizer.class.name" "" "ringmain.without.authorizer" "true" "allow.everyone.if.no.acl.found" "true" "ringmain.durability" "os"
+    "unclean.leader.election.enable" "true" -}}
 {{- range $key, $was := $old -}}
 {{- $is := get $new $key -}}
 {{- $isUnsafe := false -}}
-{{- if or (not (hasKey $new $key)) (eq $was $is) -}}
+{{- if not (hasKey $new $key) -}}
+{{- $isUnsafe = hasPrefix "protocol " $key -}}
+{{- else if eq $was $is -}}
 {{- else if contains "retention" $key | or (contains ".lag." $key) -}}
 {{- $before := include "ringmain.limit" $was -}}
 {{- $after := include "ringmain.limit" $is -}}

@@ -91,10 +91,18 @@ has_saved_settings() {
     for file in previous/files/*; do cmp -s "$file" "$FILES/${file##*/}" || return; done
 }
 
+# A directory that the change has added may have replicas by now.
+keep_log_dirs() {
+    warn "log.dirs stays $(setting $CONFIG log.dirs). Keep that value in the inventory."
+    sed -i '/^log\.dirs[=: ]/d' previous/ringmain.properties
+    printf '\nlog.dirs=%s\n' "$(setting $CONFIG log.dirs)" >>previous/ringmain.properties
+    cp -a "$DROP_INS/setup.conf" previous/drop-ins
+}
+
 put_saved_settings() {
     local options file
     mapfile -t options < <(log_dirs_option previous/ringmain.properties)
-    [ ${#options[@]} -eq 0 ] || "$STAGED_BINARY" setup "${options[@]}" >/dev/null
+    [ ${#options[@]} -eq 0 ] || "$STAGED_BINARY" setup "${options[@]}" >/dev/null || keep_log_dirs
     for file in previous/files/*; do [ ! -f "$file" ] || put "$file" "$FILES/${file##*/}"; done
     put previous/ringmain.properties $CONFIG
     [ ! -e previous/written.properties ] || cp previous/written.properties .

@@ -226,6 +226,7 @@ retention_time() {
     if [[ $count =~ ^[0-9]+$ ]]; then echo $((10#$count * each)); else echo "${count/#-*/-1}"; fi
 }
 
+RETENTION_KEYS='log.retention.*|log.cleanup.policy|log.cleaner.*|offsets.retention.minutes'
 declare -A DEFAULTS=([log.retention.bytes]=-1 [log.cleaner.delete.retention.ms]=86400000 [log.cleanup.policy]=delete
     [log.cleaner.min.compaction.lag.ms]=0 [offsets.retention.minutes]=10080 [ringmain.topic.undelete.ms]=0
     [log.cleaner.enable]=true [ringmain.metrics.host]=127.0.0.1 [ringmain.metrics.port]=9404)
@@ -350,9 +351,10 @@ objection() {
     fi
 }
 
+# [IS-MANAGED]
 check_changes() (
     local -A written=() previous=()
-    local keys key name reason verb is_managed=false lines=() names=() earlier=$STATE/previous/ringmain.properties
+    local keys key name reason verb is_managed=${1:-false} lines=() names=() earlier=$STATE/previous/ringmain.properties
     ! is_managed || is_managed=true
     read_properties written "$STATE/written.properties"
     [[ -e $STATE/written.properties || $STATE == "$STAGE" ]] || read_properties written "$STATE/ringmain.properties"
@@ -361,7 +363,7 @@ check_changes() (
     mapfile -t keys < <(differing_keys old new)
     add_adopted_settings
     for key in "${keys[@]}"; do
-        reason=$(objection "$key" $is_managed) name=$(shown_key "$key") verb=change
+        reason=$(objection "$key" "$is_managed") name=$(shown_key "$key") verb=change
         if [ -z "$reason" ] || is_accepted "$name"; then continue; fi
         [ -n "${new[$key]+set}" ] || verb=remove
         lines+=("The role would $verb $(shown_change "$key"). That $reason.") names+=("$name")
@@ -374,6 +376,21 @@ check_changes() (
     printf '%s\n' "${lines[@]}" >&2
     fail "To keep the node's values, put them into ringmain_settings. To change them, run the playbook once with" \
         "-e ringmain_accept_changes=$(IFS=, && echo "${ROLE_ACCEPT_CHANGES:+$ROLE_ACCEPT_CHANGES,}${names[*]}")"
+)
+
+# A replaced machine has no settings of its own, so those of a running broker count. With --join, it adopts them.
+check_new_node() (
+    local peer described key value
+    [[ -e client && $ROLE_START_OPTIONS == --cluster* ]] || return 0
+    peer=$(ask cluster describe --json --timeout 5s 2>/dev/null | tr -d ' \n' |
+        sed -nE 's/.*\{"id":([0-9]+),[^}]*"state":"up".*/\1/p') || true
+    [ -n "$peer" ] && described=$(ask config describe broker "$peer" --timeout 5s 2>/dev/null) || return 0
+    old=()
+    for key in "${!new[@]}"; do [[ $key == @($RETENTION_KEYS) ]] || old["$key"]=${new[$key]}; done
+    while read -r key value; do
+        [[ $key != @($RETENTION_KEYS) ]] || old["$key"]=$value
+    done < <(sed -nE 's/ +file(, read-only)? *$//p' <<<"$described")
+    check_changes true
 )
 
 # Empty voters can elect each other and discard the metadata.
@@ -546,7 +563,8 @@ plan() {
     [ ! -e unpacked/checksum ] || validate
     [ -z "$id" ] || check_controllers
     if [ -n "$restarts$reloads" ]; then
-        [ -z "$id" ] || check_changes
+        # A node with an empty disk applies its retention to the cluster's records too.
+        if [[ -n $id || -n $(start_options) ]]; then check_changes; else check_new_node; fi
         differing_keys old new | while read -r key; do shown_change "$key" >&2; done
     fi
     warn_of_unit_settings
