@@ -135,9 +135,9 @@ def check_kept_volumes() -> None:
     key, kept = ("ConfigMap", "ringmain-volumes"), claim({"app": "ringmain"})
     record = {key: render(YEAR | SECURITY)[key]}
     require_equal("the record's policy", record[key]["metadata"]["annotations"], {"helm.sh/resource-policy": "keep"})
-    for live in (kept | record, kept):
+    for live, keys in ((kept | record, ["authorizer.class.name", "protocol of CLIENT", "retention"]), (kept, ["retention", "auth.enabled"])):
         message = refusal({}, live=live)
-        require_equal(f"the number of changes in {message}", len(changes(message)), 2)
+        require_equal("the changes", [line.split(":")[0] for line in changes(message)], keys)
         render({}, *advice(message), live=live)
         render(YEAR | SECURITY, live=live)
     render({}, live=record)
