@@ -66,8 +66,9 @@ def pruning_spares_the_topics_of_kafkas_tools(cluster: Cluster) -> list[str]:
     expected = {f"topic {name}": reason for reason, names in KEPT_BY_NAME.items() for name in names}
     listed = {"topics": [{"name": "orders"}]}
     changes(cluster, json.dumps({"topics": [{"name": name.split()[-1]} for name in (*expected, *plain, "orders")] + compacted}))
-    for name, record in (CONNECT_RECORDS | {"jobs": 'task-1\t{"owner":"a"}'}).items():
-        must(cluster, "produce", name, "--key-separator", "\t", text=record + "\n")
+    records = CONNECT_RECORDS | {"jobs": 'task-1\t{"owner":"a"}'}
+    for (name, record), codec in zip(records.items(), ("none", "gzip", "zstd", "lz4"), strict=True):
+        must(cluster, "produce", name, "--key-separator", "\t", "--compression", codec, text=(record + "\n") * 20)
     expected |= {f"topic {name}": "connect" for name in (*CONNECT_RECORDS, "kc4")}
     require_equal("pruned and kept", prune(cluster, listed), (sorted(f"topic {name}" for name in (*plain, "jobs")), expected))
     must(cluster, "topic", "delete", *CONNECT_RECORDS, "--yes")
@@ -170,6 +171,32 @@ def pruning_spares_the_nodes_users(cluster: Cluster) -> list[str]:
     require_equal("the users", [user["name"] for user in exported(cluster, "users")], ["admin", "app", "broker", "node"])
     require_equal("the quotas", [quota["user"] for quota in exported(cluster, "quotas")], ["app", "broker", "node"])
     require_equal("the ACLs", [entry["principal"] for entry in exported(cluster, "acls")], ["User:app", "User:broker", "User:broker"])
+    return []
+
+
+@scenario(Tier.CI, nodes="Rbc", start=False)
+@scenario(Tier.ALL, nodes="Abc", start=False)
+def a_team_prunes_with_few_rights(cluster: Cluster) -> list[str]:
+    """alice may read the other team's topic, but not her own. The nodes do not use SCRAM yet."""
+    security = secure(cluster, brokers="SASL_PLAINTEXT/PLAIN", controllers="SSL")
+    cluster.start()
+    own = [acl("alice", operation, topic="a-", patternType="prefixed") for operation in ("Create", "Alter", "AlterConfigs")]
+    own += [acl("alice", "Alter", cluster=True), acl("alice", "Read", topic="b-orders")]
+    shared = [acl("*", "Delete", topic="a-", patternType="prefixed"), acl("*", "DescribeConfigs", cluster=True)]
+    topics = [{"name": "a-old"}, {"name": "a-state", "config": {"cleanup.policy": "compact"}}, {"name": "b-orders"}]
+    changes(cluster, json.dumps({"topics": topics, "users": users("a-node", "a-old"), "acls": own + shared}))
+    file: dict[str, Any] = {"topics": [{"name": "a-orders"}], "users": users("a-app"), "acls": own}
+
+    def prune_as_alice(*options: str) -> tuple[list[str], dict[str, str]]:
+        return outcome(security.run(security.client("alice"), "apply", "-", "--json", "--yes", *options, text=json.dumps(file)))
+
+    file["managedPrefixes"] = {"topics": "a-", "users": "a-"}
+    require_equal("changed and kept", prune_as_alice("--prune=topics,users", "--node-user=a-node"),
+                  (["topic a-old", "topic a-orders", "user a-app", "user a-old"], {"topic a-state": "unavailable", "user a-node": "node"}))
+    del file["managedPrefixes"]
+    must(cluster, "topic", "delete", "b-orders", "--yes")
+    wait_until(lambda: "b-orders" not in must(cluster, "topic", "list"), "the topic is gone")
+    require_equal("the grants to everybody that she needs stay", prune_as_alice("--prune=topics,acls")[0], [])
     return []
 
 

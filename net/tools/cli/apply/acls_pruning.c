@@ -51,19 +51,28 @@ static bool pruning_restricts(const struct acl_binding *denial, const struct acl
 
 /* ---- what stays -------------------------------------------------------------------------------------------------- */
 
-/* What this command does to the resources of the ACL's pattern, when it applies this file. */
-static unsigned pruning_needed_operations(const struct inventory *wanted, const struct acl_binding *acl)
+static bool pruning_covers_listed_topic(const struct inventory *wanted, const struct acl_binding *acl)
 {
-    const unsigned of_settings = PRUNING_BIT(ACL_DESCRIBE_CONFIGS) | PRUNING_BIT(ACL_ALTER_CONFIGS);
-    const unsigned of_access = PRUNING_BIT(ACL_DESCRIBE) | PRUNING_BIT(ACL_ALTER);
+    if (acl->pattern == ACL_LITERAL && !pruning_is_wildcard(acl))
+        return INVENTORY_FIND(&acl->name, wanted->topics, wanted->topic_count, array_compare_slices) != NULL;
+    for (int i = 0; i < wanted->topic_count; i++)
+        if (pruning_is_wildcard(acl) || slice_starts_with(wanted->topics[i].name, acl->name))
+            return true;
+    return false;
+}
+
+/* What this command does to the resources of the ACL's pattern, when it applies this file. */
+static unsigned pruning_needed_operations(const struct apply *apply, const struct acl_binding *acl)
+{
+    const struct inventory *wanted = &apply->wanted;
+    const unsigned common = PRUNING_BIT(ACL_DESCRIBE) | PRUNING_BIT(ACL_ALTER) | PRUNING_BIT(ACL_DESCRIBE_CONFIGS);
     if (acl->resource == ACL_CLUSTER)
-        return of_access | (wanted->quota_count > 0 ? of_settings : 0) |
+        return common | (wanted->quota_count > 0 ? PRUNING_BIT(ACL_ALTER_CONFIGS) : 0) |
                (wanted->topic_count > 0 ? PRUNING_BIT(ACL_CREATE) : 0);
-    for (int i = 0; acl->resource == ACL_TOPIC && i < wanted->topic_count; i++)
-        if (pruning_covers(acl, &(struct acl_binding){
-                                    .resource = ACL_TOPIC, .pattern = ACL_LITERAL, .name = wanted->topics[i].name}))
-            return of_access | of_settings | PRUNING_BIT(ACL_CREATE);
-    return 0;
+    if (acl->resource != ACL_TOPIC || !pruning_covers_listed_topic(wanted, acl))
+        return 0;
+    return common | PRUNING_BIT(ACL_ALTER_CONFIGS) | PRUNING_BIT(ACL_CREATE) |
+           (apply->prunes[INVENTORY_TOPICS] ? PRUNING_BIT(ACL_DELETE) : 0);
 }
 
 static unsigned pruning_own_operations(const struct principals *principals, const struct inventory *inventory,
@@ -85,7 +94,7 @@ static bool pruning_caller_depends_on(const struct plan *plan, const struct acl_
     const struct principals *principals = &plan->apply->principals;
     if (principals->is_caller_super_user)
         return false;
-    unsigned needed = pruning_needed_operations(&plan->apply->wanted, acl) & pruning_operations(acl);
+    unsigned needed = pruning_needed_operations(plan->apply, acl) & pruning_operations(acl);
     return needed != 0 && (needed & ~pruning_own_operations(principals, &plan->found, acl) &
                            ~pruning_own_operations(principals, &plan->apply->wanted, acl)) != 0;
 }

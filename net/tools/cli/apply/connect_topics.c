@@ -1,6 +1,6 @@
 #include "net/tools/cli/apply/connect_topics.h"
 
-#include "core/wire/batch.h"
+#include "core/wire/batch_convert.h"
 #include "core/wire/error.h"
 #include "io/base/prefix.h"
 
@@ -34,21 +34,33 @@ static bool connect_is_state(const struct batch_record *record)
     return false;
 }
 
+static enum connect_evidence connect_inspect_batch(struct mem *mem, const uint8_t *batch,
+                                                   const struct batch_header *header)
+{
+    enum compress_codec codec = (enum compress_codec)(header->attributes & BATCH_CODEC_MASK);
+    struct slice stored = slice_of(batch + BATCH_HEADER_BYTES, header->size - BATCH_HEADER_BYTES);
+    enum connect_evidence evidence = CONNECT_UNAVAILABLE;
+    struct compress_buffer body;
+    struct batch_records records;
+    struct batch_record record;
+    compress_buffer_init(&body, mem);
+    if (codec <= COMPRESS_ZSTD && compress_unpack(codec, stored, BATCH_UNPACKED_MAX_BYTES, &body) == ERR_OK) {
+        batch_records_init(&records, slice_of(body.data, body.length), header->record_count);
+        if (batch_records_next(&records, &record) == ERR_OK)
+            evidence = !slice_is_null(record.key) && connect_is_state(&record) ? CONNECT_STATE : CONNECT_OTHER;
+    }
+    compress_buffer_fini(&body);
+    return evidence;
+}
+
 /* Compaction leaves empty batches, and transactions leave markers. */
-static enum connect_evidence connect_inspect_batches(struct slice rest)
+static enum connect_evidence connect_inspect_batches(struct mem *mem, struct slice rest)
 {
     struct batch_header header;
     while (rest.length > 0 && batch_read_header(rest.data, rest.length, &header) == ERR_OK &&
            header.size <= rest.length) {
-        struct batch_records records;
-        struct batch_record record;
-        if (header.record_count > 0 && (header.attributes & BATCH_CONTROL) == 0) {
-            batch_records_init(&records, slice_of(rest.data + BATCH_HEADER_BYTES, header.size - BATCH_HEADER_BYTES),
-                               header.record_count);
-            bool is_read =
-                (header.attributes & BATCH_CODEC_MASK) == 0 && batch_records_next(&records, &record) == ERR_OK;
-            return is_read && !slice_is_null(record.key) && connect_is_state(&record) ? CONNECT_STATE : CONNECT_OTHER;
-        }
+        if (header.record_count > 0 && (header.attributes & BATCH_CONTROL) == 0)
+            return connect_inspect_batch(mem, rest.data, &header);
         rest = slice_of(rest.data + header.size, rest.length - header.size);
     }
     return CONNECT_EMPTY;
@@ -95,8 +107,8 @@ static enum connect_evidence connect_inspect_partition(struct cli *cli, struct a
         return CONNECT_UNAVAILABLE;
     const struct fetch_response_partition_data *data = response.responses.items->partitions.items;
     if (data->error_code != KAFKA_ERROR_NONE)
-        return data->error_code == KAFKA_ERROR_TOPIC_AUTHORIZATION_FAILED ? CONNECT_OTHER : CONNECT_UNAVAILABLE;
-    return connect_inspect_batches(data->records.data);
+        return CONNECT_UNAVAILABLE;
+    return connect_inspect_batches(cli->client.mem, data->records.data);
 }
 
 enum connect_evidence connect_topics_inspect(struct cli *cli, struct slice topic)

@@ -9,10 +9,10 @@
 #include "net/tools/cli/cli.h"
 
 enum connect_evidence {
-    CONNECT_OTHER, /* also if the caller may not read the topic, or if the record is compressed */
+    CONNECT_OTHER,
     CONNECT_EMPTY,
     CONNECT_STATE,
-    CONNECT_UNAVAILABLE /* a partition cannot be read now */
+    CONNECT_UNAVAILABLE /* a partition cannot be read now, or the caller may not read it */
 };
 
 enum connect_evidence connect_topics_inspect(struct cli *cli, struct slice topic);

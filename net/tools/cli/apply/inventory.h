@@ -132,7 +132,7 @@ struct inventory_query {
     bool kinds[INVENTORY_KIND_COUNT];
     const struct inventory *selection; /* the topics whose settings are read; may be NULL */
     bool tries_acls;                   /* the ACLs are read if the caller may, whatever `kinds` says */
-    bool reads_all_settings;           /* also those of the other topics, unless they are internal */
+    bool reads_all_settings;           /* also those of the other managed topics, unless they are internal */
 };
 
 bool inventory_read(const struct inventory_query *query, struct inventory *inventory) MUST_CHECK;

@@ -54,7 +54,8 @@ static bool inventory_take_settings(struct arena *arena, const cli_configs *desc
 static bool inventory_needs_settings(const struct inventory_query *query, const struct inventory_topic *topic)
 {
     const struct inventory *selection = query->selection;
-    return (query->reads_all_settings && !topic->is_internal) ||
+    bool is_managed = selection == NULL || inventory_manages(selection, INVENTORY_TOPIC_PREFIXES, topic->name);
+    return (query->reads_all_settings && is_managed && !topic->is_internal) ||
            (selection != NULL &&
             INVENTORY_FIND(&topic->name, selection->topics, selection->topic_count, array_compare_slices) != NULL);
 }

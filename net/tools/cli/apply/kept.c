@@ -14,7 +14,7 @@ static const struct {
     [PLAN_KEPT_CONNECT] = {"connect", "it appears to belong to Kafka Connect", true},
     [PLAN_KEPT_MIRROR_MAKER] = {"mirror_maker", "it belongs to MirrorMaker", true},
     [PLAN_KEPT_DEAD_LETTERS] = {"dead_letter_queue", "it is a dead-letter queue of share groups", true},
-    [PLAN_KEPT_UNAVAILABLE] = {"unavailable", "it cannot be read now, and may belong to Kafka Connect"},
+    [PLAN_KEPT_UNAVAILABLE] = {"unavailable", "this command cannot read it, and it may belong to Kafka Connect"},
     [PLAN_KEPT_CALLER] = {"caller", "this command depends on that user"},
     [PLAN_KEPT_SUPER_USER] = {"super_user", "that user is in super.users"},
     [PLAN_KEPT_NODE] = {"node", "a node may log in as that user. See --node-user"},

@@ -20,10 +20,18 @@ static void principals_add(struct names *names, struct arena *arena, struct slic
 }
 
 /* An option may have the name or the principal. */
-static void principals_add_option(struct names *names, struct arena *arena, const char *text)
+static struct slice principals_user_of_option(const char *text)
 {
     struct slice user = principals_user_of(slice_from_string(text));
-    principals_add(names, arena, slice_is_null(user) ? slice_from_string(text) : user);
+    return slice_is_null(user) ? slice_from_string(text) : user;
+}
+
+bool principals_is_named_node(const struct principals *principals, struct slice user)
+{
+    for (int i = 0; i < principals->node_option_count; i++)
+        if (slice_equal(user, principals_user_of_option(principals->node_options[i])))
+            return true;
+    return false;
 }
 
 static bool principals_has(const struct names *names, struct slice user)
@@ -76,7 +84,7 @@ static void principals_learn_caller(struct principals *principals, struct cli *c
     struct slice name = slice_is_null(login) ? principals_get_name(cli) : login;
     principals_add(&principals->callers, &cli->arena, name);
     if (principals->caller_option != NULL)
-        principals_add_option(&principals->callers, &cli->arena, principals->caller_option);
+        principals_add(&principals->callers, &cli->arena, principals_user_of_option(principals->caller_option));
     principals->keeps_administrators =
         slice_is_null(login) && (slice_is_null(name) || principals->caller_option == NULL);
 }
@@ -143,7 +151,7 @@ static void principals_learn_nodes(struct principals *principals, struct arena *
 {
     bool are_named = principals->node_option_count > 0, has_cluster_acl = false;
     for (int i = 0; i < principals->node_option_count; i++)
-        principals_add_option(&principals->nodes, arena, principals->node_options[i]);
+        principals_add(&principals->nodes, arena, principals_user_of_option(principals->node_options[i]));
     for (int i = 0; i < found->acl_count; i++) {
         const struct acl_binding *acl = &found->acls[i].binding;
         has_cluster_acl |= acl->resource == ACL_CLUSTER;

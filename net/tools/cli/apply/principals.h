@@ -27,6 +27,8 @@ struct principals {
 
 bool principals_learn(struct principals *principals, struct cli *cli, const struct inventory *found) MUST_CHECK;
 enum principal_role principals_role(const struct principals *principals, struct slice user);
+/* By --node-user. */
+bool principals_is_named_node(const struct principals *principals, struct slice user);
 /* Null: the principal's type is not User. */
 struct slice principals_user_of(struct slice principal);
 

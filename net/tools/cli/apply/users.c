@@ -111,7 +111,7 @@ static enum plan_reason users_reason_to_keep(const struct plan *plan, struct sli
     const struct principals *principals = &plan->apply->principals;
     enum plan_reason reason = plan_reason_of_user(plan, name);
     if (!principals->nodes_may_use_scram)
-        return reason == PLAN_KEPT_NODE ? PLAN_NOT_KEPT : reason;
+        return reason == PLAN_KEPT_NODE && !principals_is_named_node(principals, name) ? PLAN_NOT_KEPT : reason;
     bool is_safe = principals->knows_nodes || plan->apply->wanted.has_prefixes;
     return reason == PLAN_NOT_KEPT && !is_safe ? PLAN_KEPT_NODES_UNKNOWN : reason;
 }
