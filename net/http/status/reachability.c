@@ -172,7 +172,7 @@ static void reachability_take_own_attempt(struct reachability *reachability)
     const struct node_query *query = &reachability->_query;
     struct reachability_round *round = &reachability->_running;
     bool is_of_broker = reachability->_listener == NODE_ROUTE_BROKER;
-    bool is_refused = reachability_is_denied(query) || query->err == ERR_AUTHENTICATION;
+    bool is_refused = reachability_is_denied(query) || query->err == ERR_AUTHENTICATION || query->err == ERR_TLS;
     const char *failure = reachability_attempt_failure(query);
     if (!is_refused && (failure == NULL || !is_of_broker || round->broker_doubt != REACHABILITY_DOUBTS_ALL))
         return;

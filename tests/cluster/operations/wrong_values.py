@@ -29,9 +29,10 @@ class Mistake(NamedTuple):
     settings: Callable[[Cluster, Node], Settings]
 
 
-def another_certificate(cluster: Cluster, _: Node) -> Settings:
+def another_certificate(cluster: Cluster, node: Node) -> Settings:
     """That of another node, which lacks this one's address."""
-    return {key: value for key, value in cluster.nodes[0].settings.items() if key.startswith("ssl.keystore.")}
+    other = next(each for each in cluster.nodes if each is not node)
+    return {key: value for key, value in other.settings.items() if key.startswith("ssl.keystore.")}
 
 
 def another_password(_: Cluster, __: Node) -> Settings:
@@ -140,10 +141,12 @@ def the_only_controller_is_not_in_sync_after_it_has_fenced_the_others(cluster: C
     open_metrics_ports(cluster)
     cluster.start()
     node = cluster.nodes[0]
-    node.stop()
-    node.settings["super.users"] = "User:admin"
-    node.launch()
-    wait_until(lambda: fails_with(node, "itself does not reach"), "/in-sync fails without any other unfenced broker")
+    right = dict(node.settings)
+    for wrong in ({"super.users": "User:admin"}, another_certificate(cluster, node)):
+        node.stop()
+        node.settings = right | wrong
+        node.launch()
+        wait_until(lambda: fails_with(node, "itself does not reach"), f"/in-sync fails without any other unfenced broker, with {list(wrong)}")
     return []
 
 
