@@ -25,6 +25,8 @@ enter_host() {
 }
 
 leave_host() {
+    # Until `ringmain setup` has run, the configuration is that of the unfinished run, and needs its drop-in.
+    [ -z "${is_drop_in_restored-}" ] || cp "$UNFINISHED/written.conf" "$DROP_IN"
     [ -z "${must_start-}" ] || systemctl start --no-block ringmain
     rm -rf "${folder-}" "$STATE/unpacked"
     [ -e "$UNFINISHED" ] || rm -rf "$STATE"
@@ -109,7 +111,8 @@ restore_drop_in() {
     local previous=$UNFINISHED/previous.conf
     if [ -e "$previous" ] && cmp -s "$DROP_IN" "$UNFINISHED/written.conf" && ! cmp -s "$DROP_IN" "$previous"; then
         cp "$previous" "$DROP_IN"
-        echo "Undid the unfinished run's changes in $DROP_IN."
+        is_drop_in_restored=true
+        echo "This run replaces the unfinished run's changes in $DROP_IN."
     fi
 }
 
@@ -143,10 +146,10 @@ install_node() {
     chmod 711 "$folder" # apt reads the package as its own user
     export DEBIAN_FRONTEND=noninteractive
     [[ $package == *.rpm ]] || apt-get -qq update
-    restore_drop_in
     if [ -e "$UNFINISHED" ] && is_serving && ask_cluster 10s wait --node "$(node_id)" &>/dev/null; then
         rm -r "$UNFINISHED"
     fi
+    restore_drop_in
     if [ "$(unit LoadState)" != not-found ] && { is_serving || [ -n "$(node_id)" ]; }; then
         is_known=true
         check_change "$package" "${options[@]}"
@@ -166,6 +169,7 @@ install_node() {
     esac
     install_package "$package"
     ringmain setup "${options[@]}"
+    is_drop_in_restored=
     [ ! -e "$UNFINISHED" ] || cp "$DROP_IN" "$UNFINISHED/written.conf"
     systemctl daemon-reload
     systemctl enable ringmain
