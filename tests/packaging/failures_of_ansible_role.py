@@ -112,7 +112,8 @@ def value_that_locks_clients_out_is_taken_back(checks: Results, binary: str, wor
         created = client.run("topic", "create", "new", "--partitions", "6", "--replication-factor", "3", "--timeout", "5s")
         checks.check("the new drive gets replicas", wait_for(lambda: any((servers[0].root / "srv/new").glob("new-*")), 60), created)
         restored = play.attempt(ringmain_host_settings=drives | OWN_STORE)
-        checks.check("the change is taken back, and the drive stays", restored.fails_with(RESTORED) and "/srv/new" in configurations(servers)[0], restored)
+        checks.check("the change is taken back", restored.fails_with(RESTORED), restored)
+        checks.check("the drive stays", restored.fails_with("Keep that value") and "/srv/new" in configurations(servers)[0], restored)
 
 
 @test(Tier.ALL, prepare=prepare)

@@ -117,8 +117,8 @@ HOURS, MS, YEAR = "log.retention.hours", "log.retention.ms", "log.retention.hour
 OPTIONS = "RINGMAIN_OPTIONS=--cluster kafka1"
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 EMPTY_DISK, NEW_MACHINE = {"/data/meta.properties": ""}, {"Environment": ""}
-PEER = {"/unit/cluster": '{"brokers": [{"id": 2, "host": "b", "state": "up"}, {"id": 3, "host": "c", "state": "fenced"}]}',
-        "/unit/config": f"{HOURS}    8760   file, read-only\nnode.id    2    file, read-only\n"}
+PEER = {"/unit/cluster": '{"brokers": [{"id": 2, "host": "b", "reachable": true}, {"id": 3, "host": "c", "reachable": false}]}',
+        "/unit/config": f"{HOURS}    8760   file, read-only\nlog.retention.bytes    5    cluster\nnode.id    2    file, read-only\n"}
 CHANGES = [
     Change(YEAR, f"{HOURS}=168", HOURS, shows=f"{HOURS}: 8760 -> 168"),
     Change(YEAR, "", HOURS, shows="would remove"),
@@ -170,7 +170,7 @@ CHANGES = [
     Change(YEAR, "", HOURS, written=""),
     Change(YEAR, "", HOURS, written=YEAR, files=EMPTY_DISK),
     Change("", "", HOURS, unit=NEW_MACHINE, files=EMPTY_DISK | PEER, shows=f"{HOURS}: 8760 -> (not set)"),
-    Change("", f"{YEAR}\nnum.partitions=2", unit=NEW_MACHINE, files=EMPTY_DISK | PEER),
+    Change("", f"{YEAR}\nnum.partitions=2\nlog.retention.bytes=9", unit=NEW_MACHINE, files=EMPTY_DISK | PEER),
     Change("", f"{HOURS}=1", unit=NEW_MACHINE, files=EMPTY_DISK),
     Change("num.partitions=2", "", written="", shows="num.partitions: 2 -> (not set)"),
     Change("super.users=User:a", "super.users=User:a;User:b", "super.users", written="super.users=User:a;User:b"),

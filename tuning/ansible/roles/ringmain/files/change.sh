@@ -93,7 +93,7 @@ has_saved_settings() {
 
 # A directory that the change has added may have replicas by now.
 keep_log_dirs() {
-    warn "log.dirs stays $(setting $CONFIG log.dirs). Keep that value in the inventory."
+    echo "log.dirs stays $(setting $CONFIG log.dirs). Keep that value in the inventory."
     sed -i '/^log\.dirs[=: ]/d' previous/ringmain.properties
     printf '\nlog.dirs=%s\n' "$(setting $CONFIG log.dirs)" >>previous/ringmain.properties
     cp -a "$DROP_INS/setup.conf" previous/drop-ins

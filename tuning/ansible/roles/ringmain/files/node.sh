@@ -380,16 +380,25 @@ check_changes() (
 
 # A replaced machine has no settings of its own, so those of a running broker count. With --join, it adopts them.
 check_new_node() (
-    local peer described key value
+    local peer described='' key value source
     [[ -e client && $ROLE_START_OPTIONS == --cluster* ]] || return 0
-    peer=$(ask cluster describe --json --timeout 5s 2>/dev/null | tr -d ' \n' |
-        sed -nE 's/.*\{"id":([0-9]+),[^}]*"state":"up".*/\1/p') || true
-    [ -n "$peer" ] && described=$(ask config describe broker "$peer" --timeout 5s 2>/dev/null) || return 0
+    for peer in $(ask cluster describe --json --timeout 5s 2>/dev/null | tr -d ' \n' | tr '{' '\n' |
+        sed -nE 's/^"id":([0-9]+),.*"reachable":true.*/\1/p'); do
+        ! described=$(ask config describe broker "$peer" --timeout 5s) || break
+    done
+    [ -n "${peer-}" ] || return 0
+    [ -n "$described" ] || fail "No running broker shows its settings, so the role cannot compare the retention."
     old=()
     for key in "${!new[@]}"; do [[ $key == @($RETENTION_KEYS) ]] || old["$key"]=${new[$key]}; done
-    while read -r key value; do
-        [[ $key != @($RETENTION_KEYS) ]] || old["$key"]=$value
-    done < <(sed -nE 's/ +file(, read-only)? *$//p' <<<"$described")
+    # A dynamic setting hides the value of the broker's file.
+    while read -r source key value; do
+        [[ $key == @($RETENTION_KEYS) ]] || continue
+        if [ "$source" = file ]; then
+            old["$key"]=$value
+        elif [ -n "${new[$key]+set}" ]; then
+            old["$key"]=${new[$key]}
+        fi
+    done < <(sed -nE 's/(.*[^ ]) +(file|cluster|broker)(, read-only)? *$/\2 \1/p' <<<"$described")
     check_changes true
 )
 
