@@ -78,7 +78,7 @@ def chart_keeps_what_nodes_and_clients_need(binary: str) -> list[str]:
     for limit in ("16Mi", "512m", 1000000):
         small = {"resources": {"limits": {"memory": limit}}}
         render(small, UPGRADE, live=render(small, *advice(refusal(small))))
-    for enough in ("128Mi", "0.5Gi", "1Ti", 1000000000, None):
+    for enough in ("64Mi", "0.5Gi", "1Ti", 1000000000, None):
         render({"resources": {"limits": {"memory": enough}}})
     require("User:ANONYMOUS" in refusal({"config": {"authorizer.class.name": AUTHORIZER}}), "an authorizer without logins is refused")
     require("must not have app" in refusal({"jobs": {"podLabels": {"app": "ringmain"}}}), "a job cannot join the Service")
@@ -105,7 +105,10 @@ def check_upgrades() -> None:
     check_upgrade({}, {"config": {"log.cleanup.policy": ""}}, [])
     prune = {"applyOptions": ["--prune=topics", "--yes"]}
     check_upgrade(prune | {"managedPrefixes": {"topics": ["a"]}}, prune, ["managedPrefixes: restricted -> open"])
+    check_upgrade({"managedPrefixes": {"topics": ["a"]}}, prune, ["managedPrefixes: restricted -> open"])
     check_upgrade(prune | {"managedPrefixes": {"topics": ["a"]}}, {}, [])
+    check_upgrade({"config": {"log.cleaner.enable": False, "ringmain.topic.undelete.ms": 5000}}, {},
+                  ["log.cleaner.enable: false -> true", "ringmain.topic.undelete.ms: 5000 -> 0"])
     check_upgrade({"external": {"enabled": True}}, {}, ["protocol of EXTERNAL: PLAINTEXT -> (not set)"])
     check_upgrade({}, {"config": {"unclean.leader.election.enable": True}}, ["unclean.leader.election.enable: false -> true"])
     check_upgrade({"fullnameOverride": "kafka"}, {}, ["name: kafka -> ringmain"])
@@ -119,6 +122,10 @@ def check_upgrades() -> None:
                   ["sasl.enabled.mechanisms of CLIENT: SCRAM-SHA-512,SCRAM-SHA-256 -> SCRAM-SHA-256"])
     check_upgrade({"tls": {"enabled": True}, "config": {"ssl.client.auth": "required"}}, {"tls": {"enabled": True}},
                   ["ssl.client.auth of CLIENT: required -> none"])
+
+    live = render({"fullnameOverride": "kafka"})
+    live["StatefulSet", "kafka"]["metadata"]["annotations"]["ringmain/chart"] = "alias"
+    render({}, UPGRADE, live=live)  # an umbrella chart gets a second cluster
 
     live = render(YEAR)
     accepted = advice(refusal({}, UPGRADE, live=live))

@@ -41,7 +41,7 @@ MISTAKES: dict[str, Mapping[str, object]] = {
     "an unknown authorizer": {"config": {"authorizer.class.name": "com.example.Authorizer"}},
     "a memory limit that is far too small": {"resources": {"requests": {"memory": "16Mi"}, "limits": {"memory": "16Mi"}}},
     "too little memory for the shards": {"config": {"ringmain.memory.bytes": 4000000}},
-    "the smallest memory limit that the chart accepts": {"resources": {"requests": {"memory": "128M"}, "limits": {"memory": "128M"}}},
+    "the smallest memory limit that the chart accepts": {"resources": {"requests": {"memory": "64Mi"}, "limits": {"memory": "64Mi"}}},
     "a request that no machine has": {"resources": {"requests": {"memory": "400Ti"}, "limits": {"memory": "400Ti"}}},
 }
 

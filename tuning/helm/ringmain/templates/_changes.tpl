@@ -20,7 +20,7 @@ It has no secrets.
     "log.cleaner.min.compaction.lag.ms" "0" "offsets.retention.minutes" "10080" "log.dirs" "" "metadata.log.dir" ""
     "ringmain.tier.url" "" "rsm.config.storage.s3.bucket.name" "" "rsm.config.key.prefix" "" "remote.log.storage.system.enable" ""
     "ringmain.durability" "flushed" "authorizer.class.name" "" "ringmain.without.authorizer" "false" "allow.everyone.if.no.acl.found" "false"
-    "unclean.leader.election.enable" "false" -}}
+    "unclean.leader.election.enable" "false" "log.cleaner.enable" "true" "ringmain.topic.undelete.ms" "0" -}}
 {{- range $key, $_ := $safety }}{{ with get $ $key }}{{ $_ := set $safety $key (regexReplaceAll "://[^/@]*@" . "://") }}{{ end }}{{ end -}}
 {{- if and (hasKey . "log.cleanup.policy") (not (get . "log.cleanup.policy")) }}{{ $_ := set $safety "log.cleanup.policy" "(empty)" }}{{ end -}}
 {{- $retention := "log.retention.hours=168" -}}
@@ -47,9 +47,8 @@ It has no secrets.
     "networkPolicy.clients" (and $v.networkPolicy.enabled $v.networkPolicy.clients)
     "networkPolicy.http" (and $v.networkPolicy.enabled $v.networkPolicy.http) -}}
 {{- if $v.external.enabled }}{{ $_ := set $isRestricted "external.loadBalancerSourceRanges" $v.external.loadBalancerSourceRanges }}{{ end -}}
-{{- if contains "--prune" (join " " $v.applyOptions) -}}
-{{- $_ := set $isRestricted "managedPrefixes" (or (hasKey $v "managedPrefixes") (regexMatch `(?m)^[^#]*managedPrefixes"?:` ($v.applyFile | default ""))) -}}
-{{- end -}}
+{{- $hasPrefixes := or (hasKey $v "managedPrefixes") (regexMatch `(?m)^[^#]*managedPrefixes"?:` ($v.applyFile | default "")) -}}
+{{- if or $hasPrefixes (contains "--prune" (join " " $v.applyOptions)) }}{{ $_ := set $isRestricted "managedPrefixes" $hasPrefixes }}{{ end -}}
 {{- range $key, $value := $isRestricted }}{{ $_ := set $isRestricted $key (ternary "open" "restricted" (empty $value)) }}{{ end -}}
 {{- toJson $isRestricted -}}
 {{- end }}
@@ -70,14 +69,14 @@ It has no secrets.
 {{- $new := last . -}}
 {{- $getsAuthorizer := and (not (get $old "authorizer.class.name")) (get $new "authorizer.class.name") -}}
 {{- $unsafeValues := dict "authorizer.class.name" "" "ringmain.without.authorizer" "true" "allow.everyone.if.no.acl.found" "true" "ringmain.durability" "os"
-    "unclean.leader.election.enable" "true" -}}
+    "unclean.leader.election.enable" "true" "log.cleaner.enable" "true" -}}
 {{- range $key, $was := $old -}}
 {{- $is := get $new $key -}}
 {{- $isUnsafe := false -}}
 {{- if not (hasKey $new $key) -}}
 {{- $isUnsafe = hasPrefix "protocol " $key -}}
 {{- else if eq $was $is -}}
-{{- else if contains "retention" $key | or (contains ".lag." $key) -}}
+{{- else if regexMatch `retention|\.lag\.|undelete` $key -}}
 {{- $before := include "ringmain.limit" $was -}}
 {{- $after := include "ringmain.limit" $is -}}
 {{- $isUnsafe = and (ne $after "1e30") (or (not $before) (not $after) (lt (float64 $after) (float64 $before))) -}}
@@ -171,12 +170,13 @@ kubectl set env --namespace {{ (first .).Release.Namespace }} statefulset/{{ inc
 {{- range last . }} {{ .name }}-{{ end -}}
 {{- end }}
 
-{{/* The names of the clusters that the release has before an upgrade. */}}
+{{/* The names of the clusters that the release has before an upgrade, without those of the chart's other aliases. */}}
 {{- define "ringmain.otherNames" -}}
 {{- $names := list -}}
 {{- if .Release.IsUpgrade -}}
 {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items -}}
-{{- if and (dig "annotations" "ringmain/fixed" "" .metadata) (eq $.Release.Name (dig "labels" "app.kubernetes.io/instance" "" .metadata)) -}}
+{{- if and (dig "annotations" "ringmain/fixed" "" .metadata) (eq $.Release.Name (dig "labels" "app.kubernetes.io/instance" "" .metadata))
+    (eq $.Chart.Name (dig "annotations" "ringmain/chart" $.Chart.Name .metadata)) -}}
 {{- $names = append $names .metadata.name -}}
 {{- end -}}
 {{- end -}}

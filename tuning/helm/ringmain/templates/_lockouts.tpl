@@ -77,14 +77,14 @@ It takes the chart's context, and the specs of the new and the old pods.
 {{- $_ := set $problems "authorizer.class.name" "needs tls.enabled and auth.enabled, or it refuses the nodes and all clients as User:ANONYMOUS" -}}
 {{- end -}}
 
-{{- /* With much less, a broker still starts and leads partitions, but has no memory for connections. */ -}}
+{{- /* These are the limits below which /in-sync fails with low-memory. */ -}}
 {{- $_ := set $old "resources.limits.memory" (include "ringmain.memoryLimit" .old) -}}
 {{- with include "ringmain.memoryLimit" .new -}}
 {{- $_ := set $new "resources.limits.memory" . -}}
-{{- if lt (int64 .) 128000000 }}{{ $_ := set $problems "resources.limits.memory" "must be at least 128M, or the brokers can run out of memory for connections" }}{{ end -}}
+{{- if lt (int64 .) 67108864 }}{{ $_ := set $problems "resources.limits.memory" "must be at least 64Mi, or the brokers can run out of memory for connections" }}{{ end -}}
 {{- end -}}
 {{- with get $new "ringmain.memory.bytes" | int64 -}}
-{{- if lt . 32000000 }}{{ $_ := set $problems "ringmain.memory.bytes" "must be at least 32000000, or the brokers can run out of memory for connections" }}{{ end -}}
+{{- if lt . 16777216 }}{{ $_ := set $problems "ringmain.memory.bytes" "must be at least 16777216, or the brokers can run out of memory for connections" }}{{ end -}}
 {{- end -}}
 
 {{- /* A value from a Secret or another variable is not known here, and one that the cluster already runs with is no change. */ -}}

@@ -8,6 +8,7 @@ metadata:
   name: {{ $name }}
   labels: {{- include "ringmain.labels" . | nindent 4 }}
   annotations:
+    ringmain/chart: {{ .Chart.Name | quote }}
     ringmain/fixed: {{ include "ringmain.fixed" . | quote }}
 spec:
   serviceName: {{ $name }}-nodes
