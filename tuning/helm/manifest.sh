@@ -9,4 +9,4 @@ cat <<'END'
 # tuning/helm/manifest.sh generates this file from the Helm chart.
 END
 helm template ringmain ringmain --values kubernetes-values.yaml --show-only=templates/{budget,services,statefulset}.yaml |
-    grep -vE '^# Source:|app\.kubernetes\.io/(managed-by|version):|ringmain/fixed:|^  annotations:$|# shellcheck|^$'
+    grep -vE '^# Source:|app\.kubernetes\.io/(managed-by|version):|ringmain/(chart|fixed):|^  annotations:$|# shellcheck|^$'
