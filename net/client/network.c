@@ -294,6 +294,8 @@ static void network_link_send(struct network_link *link, struct network_pending 
     pending->sent_on = link;
     if (network_is_watched(link->opener, pending))
         network_watch_call(&link->watch, call, peer_awaits_response(&link->peer));
+    else
+        network_watch_stop(&link->watch); /* it may still run for the previous call */
 }
 
 /* Closes all connections that the link has opened, except `kept`, and tries no further address. */

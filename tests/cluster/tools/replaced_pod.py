@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import concurrent.futures
 import contextlib
 import subprocess
 import threading
@@ -201,6 +202,20 @@ def our_clients_wait_for_a_busy_broker_and_a_slow_link(cluster: Cluster) -> list
     pods.network.limit(leader.id, None)
     problems += difference("the producer on the slow link", (done.returncode, must(cluster, "consume", "large", "--exit") == text), (0, True))
     return problems + clients.follow("a slow link", PATIENCE) + clients.finish(*WRITERS)
+
+
+@scenario(Tier.CI, nodes="Rc,Rb")
+def commands_wait_for_a_busy_controller(cluster: Cluster) -> list[str]:
+    """Each sends its change on the connection of a lookup. Only a lookup may be given up early, because only that is repeated."""
+    controller = cluster.nodes[0]
+    cluster.create("old", replicas=1)
+    controller.pause()
+    commands = (["apply", "-"], ["topic", "create", "new"], ["topic", "delete", "old", "--yes"])
+    with concurrent.futures.ThreadPoolExecutor(len(commands)) as pool:
+        running = [pool.submit(cluster.run, *words, text="topics: [{name: applied}]") for words in commands]
+        time.sleep(4)
+        controller.resume()
+    return difference("errors", [each.result().stderr for each in running if each.result().returncode != 0], [])
 
 
 @scenario(Tier.ALL, needs=[Need.NFTABLES], nodes="Rbc", namespaces=True)
