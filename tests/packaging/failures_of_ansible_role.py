@@ -70,6 +70,7 @@ def loaded_cluster(checks: Results, binary: str, work: Path) -> Iterator[tuple[l
         certificate = self_signed(work / "own")
         store.write_text((work / "own.key").read_text() + certificate.read_text())
         play = Play(ringmain_files={"own.pem": str(store)}, ringmain_max_wait_seconds=WAIT_SECONDS)
+        play.settings["leader.imbalance.check.interval.seconds"] = 5  # so that a damaged node would get its leaderships back
         play.run()
         client.log_in_as_admin()
         with checked_load(checks, client):

@@ -265,7 +265,7 @@ static enum err reachability_send(struct reachability *reachability, struct reac
 static void reachability_repeat_later(struct reachability *reachability)
 {
     struct io *io = reachability_io(reachability);
-    if (reachability->_failed_round_count == 0 || reachability->_is_stopping)
+    if ((reachability->_failed_round_count == 0 && !reachability->_needs_first_round) || reachability->_is_stopping)
         return;
     enum err err = io_timer_start(io, &reachability->_timer, io_now_ns(io) + REACHABILITY_REPEAT_MS * NS_PER_MS);
     MAYBE(err != ERR_OK); /* the next check starts a round */
@@ -335,6 +335,7 @@ static bool reachability_begin_round(struct reachability *reachability)
         reachability->_running.has_voter_doubt = image->config->is_controller;
     }
     reachability->_is_running = true;
+    reachability->_needs_first_round = false;
     return reachability_continue(reachability, (struct reachability_step){.node_id = -1});
 }
 
@@ -355,6 +356,13 @@ bool reachability_start(struct reachability *reachability, struct reachability_c
 
 /* ---- start and stop ---------------------------------------------------------------------------------------------- */
 
+static bool reachability_can_refuse_brokers(const struct broker_config *config)
+{
+    return config->inter_broker_listener >= 0 &&
+           (config->has_authorizer ||
+            config->listeners_parsed[config->inter_broker_listener].security != CONFIG_PLAINTEXT);
+}
+
 void reachability_init(struct reachability *reachability, struct control *control)
 {
     *reachability =
@@ -364,6 +372,8 @@ void reachability_init(struct reachability *reachability, struct control *contro
     list_init(&reachability->_checks);
     arena_init(&reachability->_arena, io_mem(control->shard->io), REACHABILITY_ARENA_BYTES);
     snprintf(reachability->_subject, sizeof reachability->_subject, "%d", control->shard->broker->node_id);
+    reachability->_needs_first_round = reachability_can_refuse_brokers(control->shard->image->config);
+    reachability_repeat_later(reachability);
 }
 
 void reachability_stop(struct reachability *reachability)

@@ -14,7 +14,8 @@
  * for DNS caches to expire.
  *
  * If brokers have tried the inter-broker listener and none has succeeded, twice in a row, the heartbeats report that,
- * and the controller elects other leaders. Such a round repeats by itself. Nothing is sent before the first check.
+ * and the controller elects other leaders. Such a round repeats by itself. A broker with an authorizer, TLS or logins
+ * between brokers also starts its first round by itself. Other nodes send nothing before the first check.
  *
  * Threads: control shard. Memory: the monitor's.
  */
@@ -54,6 +55,7 @@ struct reachability {
     struct list _checks;
     struct reachability_round _running, _ended;
     bool _is_running, _is_confirmed, _is_stopping;
+    bool _needs_first_round;
     int _failed_round_count; /* in a row, in which no broker could replicate from this one */
     int64_t _started_ns;
     enum node_route _listener; /* that the running query is about */

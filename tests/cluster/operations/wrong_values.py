@@ -100,10 +100,10 @@ def a_wrong_value_stops_at_the_first_node(cluster: Cluster) -> list[str]:
         node.stop()
         node.settings = right | mistake.settings(cluster, node)
         node.launch()
-        wait_until(functools.partial(fails_with, node, mistake.reason), f"/in-sync says {mistake.reason!r}")
-        if "controller listener" not in mistake.reason:
+        if "controller listener" not in mistake.reason:  # before anybody asks the node
             reported_count += 1
             require_no_leadership(cluster, node, reported_count)
+        wait_until(functools.partial(fails_with, node, mistake.reason), f"/in-sync says {mistake.reason!r}")
         for words in (("wait", "--node", str(node.id)), ("ok-to-stop", str(other.id))):
             require_equal(f"the exit code of {words}", cluster.run("cluster", *words, "--max-wait", "0").returncode, 1)
         for partition in range(3):
