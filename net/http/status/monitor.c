@@ -54,6 +54,7 @@ enum err monitor_open(struct control *control, struct monitor **opened)
     enum err err = control->shard->image->config->ringmain_metrics_enable ? monitor_open_metrics(monitor) : ERR_OK;
     if (err != ERR_OK) {
         history_close(monitor->history);
+        reachability_fini(&monitor->reachability);
         MEM_DELETE(mem, monitor);
         return err;
     }
