@@ -198,7 +198,12 @@ static bool txn_fence(struct cli *cli, int32_t node, const described *txn)
     WIRE_DEFAULTS(init_producer_id_request_schema, &request);
     request.transactional_id = txn->transactional_id;
     request.transaction_timeout_ms = 1; /* transaction.max.timeout.ms may be lower than the producer's by now */
-    while (cli_call(cli, node, API_INIT_PRODUCER_ID, &request, &response)) {
+    for (;;) {
+        enum err err = client_call(&cli->client, node, API_INIT_PRODUCER_ID, &request, &response, &cli->arena);
+        if (err == ERR_STALLED && !client_gives_up(&cli->client, until_ns)) /* net/client/network_watch.h */
+            continue;
+        if (err != ERR_OK)
+            return cli_error("%s", cli->client.why);
         int16_t error = response.error_code;
         if (error == KAFKA_ERROR_NONE)
             return true;
@@ -207,7 +212,6 @@ static bool txn_fence(struct cli *cli, int32_t node, const described *txn)
             return cli_refused("Cannot terminate the transaction of", txn->transactional_id, error, SLICE_NULL);
         client_retry(&cli->client, PAUSE_MS, until_ns, error);
     }
-    return false;
 }
 
 static bool txn_terminate_one(struct cli *cli, const char *id, struct json *documents)
