@@ -15,6 +15,7 @@ enum {
     REACHABILITY_TEXT_BYTES = 512,
     REACHABILITY_WAIT_MS = 4000,
     REACHABILITY_REPEAT_MS = 2000,
+    REACHABILITY_PAUSE_MAX_MS = 64000,
     REACHABILITY_FAILED_ROUNDS = 2,      /* until the heartbeats report it */
     REACHABILITY_DNS_CACHE_SECONDS = 30, /* as in the Corefile of kubeadm, and in Java */
     DESCRIBE_CLUSTER_VERSION = 1,
@@ -146,6 +147,7 @@ static void reachability_take_response(struct reachability *reachability)
         if (!round->is_last_confirmed)
             reachability_add_doubt(reachability, REACHABILITY_DOUBTS_PERMISSION);
         round->has_success |= is_of_broker;
+        round->has_confirmation |= is_of_broker && round->is_last_confirmed;
         return;
     case KAFKA_ERROR_INVALID_REQUEST:
     case KAFKA_ERROR_UNSUPPORTED_VERSION:
@@ -235,7 +237,7 @@ static struct reachability_step reachability_next_step(const struct reachability
         bool would_be_reported = round->has_failed_attempt && !round->has_success;
         if (peer_id >= 0 && (round->failure_count < REACHABILITY_FAILURES_MAX || would_be_reported))
             return (struct reachability_step){peer_id, image->config->is_broker ? NODE_ROUTE_BROKER : NODE_ROUTE_VOTER};
-        if (round->broker_doubt != REACHABILITY_NO_DOUBT)
+        if (round->broker_doubt != REACHABILITY_NO_DOUBT && !round->has_confirmation)
             return (struct reachability_step){image->node_id, NODE_ROUTE_BROKER};
     } else if (!was_of_broker) {
         return (struct reachability_step){.node_id = -1};
@@ -265,9 +267,10 @@ static enum err reachability_send(struct reachability *reachability, struct reac
 static void reachability_repeat_later(struct reachability *reachability)
 {
     struct io *io = reachability_io(reachability);
-    if ((reachability->_failed_round_count == 0 && !reachability->_needs_first_round) || reachability->_is_stopping)
+    int pause_ms = reachability->_failed_round_count > 0 ? REACHABILITY_REPEAT_MS : reachability->_own_pause_ms;
+    if (pause_ms == 0 || reachability->_is_stopping)
         return;
-    enum err err = io_timer_start(io, &reachability->_timer, io_now_ns(io) + REACHABILITY_REPEAT_MS * NS_PER_MS);
+    enum err err = io_timer_start(io, &reachability->_timer, io_now_ns(io) + pause_ms * NS_PER_MS);
     MAYBE(err != ERR_OK); /* the next check starts a round */
 }
 
@@ -277,7 +280,10 @@ static void reachability_end_round(struct reachability *reachability)
     const struct reachability_round *round = &reachability->_ended;
     reachability->_ended = reachability->_running;
     reachability->_is_running = false;
-    reachability->_is_confirmed = round->failure_count == 0 && round->has_peers;
+    bool has_passed = round->failure_count == 0 && round->has_peers;
+    bool is_settled = has_passed || round->has_success || reachability_image(reachability)->broker_count <= 1;
+    reachability->_is_confirmed = has_passed && reachability->_was_asked; /* more brokers may be running by then */
+    reachability->_own_pause_ms = is_settled ? 0 : MIN(2 * reachability->_own_pause_ms, REACHABILITY_PAUSE_MAX_MS);
     if (round->has_success || round->failure_count == 0)
         reachability->_failed_round_count = 0;
     else if (round->has_failed_attempt && reachability->_failed_round_count < REACHABILITY_FAILED_ROUNDS)
@@ -335,7 +341,6 @@ static bool reachability_begin_round(struct reachability *reachability)
         reachability->_running.has_voter_doubt = image->config->is_controller;
     }
     reachability->_is_running = true;
-    reachability->_needs_first_round = false;
     return reachability_continue(reachability, (struct reachability_step){.node_id = -1});
 }
 
@@ -348,6 +353,7 @@ static void reachability_timer_fired(struct io_timer *timer)
 
 bool reachability_start(struct reachability *reachability, struct reachability_check *check)
 {
+    reachability->_was_asked = true;
     if (!reachability_begin_round(reachability))
         return true;
     list_push_back(&reachability->_checks, &check->_link);
@@ -372,7 +378,8 @@ void reachability_init(struct reachability *reachability, struct control *contro
     list_init(&reachability->_checks);
     arena_init(&reachability->_arena, io_mem(control->shard->io), REACHABILITY_ARENA_BYTES);
     snprintf(reachability->_subject, sizeof reachability->_subject, "%d", control->shard->broker->node_id);
-    reachability->_needs_first_round = reachability_can_refuse_brokers(control->shard->image->config);
+    if (reachability_can_refuse_brokers(control->shard->image->config))
+        reachability->_own_pause_ms = REACHABILITY_REPEAT_MS;
     reachability_repeat_later(reachability);
 }
 

@@ -15,7 +15,8 @@
  *
  * If brokers have tried the inter-broker listener and none has succeeded, twice in a row, the heartbeats report that,
  * and the controller elects other leaders. Such a round repeats by itself. A broker with an authorizer, TLS or logins
- * between brokers also starts its first round by itself. Other nodes send nothing before the first check.
+ * between brokers also starts rounds by itself, at growing intervals, until one broker has reached it. Other nodes send
+ * nothing before the first check.
  *
  * Threads: control shard. Memory: the monitor's.
  */
@@ -44,7 +45,7 @@ struct reachability_round {
     bool has_peers, has_voter_doubt;
     bool is_last_confirmed; /* by the previous response */
     int failure_count;
-    bool has_success, has_failed_attempt; /* on the inter-broker listener */
+    bool has_success, has_confirmation, has_failed_attempt; /* on the inter-broker listener */
     size_t reasons_length;
     char reasons[REACHABILITY_REASONS_BYTES];
 };
@@ -55,7 +56,8 @@ struct reachability {
     struct list _checks;
     struct reachability_round _running, _ended;
     bool _is_running, _is_confirmed, _is_stopping;
-    bool _needs_first_round;
+    bool _was_asked;
+    int _own_pause_ms;       /* before a round that nobody has asked for; 0: none is needed */
     int _failed_round_count; /* in a row, in which no broker could replicate from this one */
     int64_t _started_ns;
     enum node_route _listener; /* that the running query is about */
