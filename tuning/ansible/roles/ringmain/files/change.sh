@@ -142,7 +142,8 @@ is_hopeless() {
         true
     elif is_serving; then
         [[ $1 =~ $REFUSAL|low-memory || $1 == *"does not reach"*refused* ||
-            ($1 == *"cannot be queried"* && $1 != *time*) ]]
+            ($1 == *"cannot be queried"* && $1 != *time*) ]] ||
+            has_logged 'what="out of memory' --since=-5s # it then cannot answer low-memory
     else
         has_logged "level=(warn|error) .*(AUTHORIZATION_FAILED|is failing.*($REFUSAL))" --since=-30s ||
             { has_logged "there is no active controller" && ! has_logged "an active controller was elected"; }
