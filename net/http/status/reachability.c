@@ -282,7 +282,7 @@ static void reachability_end_round(struct reachability *reachability)
     reachability->_is_running = false;
     bool has_passed = round->failure_count == 0 && round->has_peers;
     bool is_settled = has_passed || round->has_success || reachability_image(reachability)->broker_count <= 1;
-    reachability->_is_confirmed = has_passed && reachability->_was_asked; /* more brokers may be running by then */
+    reachability->_is_confirmed = has_passed && reachability->_has_callers; /* more brokers may be running by then */
     reachability->_own_pause_ms = is_settled ? 0 : MIN(2 * reachability->_own_pause_ms, REACHABILITY_PAUSE_MAX_MS);
     if (round->has_success || round->failure_count == 0)
         reachability->_failed_round_count = 0;
@@ -353,7 +353,7 @@ static void reachability_timer_fired(struct io_timer *timer)
 
 bool reachability_start(struct reachability *reachability, struct reachability_check *check)
 {
-    reachability->_was_asked = true;
+    reachability->_has_callers = true;
     if (!reachability_begin_round(reachability))
         return true;
     list_push_back(&reachability->_checks, &check->_link);

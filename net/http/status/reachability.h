@@ -56,8 +56,8 @@ struct reachability {
     struct list _checks;
     struct reachability_round _running, _ended;
     bool _is_running, _is_confirmed, _is_stopping;
-    bool _was_asked;
-    int _own_pause_ms;       /* before a round that nobody has asked for; 0: none is needed */
+    bool _has_callers;
+    int _own_pause_ms;       /* before a round without a caller; 0: none is needed */
     int _failed_round_count; /* in a row, in which no broker could replicate from this one */
     int64_t _started_ns;
     enum node_route _listener; /* that the running query is about */
