@@ -28,8 +28,8 @@ from tests.packaging.units import CONFIG, CONSUME, describe_tuned_machine, packa
 SMALL = {"ringmain.shards": 1, "ringmain.pin.threads": False}
 PLAYBOOK = Path("tuning/ansible/playbook.yml")
 FIRST_RELEASE_WITH_ROLE = "129ee32"  # 0.7
-# The user nobody, who owns this process's files and cannot use sudo.
-UNPRIVILEGED = ("unshare", "--user", "--map-user=65534", "--map-group=65534")
+# The user nobody, who owns this process's files and cannot use sudo. Ansible would create its home directory, /nonexistent.
+UNPRIVILEGED = ("env", "ANSIBLE_REMOTE_TMP=$HOME/.ansible/tmp", "unshare", "--user", "--map-user=65534", "--map-group=65534")
 
 
 def ansible() -> Path:
