@@ -95,6 +95,7 @@ static void groups_measure(struct costs *costs, const char *when, double fetch_l
 {
     char what[128];
     groups_find_leaders(costs);
+    client_pause(&costs->client, 100); /* until a connection that the lookup has opened is closed */
     uint64_t closed = groups_count(costs).closed;
     groups_load(costs, 2 * ROUNDS); /* the fetchers' connections move */
     struct groups_counts before = groups_count(costs);
