@@ -195,6 +195,11 @@ static void batches_complete(struct produce_exchange *produce, const struct sent
     struct uuid sent_id = produce->request.topic_data.items[sent - produce->batches].topic_id;
     queue->has_late_batch |= response->error_code == KAFKA_ERROR_NETWORK_EXCEPTION && produce->exchange.version >= 13 &&
                              !uuid_equal(sent_id, topic_id);
+    /* A request without a topic id can get the leader of a deleted topic from a broker that lags. With that leader's
+     * epoch, the producer would ignore the metadata of the topic's successor until it is restarted. */
+    if (produce->exchange.version < 13 && response->current_leader.leader_id > 0 &&
+        !uuid_equal(sent->leader.topic_id, queue->topic_id))
+        queue->topic_id = UUID_ZERO;
     int index = 0;
     while (index < queue->count && queue->batches[index].number != sent->number)
         index++;
