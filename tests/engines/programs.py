@@ -40,9 +40,7 @@ def output(*command: str | Path, text: str = "", seconds: float = 900, folder: P
 
 def _from_conda_forge(name: str, *packages: str) -> Path:
     def install(folder: Path) -> None:
-        require("micromamba")
-        output("micromamba", "create", "--quiet", "--yes", "--prefix", folder / "prefix", "--override-channels", "--channel", "conda-forge",
-               *packages)
+        output("tests/support/conda.sh", folder / "prefix", *packages)
 
     return cached(name, packages, install) / "prefix"
 

@@ -19,7 +19,7 @@ class Need(enum.Enum):
     KAFKA = "java and Apache Kafka's jars (tests/support/kafka_jars.sh)"
     LIBRDKAFKA = "librdkafka-dev"
     KERBEROS = "krb5-kdc, krb5-admin-server, krb5-user and libsasl2-modules-gssapi-mit"
-    MINIO = "MinIO (tests/support/minio.sh installs it with micromamba or Go)"
+    MINIO = "MinIO (tests/support/minio.sh installs it)"
     KCAT = "kcat"
     CURL = "curl"
     JQ = "jq"

@@ -8,8 +8,9 @@ import shutil
 from pathlib import Path
 
 from tests.harness.cache import cached
+from tests.harness.nodes import TOP
 from tests.harness.results import Skip
-from tests.packaging.support import require, run
+from tests.packaging.support import run
 
 LIBRARIES = {"openssl=3.0.0": "libssl.so.3 libcrypto.so.3", "libzlib=1.2.11": "libz.so.1", "lz4-c=1.9.3": "liblz4.so.1",
              "expat=2.2.10": "libexpat.so.1", "pcre2=10.37": "libpcre2-8.so.0", "libstdcxx-ng=11.2.0": "libstdc++.so.6",
@@ -19,11 +20,9 @@ LIBCURL = "libcurl=7.76.1"
 
 
 def _install(prefix: Path, *words: str) -> None:
-    require("micromamba")
     if platform.machine() != "x86_64":
         raise Skip("needs x86-64")
-    done = run("micromamba", "create", "--quiet", "--yes", "--prefix", prefix, "--override-channels", "--channel", "conda-forge", *words,
-               seconds=480)
+    done = run(TOP / "tests/support/conda.sh", prefix, *words, seconds=480)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
