@@ -152,7 +152,7 @@ bool cli_use_local_node(struct cli *cli)
 {
     struct client *client = &cli->client;
     struct arena arena;
-    if (cli->local || cli->has_bootstrap || parser_default_bootstrap() != NULL || cli_ground != NULL)
+    if (cli->local || cli->has_bootstrap || environment_bootstrap() != NULL || cli_ground != NULL)
         return true;
     arena_init(&arena, client->mem, CLI_CONFIG_BYTES);
     const struct broker_config *config = local_node_config(client->io, &arena);
@@ -184,7 +184,7 @@ bool cli_connect(struct cli *cli)
         client_close(&cli->client);
         return false;
     }
-    if (cli->command_config != NULL && parser_default_bootstrap() != NULL)
+    if (cli->command_config != NULL && environment_bootstrap() != NULL)
         cli->has_bootstrap = true; /* the variable counts if the file has no address */
     if (!cli_use_local_node(cli)) {
         client_close(&cli->client);

@@ -41,6 +41,8 @@ struct cli {
     const char *bootstrap;
     const char *timeout;
     const char *command_config;
+    const char *profile;
+    bool changes; /* the command can change something in the cluster; cli_parse sets it from a subcommand's row */
     bool has_bootstrap; /* --bootstrap was given, or after cli_connect, bootstrap.servers */
     bool has_bootstrap_option, has_command_config_option; /* on the command line, not in the environment */
     const char *metrics; /* after cli_connect without an address: those of the container's node, or NULL */

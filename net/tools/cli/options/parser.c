@@ -6,7 +6,6 @@
 #include "net/tools/cli/options/values.h"
 
 #include <fnmatch.h>
-#include <stdlib.h>
 
 enum { PARSER_HELP_COLUMNS = 100 };
 
@@ -31,6 +30,10 @@ static void parser_init(struct parser *parser, struct cli *cli, const char *comm
          "Read TLS and SASL settings and bootstrap.servers from Kafka client properties\n"
          "(default $RINGMAIN_COMMAND_CONFIG).",
          .texts = &cli->command_config},
+        {"--profile", "NAME",
+         "Use the address, login and registry of this profile (default $RINGMAIN_PROFILE,\n"
+         "or the one that `ringmain profile use` has selected).",
+         .texts = &cli->profile},
         {"--timeout", "MS",
          cli->timeout_help != NULL ? cli->timeout_help
                                    : "Wait at most MS milliseconds for each response (default 30000).",
@@ -325,32 +328,6 @@ bool parser_add_word(struct cli *cli, const char *word)
     return true;
 }
 
-static const char *parser_variable(const char *name)
-{
-    const char *value = getenv(name);
-    return value == NULL || *value == '\0' ? NULL : value;
-}
-
-const char *parser_default_bootstrap(void)
-{
-    return parser_variable("RINGMAIN_BOOTSTRAP");
-}
-
-/* The command line comes before the environment, also if its address is the bootstrap.servers of its file. The names do
- * not begin with KAFKA_, because a broker in a container takes those as settings. */
-static bool parser_read_environment(struct parser *parser)
-{
-    struct cli *cli = parser->cli;
-    bool has_option = parser_has_any(parser, "--bootstrap");
-    const char *bootstrap = has_option ? NULL : parser_default_bootstrap();
-    cli->has_bootstrap = has_option || (bootstrap != NULL && cli->command_config == NULL);
-    cli->has_bootstrap_option = has_option;
-    cli->has_command_config_option = cli->command_config != NULL;
-    if (cli->command_config == NULL)
-        cli->command_config = parser_variable("RINGMAIN_COMMAND_CONFIG");
-    return bootstrap == NULL || parser_set(parser, "--bootstrap", bootstrap);
-}
-
 int cli_parse(struct cli *cli, int argc, char **argv)
 {
     struct parser parser;
@@ -365,7 +342,7 @@ int cli_parse(struct cli *cli, int argc, char **argv)
         bool is_word = argv[i][0] != '-' || argv[i][1] == '\0';
         ok = is_word ? parser_add_word(cli, argv[i]) : parser_take_option(&parser, argc, argv, &i);
     }
-    if (!ok || !scripts_apply(&parser) || (!cli->local && !parser_read_environment(&parser)))
+    if (!ok || !scripts_apply(&parser) || (!cli->local && !environment_apply(&parser)))
         return console_was_refused_memory() ? CLI_FAILED : cli_misused(cli);
     return cli_number_in("--timeout", cli->timeout, 1, INT32_MAX, &timeout_ms) ? -1 : CLI_USAGE;
 }

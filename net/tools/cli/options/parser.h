@@ -62,7 +62,9 @@ bool parser_is_listed(const char *list, struct slice word);
 bool parser_add_word(struct cli *cli, const char *word);
 bool parser_has_any(const struct parser *parser, const char *names);        /* of the command's own options */
 bool parser_set(struct parser *parser, const char *name, const char *text); /* a flag ignores the text */
-const char *parser_default_bootstrap(void);                                 /* from the environment, or NULL */
+
+bool environment_apply(struct parser *parser);
+const char *environment_bootstrap(void); /* NULL: the variable is not set */
 
 bool scripts_apply(struct parser *parser);
 const char *scripts_help(const char *command); /* which defaults change; NULL: none */
