@@ -316,6 +316,13 @@ def advice_for_replicas_that_were_lost_with_their_disks(cluster: Cluster) -> lis
     for node in others:
         shutil.rmtree(node.data)
     start(cluster.nodes, "--cluster", cluster.hosts)
+    # A broker that starts before the other has registered still counts on that one's records, and creates an empty replica.
+    # Now that the controller knows of both losses, a broker with a new disk keeps its replica offline.
+    for node in others:
+        if (node.data / "orders-0").exists():
+            node.kill()
+            node.lose_disk()
+            start([node])
     wait_until(lambda: any("running brokers have lost its replicas" in node.log() for node in cluster.nodes), "the controller names the cause")
     wait_until(lambda: "brokers 2, 3 were lost with a disk" in wait_for_problem(cluster, "offline_partitions"), "describe names the cause")
     expect_logged(others, "as on a new disk")
