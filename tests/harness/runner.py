@@ -6,6 +6,7 @@ import argparse
 import contextlib
 import enum
 import importlib
+import math
 import mmap
 import os
 import pickle
@@ -13,7 +14,7 @@ import signal
 import sys
 import time
 import traceback
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple, NoReturn
@@ -32,7 +33,7 @@ CORES = len(os.sched_getaffinity(0))
 
 class Tier(enum.Enum):
     """The smallest run that includes a test. CI includes `make check`, and `make check-all` includes both.
-    CI also runs one share of ALL (tests/ci/rotation.py)."""
+    CI also runs as much of ALL as its time allows (tests/ci/budget.py)."""
 
     CHECK = "check"
     CI = "ci"
@@ -138,24 +139,30 @@ def _fork(case: Case, outcome: mmap.mmap) -> int:
     return pid
 
 
-def _job_of(case: Case, measured: dict[str, Cost]) -> Job:
-    """A test without a measurement is taken to last a twentieth of its limit."""
+def job_of(case: Case, measured: Mapping[str, Cost], share_of_limit: float = 1 / 20) -> Job:
+    """A test without a measurement is taken to last that share of its limit."""
     load = 0.7 if {Need.KAFKA, Need.CHROMIUM} & set(case.needs) else 0.35
-    cost = measured.get(case.name, Cost(case.seconds / 20, load * case.seconds / 20))
+    cost = measured.get(case.name, Cost(case.seconds * share_of_limit, load * case.seconds * share_of_limit))
     return Job(case.name, case.mode, cost.seconds, cost.load, case.after)
 
 
-def run_queue(cases: Sequence[Case], max_jobs: int) -> Iterator[tuple[Case, Outcome]]:
-    """Yields each case when it has ended."""
-    by_name, measured = {case.name: case for case in cases}, costs.read()
-    assert len(by_name) == len(cases), f"two tests are named {[case.name for case in cases if by_name[case.name] is not case]}"
+def optional_job_of(case: Case, measured: Mapping[str, Cost]) -> Job:
+    """Its estimate is higher, because one that is too low would make the run late."""
+    return job_of(case, measured, 1 / 5 if case.mode == Mode.SHARED else 1 / 2)._replace(is_optional=True)
+
+
+def run_queue(cases: Sequence[Case], max_jobs: int, optional: Sequence[Case] = (), seconds: float = math.inf) -> Iterator[tuple[Case, Outcome]]:
+    """Yields each case when it has ended. Optional cases that would not end within `seconds` are neither started nor yielded."""
+    deadline, every = time.monotonic() + seconds, [*cases, *optional]
+    by_name, measured = {case.name: case for case in every}, costs.read()
+    assert len(by_name) == len(every), f"two tests are named {[case.name for case in every if by_name[case.name] is not case]}"
     signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background job ignores it, and so would the programs under test
-    scheduler = Scheduler((_job_of(case, measured) for case in cases), max_jobs)
+    scheduler = Scheduler([*(job_of(case, measured) for case in cases), *(optional_job_of(case, measured) for case in optional)], max_jobs)
     steal = StealTime()
     running: dict[int, tuple[Job, mmap.mmap]] = {}
     totals: dict[str, Totals] = {}
     while scheduler.waiting or running:
-        if job := scheduler.take(CORES * max(1 - steal.recent_share(), 0.5)):
+        if job := scheduler.take(CORES * max(1 - steal.recent_share(), 0.5), deadline - time.monotonic()):
             case = by_name[job.name]
             if reason := missing(case.needs):
                 outcome = _skipped(case, reason)
@@ -165,6 +172,9 @@ def run_queue(cases: Sequence[Case], max_jobs: int) -> Iterator[tuple[Case, Outc
                 memory = mmap.mmap(-1, mmap.PAGESIZE)
                 running[_fork(case, memory)] = (job, memory)
                 continue
+        elif not running:
+            assert not scheduler.waiting_required(), "a required test waits for an optional one"
+            return
         else:
             pid, status = os.wait()
             job, memory = running.pop(pid)
