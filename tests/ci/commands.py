@@ -124,6 +124,7 @@ def every_run(build: str) -> Iterator[Case]:
     yield part.suite("ports", 100, "python3 tests/support/ports_test.py")
     yield part.suite("scheduler", 100, "python3 tests/ci/scheduler_test.py")
     yield part.suite("rules of the rotation", 300, "python3 tests/ci/rotation_test.py")
+    yield part.suite("choice of changed scenarios", 300, "python3 tests/ci/changes_test.py")
 
 
 def in_rotation(build: str) -> Iterator[Case]:
