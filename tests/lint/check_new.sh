@@ -1,7 +1,7 @@
 #!/bin/bash
 # The usual tools on new files (new_files.sh says which): clang-format on C, shellcheck, ruff and mypy on
-# Python, gofmt and go vet. A tool that is not installed is named and passed over, or is a failure with RINGMAIN_REQUIRE_ALL=1;
-# tools.sh installs them.
+# Python, gofmt and go vet, and actionlint on the workflows. A tool that is not installed is named and passed over, or is a failure with
+# RINGMAIN_REQUIRE_ALL=1; tools.sh installs them.
 set -u
 cd "$(dirname "$0")/../.." || exit
 PATH=$PWD/build/lint/bin:$PATH
@@ -67,8 +67,12 @@ check_go() { # a package is looked at as a whole: what is said of its old files 
     done
 }
 
+check_workflows() {
+    have actionlint && { actionlint .github/workflows/*.yml || fail; }
+}
+
 pids=()
-for check in check_c check_shell check_python check_go; do
+for check in check_c check_shell check_python check_go check_workflows; do
     ("$check"; exit $status) &
     pids+=($!)
 done

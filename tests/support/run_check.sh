@@ -7,7 +7,7 @@ build=$1
 . tests/support/totals.sh
 
 if [ "${2:-}" = full ]; then
-    for tool in clang-format shellcheck ruff mypy gofmt; do
+    for tool in clang-format shellcheck ruff mypy gofmt actionlint; do
         PATH=build/lint/bin:$PATH installed $tool || skip "lint with $tool" "it is not installed"
     done
     simulations=${RINGMAIN_SIMULATIONS:-all} # "sample" if tests/ci/run.py follows, which runs more
