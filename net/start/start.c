@@ -41,8 +41,9 @@
 
 enum { CONFIGURATION_LIMIT = 64 << 20, EXIT_USAGE = 2, EXIT_DONE = -1, EXIT_AGAIN = -2 };
 
-static const char usage[] =
-    "usage: ringmain start [FILE] [OPTION]...\n"
+#define START_SYNOPSIS "usage: ringmain start [FILE] [OPTION]...\n"
+
+static const char usage[] = START_SYNOPSIS
     "\n"
     "Starts a broker. FILE has the format and the keys of Kafka's server.properties. Without it, the broker\n"
     "listens on 127.0.0.1:9092 and stores its data in ./ringmain-data.\n"
@@ -107,7 +108,9 @@ static int start_report_unexpected(const char *argument)
             argument[shown] != '\0' ? "=..." : "");
     if (suggestion.best != NULL && strcmp(suggestion.best, name) != 0)
         fprintf(stderr, ". Did you mean %s?", suggestion.best);
-    fprintf(stderr, "\n%s", usage);
+    else if (suggestion.best != NULL)
+        fputs(". A value is the next argument, and --cluster excludes --join.", stderr);
+    fputs("\n" START_SYNOPSIS, stderr);
     return EXIT_USAGE;
 }
 

@@ -12,17 +12,17 @@ int scrub_command(int argc, char **argv);
 int quota_command(int argc, char **argv);
 int bundle_command(int argc, char **argv);
 
-/* Subcommands of `topic` and `group`, which parse their options. They get a client that is not connected yet. */
+/* Subcommands of `topic` and `group`, after cli_connect. */
 struct delete_records_options {
     const char *offset, *timestamp, *partition;
-    bool is_all, is_dry_run;
+    bool is_all;
 };
-int topic_delete_records(struct cli *cli, const struct delete_records_options *options);
+int topic_delete_records(struct cli *cli, const struct delete_records_options *options, bool is_dry_run);
 
 struct group_lag_options {
-    const char *interval, *count;
-    bool watches;
+    int64_t interval_ms;
+    int64_t count; /* of samples; 0: until it is interrupted */
 };
-int group_lag(struct cli *cli, const struct group_lag_options *options);
+bool group_lag(struct cli *cli, const struct group_lag_options *options);
 
 #endif

@@ -66,7 +66,7 @@ bool cli_unfit(const char *api)
 
 int cli_misused(const struct cli *cli)
 {
-    fprintf(stderr, "usage: %s\n\nAdd --help to see the options.\n", cli->usage);
+    fprintf(stderr, "usage: %s\n", cli->synopsis);
     return CLI_USAGE;
 }
 

@@ -11,6 +11,7 @@
 #include "io/real/console.h"
 #include "net/client/coordinator.h"
 #include "net/tools/cli/cli_json.h"
+#include "net/tools/cli/options/subcommand.h"
 
 #include <stdio.h>
 
@@ -31,10 +32,17 @@ struct cli_option {
 #define CLI_OPTIONS(array) .options = (array), .option_count = COUNT_OF(array)
 
 struct cli {
-    const char *usage;    /* first lines of the help */
+    /* The first lines of the help. If the synopsis ends in [OPTION]..., the arguments before that are checked like
+     * those of a subcommand. */
+    const char *usage;
     const char *examples; /* last lines */
     const struct cli_option *options;
     int option_count;
+    struct cli_subcommands subcommands;
+    struct cli_rule rules[CLI_RULES_MAX]; /* of a command without subcommands */
+    /* After cli_parse: */
+    int subcommand; /* its index in the table; words[0] is its name */
+    const char *synopsis;
     const char *words[CLI_WORDS_MAX]; /* what is not an option */
     int word_count;
     /* Options of every command that talks to a broker: */
@@ -78,7 +86,7 @@ struct cli_ground {
 void cli_begin(const struct console_calls *calls, const struct cli_ground *ground);
 /* -1: go on; else the exit code (help was printed, or the arguments are wrong). */
 int cli_parse(struct cli *cli, int argc, char **argv);
-/* Says how it is used: CLI_USAGE. */
+/* Prints the synopsis, after the reason has been printed. Returns CLI_USAGE. */
 int cli_misused(const struct cli *cli);
 /* Opens the client and the arena. False: said why. */
 bool cli_connect(struct cli *cli);

@@ -23,7 +23,8 @@ _ringmain() {
     local -a command=("${COMP_WORDS[@]:1:COMP_CWORD > 2 ? 2 : COMP_CWORD - 1}")
     COMPREPLY=()
     [[ ${command[1]-} == [a-z]* ]] || command=("${command[@]:0:1}")
-    help=$("$program" "${command[@]}" --help 2>/dev/null </dev/null) || return 0
+    # Nothing after --help is executed, but a subcommand that follows options is still found there.
+    help=$("$program" "${command[@]}" --help "${COMP_WORDS[@]:${#command[@]}+1:COMP_CWORD-${#command[@]}-1}" 2>/dev/null </dev/null) || return 0
     local options value
     options=$(_ringmain_options <<<"$help")
     value=$(awk -v option="${COMP_WORDS[COMP_CWORD - 1]}" '$1 == option { print $2 }' <<<"$options")

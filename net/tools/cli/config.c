@@ -187,6 +187,16 @@ int config_alter(struct cli *cli, const struct config_change *change)
     return CLI_OK;
 }
 
+static const struct {
+    struct cli_subcommand row;
+} config_subcommands[] = {
+    {{"describe", "topic|broker|group NAME", "Show the settings, and where each comes from.", "--all",
+      .ignored = "--dry-run --yes", .description = "The broker '' stands for the defaults of the whole cluster."}},
+    {{"alter", "topic|broker|group NAME", "Set keys, or reset them to their defaults.",
+      "--set --delete --dry-run --yes", .ignored = "--all", .rules = {{RULE_AT_LEAST_ONE, "--set --delete"}},
+      .description = "The broker '' stands for the defaults of the whole cluster.", .changes = true}},
+};
+
 int config_command(int argc, char **argv)
 {
     struct config_change change = {0};
@@ -200,27 +210,22 @@ int config_command(int argc, char **argv)
          .flag = &change.is_dry_run},
         CONFIRM_OPTION(&change.is_confirmed),
     };
-    struct cli cli = {.usage = "ringmain config describe|alter topic|broker|group NAME [OPTION]...",
+    struct cli cli = {.usage = "ringmain config SUBCOMMAND topic|broker|group NAME [OPTION]...",
                       .examples = "  ringmain config describe topic orders --all\n"
                                   "  ringmain config alter topic orders --set max.message.bytes=4MiB\n"
                                   "  ringmain config alter broker 1 --delete log.cleaner.backoff.ms\n"
                                   "  ringmain config alter group workers --set share.auto.offset.reset=earliest\n",
-                      CLI_OPTIONS(options)};
+                      CLI_OPTIONS(options),
+                      CLI_SUBCOMMANDS(config_subcommands)};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    bool is_topic = cli.word_count == 3 && strcmp(cli.words[1], "topic") == 0;
-    bool is_broker = cli.word_count == 3 && strcmp(cli.words[1], "broker") == 0;
-    bool is_group = cli.word_count == 3 && strcmp(cli.words[1], "group") == 0;
-    bool is_describe = cli.word_count == 3 && strcmp(cli.words[0], "describe") == 0;
-    bool is_alter = cli.word_count == 3 && strcmp(cli.words[0], "alter") == 0;
-    if ((!is_topic && !is_broker && !is_group) || (!is_describe && !is_alter) ||
-        is_alter != (change.set_count + change.delete_count > 0))
-        return cli_misused(&cli);
     if (!cli_connect(&cli))
         return CLI_FAILED;
     change.name = cli.words[2];
-    change.type = is_topic ? CONFIG_RESOURCE_TOPIC : is_group ? CONFIG_RESOURCE_GROUP : CONFIG_RESOURCE_BROKER;
+    change.type = strcmp(cli.words[1], "topic") == 0   ? CONFIG_RESOURCE_TOPIC
+                  : strcmp(cli.words[1], "group") == 0 ? CONFIG_RESOURCE_GROUP
+                                                       : CONFIG_RESOURCE_BROKER;
     return cli_finish_with(&cli,
-                           is_describe ? describe(&cli, change.type, change.name, all) : config_alter(&cli, &change));
+                           cli.changes ? config_alter(&cli, &change) : describe(&cli, change.type, change.name, all));
 }

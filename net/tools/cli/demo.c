@@ -277,7 +277,7 @@ int demo_command(int argc, char **argv)
     int code = cli_parse(&demo.cli, argc, argv);
     if (code >= 0)
         return code;
-    if (demo.cli.word_count > 1 || !cli_number_in("--port", port, 1, 65534, &number))
+    if (!cli_number_in("--port", port, 1, 65534, &number))
         return cli_misused(&demo.cli);
     if (demo.cli.word_count == 1)
         demo.directory = demo.cli.words[0];

@@ -199,6 +199,16 @@ static int random_uuid(struct cli *cli)
     return CLI_OK;
 }
 
+static bool format_check_options(const struct storage *storage, bool is_drive)
+{
+    if (is_drive != (storage->node_id != NULL) ||
+        is_drive != (storage->config_file == NULL && !storage->reads_variables))
+        return cli_error("Give either --config or --env, or both --directory and --node-id.");
+    if (storage->cluster_id == NULL || storage->cluster_id[0] == '\0')
+        return cli_error("format needs --cluster-id. `ringmain format random-uuid` prints a new one.");
+    return strlen(storage->cluster_id) < CHECKPOINT_CLUSTER_ID_SIZE || cli_error("The cluster id is too long.");
+}
+
 int format_command(int argc, char **argv)
 {
     struct storage storage = {0};
@@ -225,9 +235,9 @@ int format_command(int argc, char **argv)
         {"--directory", "DIR", "Format only this replaced drive of an existing node.", .texts = &storage.directory},
         {"--node-id", "N", "Use this node id with --directory.", .texts = &storage.node_id},
     };
-    storage.cli = (struct cli){.usage = "ringmain format --cluster-id ID --config FILE|--env [OPTION]...\n"
-                                        "       ringmain format --cluster-id ID --node-id N --directory DIR\n"
-                                        "       ringmain format random-uuid\n\n"
+    storage.cli = (struct cli){.usage = "ringmain format [random-uuid] [OPTION]...\n"
+                                        "       ringmain format --cluster-id ID --config FILE|--env [OPTION]...\n"
+                                        "       ringmain format --cluster-id ID --node-id N --directory DIR\n\n"
                                         "Writes the cluster id and the node id into the log directories, as Kafka's\n"
                                         "kafka-storage.sh does. A single node does not need to be formatted.",
                                .examples = "  ringmain format random-uuid\n"
@@ -237,15 +247,12 @@ int format_command(int argc, char **argv)
     int code = cli_parse(&storage.cli, argc, argv);
     if (code >= 0)
         return code;
-    bool is_uuid = storage.cli.word_count == 1 && strcmp(storage.cli.words[0], "random-uuid") == 0;
+    bool is_uuid = storage.cli.word_count == 1;
     int64_t node_id = -1;
     if (!cli_number_in("--node-id", storage.node_id, 0, INT32_MAX, &node_id))
         return CLI_USAGE;
     bool is_drive = storage.directory != NULL && storage.directory[0] != '\0';
-    bool names_node =
-        is_drive == (node_id >= 0) && is_drive == (storage.config_file == NULL && !storage.reads_variables);
-    if (!is_uuid && (storage.cli.word_count > 0 || !names_node || storage.cluster_id == NULL ||
-                     storage.cluster_id[0] == '\0' || strlen(storage.cluster_id) >= CHECKPOINT_CLUSTER_ID_SIZE))
+    if (!is_uuid && !format_check_options(&storage, is_drive))
         return cli_misused(&storage.cli);
     if (!cli_connect(&storage.cli)) /* connects to nothing */
         return CLI_FAILED;

@@ -116,7 +116,7 @@ int recover_command(int argc, char **argv)
          .flag = &accepts_loss},
     };
     struct cli cli = {.usage =
-                          "ringmain recover DIR...\n\n"
+                          "ringmain recover DIR... [OPTION]...\n\n"
                           "Replays the journal, which holds the newest records after a crash, into the log segments.\n"
                           "Run it with all log directories of a node before you change their files, and before\n"
                           "Apache Kafka or an older Ringmain opens them. `ringmain start` does this by itself.\n"
@@ -127,8 +127,6 @@ int recover_command(int argc, char **argv)
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if (cli.word_count == 0)
-        return cli_misused(&cli);
     if (!cli_connect(&cli)) /* connects to nothing */
         return CLI_FAILED;
     struct recover_argument *arguments = ARENA_ARRAY(&cli.arena, struct recover_argument, (size_t)cli.word_count);

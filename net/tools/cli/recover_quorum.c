@@ -9,7 +9,7 @@
 #define METADATA_FOLDER "__cluster_metadata-0"
 
 static const char recover_quorum_usage[] =
-    "ringmain recover-quorum DIR [--force-voter | --discard-log]\n\n"
+    "ringmain recover-quorum DIR [OPTION]...\n\n"
     "Restores a cluster that has lost a majority of its controllers for good. DIR is the metadata.log.dir,\n"
     "by default the first of log.dirs, of a stopped node. Without an option nothing is changed.\n\n"
     "  1. Stop every node and back up its " METADATA_FOLDER " directory.\n"
@@ -189,19 +189,19 @@ int recover_quorum_command(int argc, char **argv)
 {
     struct recovery recovery = {0};
     const struct cli_option options[] = {
-        {"--force-voter", NULL, "make this node the only voter", .flag = &recovery.force_voter},
-        {"--discard-log", NULL, "set this node's metadata log aside, to fetch it again", .flag = &recovery.discard_log},
+        {"--force-voter", NULL, "Make this node the only voter.", .flag = &recovery.force_voter},
+        {"--discard-log", NULL, "Set this node's metadata log aside, to fetch it again.",
+         .flag = &recovery.discard_log},
     };
     recovery.cli = (struct cli){.usage = recover_quorum_usage,
                                 .examples = "  ringmain recover-quorum /srv/ringmain-data\n"
                                             "  ringmain recover-quorum /srv/ringmain-data --force-voter\n",
                                 CLI_OPTIONS(options),
+                                .rules = {{RULE_AT_MOST_ONE, "--force-voter --discard-log"}},
                                 .local = true};
     int code = cli_parse(&recovery.cli, argc, argv);
     if (code >= 0)
         return code;
-    if (recovery.cli.word_count != 1 || (recovery.force_voter && recovery.discard_log))
-        return cli_misused(&recovery.cli);
     if (!cli_connect(&recovery.cli)) /* connects to nothing */
         return CLI_FAILED;
     recovery.directory = recovery.cli.words[0];

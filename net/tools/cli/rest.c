@@ -229,11 +229,10 @@ int rest_command(int argc, char **argv)
                           "      --command-config sasl.properties\n",
                       .json_help = "Print the gateway's URL as one JSON document when it is ready.",
                       .timeout_help = "Retry a request to the cluster for MS milliseconds (default 30000).",
-                      CLI_OPTIONS(table)};
+                      CLI_OPTIONS(table),
+                      .changes = true};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if (cli.word_count > 0)
-        return cli_misused(&cli);
     return rest_choose(&given, &options) ? rest_run(&cli, &given, &options) : CLI_USAGE;
 }

@@ -95,10 +95,6 @@ static bool sql_needs_signals(const struct cli *cli)
 static int sql_run(struct cli *cli, struct sql_arguments *given, struct sql_console *console)
 {
     const char *format = given->format != NULL ? given->format : cli->json || !terminal_is_output() ? "json" : "table";
-    if (cli->word_count > 1) {
-        cli_error("Put the statement in quotes, as one argument.");
-        return cli_misused(cli);
-    }
     if (!sql_choose_options(given) || !sql_choose_schemas(given) || !sql_format_named(format, &console->printer.format))
         return CLI_USAGE;
     cli->catch_signals = sql_needs_signals(cli);
@@ -165,7 +161,8 @@ int sql_command(int argc, char **argv)
     struct cli cli = {.usage = "ringmain sql ['STATEMENT'] [OPTION]...",
                       .examples = sql_examples,
                       .json_help = "The same as --format json.",
-                      CLI_OPTIONS(options)};
+                      CLI_OPTIONS(options),
+                      .changes = true};
     int code = cli_parse(&cli, argc, argv);
     return code >= 0 ? code : sql_run(&cli, &given, &console);
 }

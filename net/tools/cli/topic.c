@@ -148,9 +148,11 @@ static int sort_topics(struct metadata_response *response)
     return (int)width;
 }
 
-static int list(struct cli *cli)
+static int list(struct cli *cli, const struct topic_options *options)
 {
     struct metadata_response response;
+    if (options->lists_deleted)
+        return topic_list_deleted(cli);
     if (!topic_fetch_metadata(cli, &response))
         return CLI_FAILED;
     int width = sort_topics(&response);
@@ -171,6 +173,11 @@ static int list(struct cli *cli)
     cli_print_json_if(cli->json, names);
     cluster_warn_without_quorum(cli);
     return ok ? CLI_OK : CLI_FAILED;
+}
+
+static int describe(struct cli *cli, const struct topic_options *options)
+{
+    return topic_describe(cli);
 }
 
 static int alter_replication_factor(struct cli *cli, const struct topic_options *options)
@@ -242,14 +249,6 @@ static int alter(struct cli *cli, const struct topic_options *options)
     int64_t partitions = 0;
     bool has_settings = options->configs.set_count + options->configs.delete_count > 0;
     bool has_other_steps = has_settings || options->replication != NULL;
-    if (options->replicas != NULL && options->partitions == NULL)
-        return cli_exit_with(CLI_USAGE, "--replica-assignment places only new partitions, so it needs --partitions.");
-    if ((options->partitions == NULL && !has_other_steps) || cli->word_count != 2) {
-        fprintf(stderr, "usage: ringmain topic alter NAME --partitions N\n"
-                        "       ringmain topic alter NAME --replication-factor N\n"
-                        "       ringmain topic alter NAME --config KEY=VALUE --delete-config KEY\n");
-        return CLI_USAGE;
-    }
     if (!cli_number_in("--partitions", options->partitions, 1, INT32_MAX, &partitions))
         return CLI_USAGE;
     grown_topic topic = {
@@ -277,7 +276,7 @@ static int alter(struct cli *cli, const struct topic_options *options)
     return CLI_OK;
 }
 
-static int delete (struct cli *cli)
+static int delete (struct cli *cli, const struct topic_options *options)
 {
     int count = cli->word_count - 1;
     struct delete_topics_response response;
@@ -316,6 +315,11 @@ static int undelete(struct cli *cli, const struct topic_options *options)
                                                           .is_dry_run = options->validate});
 }
 
+static int delete_records(struct cli *cli, const struct topic_options *options)
+{
+    return topic_delete_records(cli, &options->records, options->validate);
+}
+
 /* Removes the names of unknown topics from the words. -1: some are left; otherwise the exit code. */
 static int topic_keep_existing(struct cli *cli)
 {
@@ -336,44 +340,52 @@ static int topic_keep_existing(struct cli *cli)
     return kept_count == 1 ? CLI_OK : -1;
 }
 
-static int run_subcommand(struct cli *cli, const char *what, struct topic_options *options)
-{
-    bool undeletes = strcmp(what, "undelete") == 0, lists = strcmp(what, "list") == 0;
-    bool needs_name = strcmp(what, "create") == 0 || strcmp(what, "alter") == 0 || strcmp(what, "delete") == 0;
-    bool has_names = undeletes ? cli->word_count == 2 : needs_name ? cli->word_count >= 2 : true;
-    if (!has_names || (!needs_name && !undeletes && !lists && strcmp(what, "describe") != 0) ||
-        (options->id != NULL && !undeletes) || (options->lists_deleted && (!lists || cli->word_count > 1)))
-        return cli_misused(cli);
-    bool creates = strcmp(what, "create") == 0;
-    if ((options->if_not_exists && !creates) || (options->if_exists && (creates || undeletes || cli->word_count == 1)))
-        return cli_misused(cli);
-    if (!cli_connect(cli))
-        return CLI_FAILED;
-    int code = options->if_exists ? topic_keep_existing(cli) : -1;
-    if (code >= 0)
-        return cli_finish_with(cli, code);
-    if (creates)
-        code = create(cli, options);
-    else if (lists)
-        code = options->lists_deleted ? topic_list_deleted(cli) : list(cli);
-    else if (strcmp(what, "describe") == 0)
-        code = topic_describe(cli);
-    else if (strcmp(what, "alter") == 0)
-        code = alter(cli, options);
-    else if (undeletes)
-        code = undelete(cli, options);
-    else
-        code = delete (cli);
-    return cli_finish_with(cli, code);
-}
+/* A deletion must not ignore an option that seems to limit it, such as --partitions 1, nor --dry-run. */
+static const struct {
+    struct cli_subcommand row;
+    int (*run)(struct cli *cli, const struct topic_options *options);
+} topic_subcommands[] = {
+    {{"create", "NAME...", "Create topics.",
+      "--partitions --replication-factor --replica-assignment --config --if-not-exists --dry-run --validate",
+      .ignored = "--throttle --force --yes", .changes = true},
+     create},
+    {{"list", "[NAME]...", "List the topics and their numbers of partitions.", "--deleted --if-exists",
+      .ignored = "--throttle --force --yes --dry-run --validate",
+      .rules = {{RULE_EXCLUDES, "--deleted", "NAME"}, {RULE_NEEDS, "--if-exists", "NAME"}}, .synonyms = "ls"},
+     list},
+    {{"describe", "[NAME]...", "Show the settings, and each partition's replicas and offsets.", "--if-exists",
+      .ignored = "--partitions --replication-factor --replica-assignment --config --throttle --force --yes --dry-run "
+                 "--validate",
+      .rules = {{RULE_NEEDS, "--if-exists", "NAME"}}, .synonyms = "info"},
+     describe},
+    {{"alter", "NAME", "Add partitions, or change the replication factor or the settings.",
+      "--partitions --replica-assignment --replication-factor --throttle --force --config --delete-config --yes "
+      "--if-exists --dry-run --validate",
+      .rules = {{RULE_NEEDS, "--replica-assignment", "--partitions"},
+                {RULE_AT_LEAST_ONE, "--partitions --replication-factor --config --delete-config"}},
+      .synonyms = "alter-config", .changes = true},
+     alter},
+    {{"delete", "NAME...", "Delete topics with all their records.", "--if-exists",
+      .ignored = "--throttle --force --yes", .changes = true},
+     delete},
+    {{"undelete", "NAME", "Restore a deleted topic that the brokers still keep.", "--id --config --dry-run --validate",
+      .ignored = "--partitions --replication-factor --replica-assignment --throttle --force --yes", .changes = true},
+     undelete},
+    {{"delete-records", "NAME", "Delete the oldest records of a topic.",
+      "--before-offset --before-timestamp --all --partition --dry-run --validate",
+      .ignored = "--delete-config --throttle --force --yes --if-exists --if-not-exists",
+      .rules = {{RULE_EXACTLY_ONE, "--before-offset --before-timestamp --all"}}, .changes = true},
+     delete_records},
+};
 
 int topic_command(int argc, char **argv)
 {
     struct topic_options options = {0};
     const struct cli_option list_of_options[] = {
-        {"--partitions", "N", "Create the topic with N partitions, or increase their number to N.",
+        {"--partitions", "N", "create: give the topic N partitions.\nalter: increase the number of partitions to N.",
          .texts = &options.partitions},
-        {"--replication-factor", "N", "Create N replicas of each partition, or change their number to N.",
+        {"--replication-factor", "N", "create: give each partition N replicas.\n"
+         "alter: change the number of replicas to N.",
          .texts = &options.replication},
         {"--throttle", "MB", "Copy new replicas at no more than MB megabytes per second and broker.",
          .texts = &options.throttle},
@@ -382,15 +394,15 @@ int topic_command(int argc, char **argv)
          "Place the replicas explicitly: 1:2,2:3 puts partition 0 on brokers 1 and 2,\nand partition 1 on brokers 2 "
          "and 3.",
          .texts = &options.replicas},
-        {"--config", "KEY=VALUE", "Create, alter or undelete the topic with this configuration. May be repeated.",
+        {"--config", "KEY=VALUE", "Set this key of the topic's configuration. May be repeated.",
          .texts = options.configs.sets, .count = &options.configs.set_count},
         {"--delete-config", "KEY", "Reset a key of the topic to its default. May be repeated.",
          .texts = options.configs.deletes, .count = &options.configs.delete_count},
         CONFIRM_OPTION(&options.configs.is_confirmed),
-        {"--validate", NULL, "Validate create, alter, undelete or delete-records without changing anything.",
-         .flag = &options.validate},
+        {"--dry-run", NULL, "Validate the change without making it.", .flag = &options.validate},
+        {"--validate", NULL, "The same as --dry-run.", .flag = &options.validate},
         {"--if-not-exists", NULL, "Do not fail to create a topic that exists.", .flag = &options.if_not_exists},
-        {"--if-exists", NULL, "Describe, alter or delete only the named topics that exist.",
+        {"--if-exists", NULL, "Leave out the named topics that do not exist, instead of failing.",
          .flag = &options.if_exists},
         {"--deleted", NULL, "List the deleted topics that can be undeleted.", .flag = &options.lists_deleted},
         {"--id", "ID", "Undelete the topic with this id, if several had the name.", .texts = &options.id},
@@ -399,33 +411,22 @@ int topic_command(int argc, char **argv)
          .texts = &options.records.timestamp},
         {"--all", NULL, "Delete all records.", .flag = &options.records.is_all},
         {"--partition", "N", "Delete records of partition N only.", .texts = &options.records.partition},
-        {"--dry-run", NULL, "The same as --validate.", .flag = &options.validate},
     };
-    struct cli cli = {.usage = "ringmain topic create|list|describe|alter|delete|undelete|delete-records [NAME]... "
-                               "[OPTION]...",
+    struct cli cli = {.usage = "ringmain topic SUBCOMMAND [NAME]... [OPTION]...",
                       .examples = "  ringmain topic create orders --partitions 12 --config max.message.bytes=4MiB\n"
                                   "  ringmain topic describe orders --json\n"
                                   "  ringmain topic alter orders --partitions 24\n"
                                   "  ringmain topic alter orders --replication-factor 1 --validate\n"
                                   "  ringmain topic undelete orders\n"
                                   "  ringmain topic delete-records orders --partition 0 --all --dry-run\n",
-                      CLI_OPTIONS(list_of_options)};
+                      CLI_OPTIONS(list_of_options),
+                      CLI_SUBCOMMANDS(topic_subcommands)};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    const char *what = cli.word_count > 0 ? cli.words[0] : "";
-    const struct delete_records_options *records = &options.records;
-    options.records.is_dry_run = options.validate;
-    /* A deletion must not ignore an option that seems to limit it, such as --partitions 1, nor --dry-run. */
-    bool names_a_part = options.partitions != NULL || options.replication != NULL || options.replicas != NULL ||
-                        options.configs.set_count > 0;
-    bool names_a_deleted_topic = options.id != NULL || options.lists_deleted;
-    if (strcmp(what, "delete-records") == 0)
-        return names_a_part || names_a_deleted_topic ? cli_misused(&cli) : topic_delete_records(&cli, records);
-    if (records->offset != NULL || records->timestamp != NULL || records->partition != NULL || records->is_all ||
-        (options.configs.delete_count > 0 && strcmp(what, "alter") != 0) ||
-        ((options.validate || names_a_part) && strcmp(what, "delete") == 0) ||
-        (names_a_part && strcmp(what, "list") == 0))
-        return cli_misused(&cli);
-    return run_subcommand(&cli, what, &options);
+    if (!cli_connect(&cli))
+        return CLI_FAILED;
+    if (options.if_exists && topic_subcommands[cli.subcommand].run != delete_records)
+        code = topic_keep_existing(&cli);
+    return cli_finish_with(&cli, code >= 0 ? code : topic_subcommands[cli.subcommand].run(&cli, &options));
 }

@@ -608,25 +608,41 @@ static bool hanging(struct cli *cli, const struct txn_options *options, on_open 
 
 /* ---- the command ------------------------------------------------------------------------------------------------- */
 
-static bool is_sensible(const struct cli *cli, const struct txn_options *options)
+static bool txn_describe_each(struct cli *cli, const struct txn_options *options)
 {
-    const char *what = cli->word_count > 0 ? cli->words[0] : "";
-    bool filters =
-        options->state_count > 0 || options->producer_count > 0 || options->longer != NULL || options->pattern != NULL;
-    bool aborts = options->offset != NULL || options->dry_run;
-    if (strcmp(what, "terminate") == 0)
-        return cli->word_count > 1 && !filters && !aborts && options->partition == NULL;
-    if (options->is_confirmed)
-        return false;
-    if (strcmp(what, "list") == 0)
-        return cli->word_count == 1 && !aborts && options->partition == NULL;
-    if (strcmp(what, "describe") == 0)
-        return cli->word_count > 1 && !filters && !aborts && options->partition == NULL;
-    if (strcmp(what, "find-hanging") == 0)
-        return cli->word_count <= 2 && !filters && !aborts && (cli->word_count == 2 || options->partition == NULL);
-    return strcmp(what, "abort-hanging") == 0 && cli->word_count == 2 && !filters &&
-           (options->offset == NULL || options->partition != NULL);
+    return cli_for_each_name(cli, describe_one);
 }
+
+static bool txn_find_hanging(struct cli *cli, const struct txn_options *options)
+{
+    return hanging(cli, options, show_open);
+}
+
+static bool txn_abort_hanging(struct cli *cli, const struct txn_options *options)
+{
+    return hanging(cli, options, abort_open);
+}
+
+static const struct {
+    struct cli_subcommand row;
+    bool (*run)(struct cli *cli, const struct txn_options *options);
+} txn_subcommands[] = {
+    {{"list", "", "List the transactional ids and their states.",
+      "--state --producer-id --running-longer-than --pattern", .synonyms = "ls"},
+     list},
+    {{"describe", "ID...", "Show the producer, the state and the partitions of a transaction.", .options = NULL},
+     txn_describe_each},
+    {{"find-hanging", "[TOPIC]", "Find open transactions that no coordinator knows.", "--partition",
+      .rules = {{RULE_NEEDS, "--partition", "TOPIC"}}},
+     txn_find_hanging},
+    {{"abort-hanging", "TOPIC", "Abort open transactions that no coordinator knows.",
+      "--partition --start-offset --dry-run", .rules = {{RULE_NEEDS, "--start-offset", "--partition"}},
+      .changes = true},
+     txn_abort_hanging},
+    {{"terminate", "ID...", "Abort the transaction of a transactional id, and fence its producer.", "--yes",
+      .changes = true},
+     txn_terminate},
+};
 
 int txn_command(int argc, char **argv)
 {
@@ -639,30 +655,21 @@ int txn_command(int argc, char **argv)
         {"--running-longer-than", "MS", "List only transactions that have been running for more than MS milliseconds.",
          .texts = &options.longer},
         {"--pattern", "REGEX", "List only transactional ids that match REGEX in full.", .texts = &options.pattern},
-        {"--partition", "N", "Find or abort hanging transactions only in partition N.", .texts = &options.partition},
+        {"--partition", "N", "Select only partition N of TOPIC.", .texts = &options.partition},
         {"--start-offset", "N", "Abort only the transaction that starts at offset N.", .texts = &options.offset},
-        {"--dry-run", NULL, "Show what abort-hanging would abort.", .flag = &options.dry_run},
+        {"--dry-run", NULL, "Show what would be aborted.", .flag = &options.dry_run},
         CONFIRM_OPTION(&options.is_confirmed),
     };
-    struct cli cli = {.usage =
-                          "ringmain txn list|describe|find-hanging|abort-hanging|terminate [ID|TOPIC]... [OPTION]...",
+    struct cli cli = {.usage = "ringmain txn SUBCOMMAND [ID|TOPIC]... [OPTION]...",
                       .examples = "  ringmain txn list --state Ongoing --running-longer-than 60000\n"
                                   "  ringmain txn describe billing-1 --json\n"
                                   "  ringmain txn find-hanging\n"
                                   "  ringmain txn abort-hanging orders --partition 3 --start-offset 4711\n"
                                   "  ringmain txn terminate billing-1\n",
-                      CLI_OPTIONS(list_of)};
+                      CLI_OPTIONS(list_of),
+                      CLI_SUBCOMMANDS(txn_subcommands)};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if (!is_sensible(&cli, &options))
-        return cli_misused(&cli);
-    if (!cli_connect(&cli))
-        return CLI_FAILED;
-    bool ok = strcmp(cli.words[0], "list") == 0           ? list(&cli, &options)
-              : strcmp(cli.words[0], "describe") == 0     ? cli_for_each_name(&cli, describe_one)
-              : strcmp(cli.words[0], "terminate") == 0    ? txn_terminate(&cli, &options)
-              : strcmp(cli.words[0], "find-hanging") == 0 ? hanging(&cli, &options, show_open)
-                                                          : hanging(&cli, &options, abort_open);
-    return cli_finish(&cli, ok);
+    return cli_connect(&cli) ? cli_finish(&cli, txn_subcommands[cli.subcommand].run(&cli, &options)) : CLI_FAILED;
 }

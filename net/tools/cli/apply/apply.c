@@ -264,11 +264,12 @@ int apply_command(int argc, char **argv)
                                "- is standard input. `ringmain export` writes such a file.",
                       .examples = "  ringmain apply cluster.yaml --dry-run\n"
                                   "  ringmain apply cluster.yaml --prune acls,quotas --dry-run --json\n",
-                      CLI_OPTIONS(known)};
+                      CLI_OPTIONS(known),
+                      .changes = true};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if (!apply_read_prunes(&apply, &options) || cli.word_count != 1)
+    if (!apply_read_prunes(&apply, &options))
         return cli_misused(&cli);
     if (!cli_connect(&cli))
         return CLI_FAILED;

@@ -280,11 +280,7 @@ int export_command(int argc, char **argv)
     if (code >= 0)
         return code;
     memset(query.kinds, cli.word_count == 0, sizeof query.kinds);
-    for (int i = 0; i < cli.word_count; i++) {
-        int kind = inventory_kind_named(slice_from_string(cli.words[i]));
-        if (kind < 0 || kind >= (int)COUNT_OF(export_sections))
-            return cli_misused(&cli);
-        query.kinds[kind] = true;
-    }
+    for (int i = 0; i < cli.word_count; i++)
+        query.kinds[inventory_kind_named(slice_from_string(cli.words[i]))] = true;
     return cli_connect(&cli) ? cli_finish(&cli, export_run(&cli, &query)) : CLI_FAILED;
 }

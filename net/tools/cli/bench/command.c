@@ -98,10 +98,6 @@ static void add_tail(struct load *load, const struct settings *settings, const c
 static void make_groups(struct load *load, const char *workload, const struct settings *settings)
 {
     const char *topic = settings->topic != NULL ? settings->topic : "ringmain-bench";
-    if (settings->keyed && (settings->raw || strcmp(workload, "produce") != 0)) {
-        fprintf(stderr, "ringmain bench: --keyed applies only to the produce workload against a broker.\n");
-        exit(CLI_USAGE);
-    }
     if (strcmp(workload, "produce") == 0) {
         add_group(load, "produce", ROLE_PRODUCE, topic, settings)->keyed = settings->keyed;
     } else if (strcmp(workload, "fetch") == 0) {
@@ -110,15 +106,13 @@ static void make_groups(struct load *load, const char *workload, const struct se
         add_group(load, "ping", ROLE_PING, topic, settings);
     } else if (strcmp(workload, "idle") == 0) {
         add_group(load, "idle", ROLE_IDLE, topic, settings);
-    } else if (strcmp(workload, "tail") == 0) {
+    } else {
         add_tail(load, settings, topic);
         if (settings->backfill == NULL)
             return;
         struct load_group *fill = add_group(load, "backfill", ROLE_FETCH, settings->backfill, settings);
         fill->partitions = fill->connections = 1;
         fill->bytes_rate = 1e6 * (double)number("--backfill-rate", settings->backfill_rate, 500, 0, 1000000);
-    } else {
-        exit(cli_exit_with(CLI_USAGE, "The workload must be produce, fetch, tail, ping or idle, not '%s'.", workload));
     }
 }
 
@@ -274,6 +268,30 @@ static int bench_run(struct cli *cli, const struct settings *settings)
     return cli_finish_with(cli, CLI_OK);
 }
 
+#define BENCH_COMMON   "--connections --seconds --warm-up --threads --pid --spin --raw "
+#define BENCH_TOPIC    "--topic --partitions "
+#define BENCH_PRODUCER \
+    "--replication-factor --config --delete --in-flight --acks --record-bytes --records --batch-bytes "
+#define BENCH_PAYLOAD  "--schema-id --compression "
+#define BENCH_TAIL     "--consumers --backfill --backfill-rate "
+
+static const struct {
+    struct cli_subcommand row;
+} bench_subcommands[] = {
+    {{"produce", "", "Write batches to a topic.",
+      BENCH_COMMON BENCH_TOPIC BENCH_PRODUCER BENCH_PAYLOAD "--rate --keyed",
+      .ignored = BENCH_TAIL "--read-bytes", .rules = {{RULE_EXCLUDES, "--keyed", "--raw"}}, .changes = true}},
+    {{"fetch", "", "Read a topic from its start, again and again.", BENCH_COMMON BENCH_TOPIC "--read-bytes",
+      .ignored = BENCH_PRODUCER BENCH_PAYLOAD BENCH_TAIL "--rate"}},
+    {{"tail", "", "Write to a topic while consumers follow it, and measure the time from end to end.",
+      BENCH_COMMON BENCH_TOPIC BENCH_PRODUCER BENCH_TAIL "--rate --read-bytes", .ignored = BENCH_PAYLOAD,
+      .changes = true}},
+    {{"ping", "", "Send the smallest requests.", BENCH_COMMON "--rate",
+      .ignored = BENCH_TOPIC BENCH_PRODUCER BENCH_PAYLOAD BENCH_TAIL "--read-bytes"}},
+    {{"idle", "", "Keep connections open without sending requests.", BENCH_COMMON,
+      .ignored = BENCH_TOPIC BENCH_PRODUCER BENCH_PAYLOAD BENCH_TAIL "--rate --read-bytes"}},
+};
+
 int bench_command(int argc, char **argv)
 {
     struct settings settings = {0};
@@ -319,14 +337,13 @@ int bench_command(int argc, char **argv)
          .flag = &settings.spin},
         {"--raw", NULL, "Run against the baseline server of bench/limits instead of a broker.", .flag = &settings.raw},
     };
-    struct cli cli = {.usage = "ringmain bench produce|fetch|tail|ping|idle [OPTION]...",
+    struct cli cli = {.usage = "ringmain bench SUBCOMMAND [OPTION]...",
                       .examples = "  ringmain bench produce --connections 8 --in-flight 5 --batch-bytes 16384\n"
                                   "  ringmain bench produce --rate 2000 --acks all --topic t2\n"
                                   "  ringmain bench fetch --connections 4 --read-bytes 1048576\n"
                                   "  ringmain bench tail --rate 1000 --records 10 --topic t3\n",
-                      CLI_OPTIONS(options)};
+                      CLI_OPTIONS(options),
+                      CLI_SUBCOMMANDS(bench_subcommands)};
     int code = cli_parse(&cli, argc, argv);
-    if (code >= 0)
-        return code;
-    return cli.word_count == 1 ? bench_run(&cli, &settings) : cli_misused(&cli);
+    return code >= 0 ? code : bench_run(&cli, &settings);
 }

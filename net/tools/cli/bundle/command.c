@@ -261,8 +261,6 @@ int bundle_command(int argc, char **argv)
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if (cli.word_count > 1)
-        return cli_misused(&cli);
     if (!cli_number_in("--interval", options.interval, 0, 3600000, &options.interval_ms))
         return CLI_USAGE;
     bool is_printed = options.output != NULL && strcmp(options.output, "-") == 0;

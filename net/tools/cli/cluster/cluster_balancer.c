@@ -287,34 +287,19 @@ static bool cluster_balancer_switch(struct cluster_view *view, bool is_enabled)
     }
 }
 
-int cluster_balancer_command(int argc, char **argv)
+int cluster_balancer(struct cli *cli, const struct cluster_options *options)
 {
-    bool is_dry_run = false;
-    const struct cli_option options[] = {
-        {"--dry-run", NULL, "Show what it would move, with bytes and reasons. It may be off.", .flag = &is_dry_run}};
-    struct cli cli = {.usage = "ringmain cluster balancer [status|on|off] [OPTION]...\n\n"
-                               "The balancer replaces lost replicas and evens out disks, replicas and leaders.\n"
-                               "Switching it off cancels its running moves. The status exits with 1 if it is\n"
-                               "stalled or unavailable.",
-                      .examples = "  ringmain cluster balancer --dry-run\n"
-                                  "  ringmain cluster balancer on\n"
-                                  "  ringmain cluster balancer status --json\n"
-                                  "  ringmain cluster balancer off\n",
-                      CLI_OPTIONS(options)};
-    int code = cli_parse(&cli, argc, argv);
-    if (code >= 0)
-        return code;
-    const char *action = cli.word_count == 2 ? cli.words[1] : "status";
+    const char *action = cli->word_count == 2 ? cli->words[1] : "status";
     bool is_on = strcmp(action, "on") == 0, is_off = strcmp(action, "off") == 0;
-    if (cli.word_count < 1 || cli.word_count > 2 || strcmp(cli.words[0], "balancer") != 0 ||
-        !(is_on || is_off || strcmp(action, "status") == 0) || (is_off && is_dry_run))
-        return cli_misused(&cli);
-    if (!cli_connect(&cli))
+    if (is_off && options->is_dry_run)
+        return cli_exit_with(CLI_USAGE, "--dry-run cannot be combined with off.");
+    cli->changes = (is_on || is_off) && !options->is_dry_run;
+    if (!cli_connect(cli))
         return CLI_FAILED;
     struct cluster_view view;
-    if (!cluster_view_read_brokers(&view, &cli))
-        return cli_finish(&cli, false);
-    if (is_dry_run)
-        return cli_finish(&cli, cluster_balancer_dry_run(&view));
-    return cli_finish(&cli, is_on || is_off ? cluster_balancer_switch(&view, is_on) : cluster_balancer_status(&view));
+    if (!cluster_view_read_brokers(&view, cli))
+        return cli_finish(cli, false);
+    if (options->is_dry_run)
+        return cli_finish(cli, cluster_balancer_dry_run(&view));
+    return cli_finish(cli, cli->changes ? cluster_balancer_switch(&view, is_on) : cluster_balancer_status(&view));
 }

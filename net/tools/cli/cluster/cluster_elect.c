@@ -152,33 +152,12 @@ static bool elect_run(struct cli *cli, bool is_unclean, const char *topic, int64
     return totals.failed == 0;
 }
 
-int cluster_elect_command(int argc, char **argv)
+int cluster_elect(struct cli *cli, const struct cluster_options *options)
 {
-    bool is_preferred = false, is_unclean = false;
-    const char *partition_text = NULL;
-    const struct cli_option options[] = {
-        {"--preferred", NULL, "Make the first replica the leader wherever it is in sync (the default).",
-         .flag = &is_preferred},
-        {"--unclean", NULL, "Give offline partitions to the most complete replica that is up. Records may be lost.",
-         .flag = &is_unclean},
-        {"--partition", "N", "Elect a leader for this partition of TOPIC only.", .texts = &partition_text},
-    };
-    struct cli cli = {.usage = "ringmain cluster elect [TOPIC] [--preferred | --unclean] [--partition N]\n\n"
-                               "Elect partition leaders, for one topic or for all of them.",
-                      .examples = "  ringmain cluster elect\n"
-                                  "  ringmain cluster elect --unclean\n",
-                      CLI_OPTIONS(options)};
-    int code = cli_parse(&cli, argc, argv);
-    if (code >= 0)
-        return code;
-    const char *topic = cli.word_count == 2 ? cli.words[1] : NULL;
     int64_t partition = -1;
-    bool has_valid_words = cli.word_count >= 1 && cli.word_count <= 2 && strcmp(cli.words[0], "elect") == 0;
-    if (!has_valid_words || (is_preferred && is_unclean) || (partition_text != NULL && topic == NULL))
-        return cli_misused(&cli);
-    if (!cli_number_in("--partition", partition_text, 0, INT32_MAX, &partition))
+    if (!cli_number_in("--partition", options->partition, 0, INT32_MAX, &partition))
         return CLI_USAGE;
-    if (!cli_connect(&cli))
+    if (!cli_connect(cli))
         return CLI_FAILED;
-    return cli_finish(&cli, elect_run(&cli, is_unclean, topic, partition));
+    return cli_finish(cli, elect_run(cli, options->is_unclean, cli->word_count == 2 ? cli->words[1] : NULL, partition));
 }

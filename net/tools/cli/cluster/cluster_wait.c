@@ -114,35 +114,18 @@ static bool wait_check_in_sync(struct wait *wait, const struct cluster_view *vie
             cli_error("Only %d of %lld brokers are up.", up_count, (long long)wait->broker_count));
 }
 
-int cluster_wait_command(int argc, char **argv)
+int cluster_wait(struct cli *cli, const struct cluster_options *options)
 {
     enum { DEFAULT_MS = 10 * 60 * 1000 };
-    const char *limit = NULL, *node_text = NULL, *brokers = NULL;
-    const struct cli_option options[] = {
-        {"--node", "ID", "Wait only for this node.", .texts = &node_text},
-        {"--brokers", "N", "Also wait until at least N brokers are up, as in a new cluster.", .texts = &brokers},
-        {"--max-wait", "DURATION", "Exit with 1 after this time (default 10m).", .texts = &limit},
-    };
-    struct cli cli = {.usage = "ringmain cluster wait [OPTION]...\n\n"
-                               "Wait until all voters have caught up, and every broker that has replicas is up,\n"
-                               "in their ISRs, and reached by the other brokers.",
-                      .examples = "  ringmain cluster wait\n"
-                                  "  ringmain cluster wait --node 2 --max-wait 2h\n",
-                      CLI_OPTIONS(options)};
-    struct wait wait = {.cli = &cli, .check = wait_check_in_sync, .limit_ms = DEFAULT_MS};
+    struct wait wait = {.cli = cli, .check = wait_check_in_sync, .limit_ms = DEFAULT_MS};
     int64_t node = CLUSTER_ALL_NODES;
-    int code = cli_parse(&cli, argc, argv);
-    if (code >= 0)
-        return code;
-    if (cli.word_count != 1 || strcmp(cli.words[0], "wait") != 0)
-        return cli_misused(&cli);
-    if (!cli_number_in("--node", node_text, 0, INT32_MAX, &node) ||
-        !cli_number_in("--brokers", brokers, 1, INT32_MAX, &wait.broker_count))
+    if (!cli_number_in("--node", options->awaited_node, 0, INT32_MAX, &node) ||
+        !cli_number_in("--brokers", options->broker_count, 1, INT32_MAX, &wait.broker_count))
         return CLI_USAGE;
     wait.node = (int32_t)node;
     if (node == CLUSTER_ALL_NODES)
-        return wait_run(&wait, limit, "The cluster is in sync.", "The cluster is not in sync.");
-    return wait_run(&wait, limit, "The node is in sync.", "The node is not in sync.");
+        return wait_run(&wait, options->max_wait, "The cluster is in sync.", "The cluster is not in sync.");
+    return wait_run(&wait, options->max_wait, "The node is in sync.", "The node is not in sync.");
 }
 
 static bool wait_check_ok_to_stop(struct wait *wait, const struct cluster_view *view)
@@ -173,33 +156,13 @@ static int wait_for_rack(struct cli *cli, const char *rack, const char *list, co
     return wait_run(&wait, limit, "The rack may be stopped.", "The rack should not be stopped now.");
 }
 
-int cluster_ok_to_stop_command(int argc, char **argv)
+int cluster_ok_to_stop(struct cli *cli, const struct cluster_options *options)
 {
-    const char *limit = NULL, *rack = NULL, *controllers = NULL;
-    const struct cli_option options[] = {
-        {"--rack", "NAME", "Check all nodes of this rack together, instead of NODE.", .texts = &rack},
-        {"--controllers", "LIST", "The ids of the rack's voters that are not brokers, or none.", .texts = &controllers},
-        {"--max-wait", "DURATION", "Ask again for this long until it may (default 0).", .texts = &limit}};
-    struct cli cli = {.usage = "ringmain cluster ok-to-stop [NODE] [OPTION]...\n\n"
-                               "Exit with 0 if the controller quorum keeps its majority without this node, and every\n"
-                               "partition its min.insync.replicas. What has too few replicas for that even when\n"
-                               "all are in sync gives only a warning. The command stops nothing.",
-                      .examples = "  ringmain cluster ok-to-stop 2\n"
-                                  "  ringmain cluster ok-to-stop 2 --max-wait 10m\n"
-                                  "  ringmain cluster ok-to-stop --rack zone-a\n",
-                      CLI_OPTIONS(options)};
-    struct wait wait = {.cli = &cli, .check = wait_check_ok_to_stop};
     int64_t node;
-    int code = cli_parse(&cli, argc, argv);
-    if (code >= 0)
-        return code;
-    if (cli.word_count != (rack == NULL ? 2 : 1) || strcmp(cli.words[0], "ok-to-stop") != 0 ||
-        (rack == NULL && controllers != NULL))
-        return cli_misused(&cli);
-    if (rack != NULL)
-        return wait_for_rack(&cli, rack, controllers, limit);
-    if (!cli_number_in("ok-to-stop", cli.words[1], 0, INT32_MAX, &node))
+    if (options->rack != NULL)
+        return wait_for_rack(cli, options->rack, options->controllers, options->max_wait);
+    if (!cli_number_in("ok-to-stop", cli->words[1], 0, INT32_MAX, &node))
         return CLI_USAGE;
-    wait.node = (int32_t)node;
-    return wait_run(&wait, limit, "The node may be stopped.", "The node should not be stopped now.");
+    struct wait wait = {.cli = cli, .check = wait_check_ok_to_stop, .node = (int32_t)node};
+    return wait_run(&wait, options->max_wait, "The node may be stopped.", "The node should not be stopped now.");
 }

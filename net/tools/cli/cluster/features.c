@@ -291,27 +291,38 @@ static int features_change(struct features *features, int8_t type)
     return CLI_OK;
 }
 
-static int features_run(struct features *features, const char *what)
+static int features_show(struct features *features)
 {
-    if (strcmp(what, "upgrade") == 0)
-        return features_change(features, FEATURES_UPGRADE);
-    if (strcmp(what, "downgrade") == 0)
-        return features_change(features, features->is_unsafe ? FEATURES_UNSAFE_DOWNGRADE : FEATURES_SAFE_DOWNGRADE);
     if (!features_read(&features->cli, &features->versions))
         return CLI_FAILED;
     features_describe(features);
     return CLI_OK;
 }
 
-static bool features_is_well_formed(const struct features *features, const char *what)
+static int features_upgrade(struct features *features)
 {
-    bool has_release = features->release != NULL, has_named = features->wanted_count > 0;
-    if (strcmp(what, "upgrade") == 0)
-        return !(has_release && has_named) && !features->is_unsafe;
-    if (strcmp(what, "downgrade") == 0)
-        return has_named && !has_release;
-    return strcmp(what, "describe") == 0 && !has_release && !has_named && !features->is_unsafe;
+    return features_change(features, FEATURES_UPGRADE);
 }
+
+static int features_downgrade(struct features *features)
+{
+    return features_change(features, features->is_unsafe ? FEATURES_UNSAFE_DOWNGRADE : FEATURES_SAFE_DOWNGRADE);
+}
+
+static const struct {
+    struct cli_subcommand row;
+    int (*run)(struct features *features);
+} features_subcommands[] = {
+    {{"describe", "", "Show the supported and the finalized level of each feature.", .ignored = "--dry-run"},
+     features_show},
+    {{"upgrade", "", "Raise feature levels. An upgrade of metadata.version usually cannot be undone.",
+      "--release-version --feature --dry-run", .rules = {{RULE_AT_MOST_ONE, "--release-version --feature"}},
+      .changes = true},
+     features_upgrade},
+    {{"downgrade", "", "Lower feature levels.", "--feature --unsafe --dry-run",
+      .rules = {{RULE_AT_LEAST_ONE, "--feature"}}, .changes = true},
+     features_downgrade},
+};
 
 int features_command(int argc, char **argv)
 {
@@ -326,19 +337,16 @@ int features_command(int argc, char **argv)
         {"--unsafe", NULL, "Allow a downgrade that may lose metadata.", .flag = &features.is_unsafe},
         {"--dry-run", NULL, "Validate the change without making it.", .flag = &features.is_dry_run},
     };
-    features.cli = (struct cli){.usage = "ringmain features describe|upgrade|downgrade [OPTION]...\n\n"
-                                         "Shows and changes the feature levels of the cluster. An upgrade of\n"
-                                         "metadata.version usually cannot be undone.",
+    features.cli = (struct cli){.usage = "ringmain features SUBCOMMAND [OPTION]...",
                                 .examples = "  ringmain features describe\n"
                                             "  ringmain features upgrade --release-version 4.1 --dry-run\n"
                                             "  ringmain features downgrade --feature transaction.version=1\n",
-                                CLI_OPTIONS(options)};
+                                CLI_OPTIONS(options),
+                                CLI_SUBCOMMANDS(features_subcommands)};
     int code = cli_parse(&features.cli, argc, argv);
     if (code >= 0)
         return code;
-    if (features.cli.word_count != 1 || !features_is_well_formed(&features, features.cli.words[0]))
-        return cli_misused(&features.cli);
     if (!cli_connect(&features.cli))
         return CLI_FAILED;
-    return cli_finish_with(&features.cli, features_run(&features, features.cli.words[0]));
+    return cli_finish_with(&features.cli, features_subcommands[features.cli.subcommand].run(&features));
 }

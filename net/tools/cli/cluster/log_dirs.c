@@ -321,6 +321,19 @@ static bool dirs_move(struct dirs *dirs)
     return true;
 }
 
+static const struct {
+    struct cli_subcommand row;
+    bool (*run)(struct dirs *dirs);
+} dirs_subcommands[] = {
+    {{"describe", "[TOPIC]", "Show the log directories of the brokers.", "--broker --partition --partitions",
+      .ignored = "--no-wait", .rules = {{RULE_NEEDS, "--partition", "TOPIC"}}},
+     dirs_describe},
+    {{"move", "TOPIC", "Move a topic's replicas to another directory of their broker, while clients keep working.",
+      "--broker --partition --to --no-wait", .ignored = "--partitions", .rules = {{RULE_AT_LEAST_ONE, "--to"}},
+      .changes = true},
+     dirs_move},
+};
+
 int log_dirs_command(int argc, char **argv)
 {
     struct dirs dirs = {.broker = -1, .partition = -1};
@@ -334,26 +347,21 @@ int log_dirs_command(int argc, char **argv)
         {"--no-wait", NULL, "Exit when the move has started.", .flag = &dirs.skips_wait},
     };
     struct cli *cli = &dirs.cli;
-    *cli = (struct cli){.usage = "ringmain log-dirs describe|move [TOPIC] [OPTION]...\n\n"
-                                 "Shows the log directories of the brokers, or moves the replicas of a topic to\n"
-                                 "another directory of their broker. Clients keep working during a move.",
+    *cli = (struct cli){.usage = "ringmain log-dirs SUBCOMMAND [TOPIC] [OPTION]...",
                         .examples = "  ringmain log-dirs describe\n"
                                     "  ringmain log-dirs describe orders --broker 2\n"
                                     "  ringmain log-dirs move orders --partition 3 --broker 2 --to /mnt/nvme1/data\n",
-                        CLI_OPTIONS(options)};
+                        CLI_OPTIONS(options),
+                        CLI_SUBCOMMANDS(dirs_subcommands)};
     int code = cli_parse(cli, argc, argv);
     if (code >= 0)
         return code;
     dirs.topic = cli->word_count == 2 ? cli->words[1] : NULL;
     dirs.shows_partitions |= dirs.topic != NULL;
-    bool is_move = dirs.topic != NULL && strcmp(cli->words[0], "move") == 0 && dirs.to != NULL;
-    bool is_describe = cli->word_count > 0 && strcmp(cli->words[0], "describe") == 0 && dirs.to == NULL;
-    if ((!is_move && !is_describe) || cli->word_count > 2 || (partition != NULL && dirs.topic == NULL))
-        return cli_misused(cli);
     if (!cli_number_in("--broker", broker, 0, INT32_MAX, &dirs.broker) ||
         !cli_number_in("--partition", partition, 0, INT32_MAX, &dirs.partition))
         return CLI_USAGE;
     if (!cli_connect(cli))
         return CLI_FAILED;
-    return cli_finish(cli, is_move ? dirs_move(&dirs) : dirs_describe(&dirs));
+    return cli_finish(cli, dirs_subcommands[cli->subcommand].run(&dirs));
 }

@@ -248,11 +248,12 @@ int scrub_command(int argc, char **argv)
                         .timeout_help = "Wait at most MS milliseconds for each response (default 10000).",
                         .examples = "  ringmain scrub\n"
                                     "  ringmain scrub --topic orders --broker 2 --json\n",
-                        CLI_OPTIONS(options)};
+                        CLI_OPTIONS(options),
+                        .changes = true};
     int code = cli_parse(cli, argc, argv);
     if (code >= 0)
         return code;
-    if (cli->word_count > 0 || !cli_number_in("--broker", broker, 0, INT32_MAX, &command.broker_id) ||
+    if (!cli_number_in("--broker", broker, 0, INT32_MAX, &command.broker_id) ||
         !cli_number_in("--wait", wait, 1, INT32_MAX, &command.wait_s))
         return cli_misused(cli);
     cli->timeout = cli->timeout != NULL ? cli->timeout : "10000";

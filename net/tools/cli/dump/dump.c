@@ -321,8 +321,10 @@ int dump_command(int argc, char **argv)
     int first = dump_move_options_first(argc, argv), code = cli_parse(&cli, first, argv);
     if (code >= 0)
         return code;
-    if (first == argc)
+    if (first == argc) {
+        cli_error("dump needs the argument FILE.");
         return cli_misused(&cli);
+    }
     if (!cli_connect(&cli)) /* reads files only; connects to nothing */
         return CLI_FAILED;
     bool ok = true;

@@ -600,64 +600,66 @@ static bool delete_offsets(struct cli *cli, const struct group_options *options)
 /* ---- the command --------------------------------------------------------------------------------------------------
  */
 
-static bool is_sensible(const struct cli *cli, const struct group_options *options)
+static bool describe(struct cli *cli, const struct group_options *options)
 {
-    const char *what = cli->word_count > 0 ? cli->words[0] : "";
-    int targets = options->earliest + options->latest + (options->offset != NULL) + (options->timestamp != NULL) +
-                  (options->duration != NULL);
-    if (options->type != NULL && strcmp(what, "list") != 0 &&
-        (strcmp(what, "reset-offsets") != 0 || strcasecmp(options->type, "share") != 0))
-        return false;
-    if ((options->pattern != NULL || options->age != NULL) && strcmp(what, "delete") != 0)
-        return false;
-    if (strcmp(what, "lag") == 0)
-        return targets == 0 && options->state_count + options->topic_count == 0 && options->partition == NULL;
-    if (options->lag.watches || options->lag.interval != NULL || options->lag.count != NULL)
-        return false;
-    if (strcmp(what, "list") == 0) /* it has no such filters */
-        return cli->word_count == 1 && targets + options->topic_count == 0 && options->partition == NULL;
-    if (strcmp(what, "delete") == 0) /* an ignored --topic would delete too much */
-        return (cli->word_count > 1 || has_conditions(options)) && targets + options->topic_count == 0 &&
-               options->partition == NULL;
-    if (strcmp(what, "describe") == 0)
-        return cli->word_count > 1 && targets == 0;
-    if (options->state_count > 0)
-        return false;
-    if (strcmp(what, "reset-offsets") == 0)
-        return cli->word_count == 2 && targets == 1 && (options->partition == NULL || options->topic_count > 0);
-    return strcmp(what, "delete-offsets") == 0 && cli->word_count == 2 && targets == 0 && options->topic_count > 0;
+    return cli_for_each_name(cli, describe_one);
 }
 
-static bool run(struct cli *cli, const struct group_options *options)
+static bool lag(struct cli *cli, const struct group_options *options)
 {
-    if (strcmp(cli->words[0], "list") == 0)
-        return list(cli, options);
-    if (strcmp(cli->words[0], "describe") == 0) {
-        if (options->topic_count + options->state_count > 0 || options->partition != NULL)
-            cli_error("Warning: group describe ignores --topic, --partition and --state.");
-        return cli_for_each_name(cli, describe_one);
-    }
-    if (strcmp(cli->words[0], "reset-offsets") == 0)
-        return reset_offsets(cli, options);
-    return strcmp(cli->words[0], "delete") == 0 ? delete_groups(cli, options) : delete_offsets(cli, options);
+    return group_lag(cli, &options->lag);
 }
+
+#define GROUP_TARGETS "--to-earliest --to-latest --to-offset --to-timestamp --by-duration"
+
+/* An ignored --topic would let delete remove too much. */
+static const struct {
+    struct cli_subcommand row;
+    bool (*run)(struct cli *cli, const struct group_options *options);
+} group_subcommands[] = {
+    {{"list", "", "List the groups of all types.", "--state --type", .ignored = "--dry-run --yes", .synonyms = "ls"},
+     list},
+    {{"describe", "GROUP...", "Show the members, the committed offsets and the lag.",
+      .ignored = "--topic --partition --state --dry-run --yes"},
+     describe},
+    {{"lag", "[GROUP]...", "Show the lag of these groups, or of all.", "--watch --interval --count",
+      .ignored = "--dry-run --yes"},
+     lag},
+    {{"reset-offsets", "GROUP", "Set the committed offsets of a group whose consumers are stopped.",
+      GROUP_TARGETS " --topic --partition --type --dry-run --yes",
+      .rules = {{RULE_EXACTLY_ONE, GROUP_TARGETS}, {RULE_NEEDS, "--partition", "--topic"}}, .synonyms = "seek",
+      .changes = true},
+     reset_offsets},
+    {{"delete", "[GROUP]...", "Delete groups, by name or by the conditions that they meet.",
+      "--pattern --state --older-than --dry-run --yes",
+      .rules = {{RULE_AT_LEAST_ONE, "GROUP --pattern --state --older-than"}}, .changes = true},
+     delete_groups},
+    {{"delete-offsets", "GROUP", "Delete a group's committed offsets of some topics.",
+      "--topic --partition --dry-run --yes", .rules = {{RULE_AT_LEAST_ONE, "--topic"}}, .synonyms = "offset-delete",
+      .changes = true},
+     delete_offsets},
+};
 
 int group_command(int argc, char **argv)
 {
-    struct group_options options = {0};
+    struct group_options options = {.lag.interval_ms = 5000};
+    const char *interval = NULL, *count = NULL;
+    bool watches = false;
     const struct cli_option list_of[] = {
-        {"--state", "STATE", "List or delete only groups in this state. May be repeated.", options.states,
+        {"--state", "STATE", "Select only groups in this state. May be repeated.", options.states,
          &options.state_count, NULL},
         {"--pattern", "REGEX", "Delete the groups whose whole id matches this regular expression.",
          .texts = &options.pattern},
         {"--older-than", "AGE", "Delete the groups that have had no member and no commit for AGE, such as 12h or 30d.",
          .texts = &options.age},
         {"--type", "TYPE",
-         "List only classic, consumer, share or streams groups. A reset with share creates a share group.",
+         "list: select only classic, consumer, share or streams groups.\n"
+         "reset-offsets: with share, create the share group if it does not exist.",
          .texts = &options.type},
         {"--topic", "TOPIC",
-         "Select this topic, or with TOPIC:0,1 these partitions (default: all with committed\n"
-         "offsets). May be repeated.",
+         "Select this topic, or with TOPIC:0,1 these partitions. May be repeated.\n"
+         "reset-offsets: select this topic, or with TOPIC:0,1 these partitions (default: all with\n"
+         "committed offsets). May be repeated.",
          options.topics, &options.topic_count, NULL},
         {"--partition", "N", "Select only partition N of each topic.", .texts = &options.partition},
         {"--to-earliest", NULL, "Reset to the earliest offset.", .flag = &options.earliest},
@@ -665,15 +667,14 @@ int group_command(int argc, char **argv)
         {"--to-offset", "N", "Reset to offset N, or to the nearest valid offset.", .texts = &options.offset},
         {"--to-timestamp", "TIME", "Reset to the first record at or after this time.", .texts = &options.timestamp},
         {"--by-duration", "MS", "Reset to the first record of the last MS milliseconds.", .texts = &options.duration},
-        {"--dry-run", NULL, "Show what would be reset or deleted without changing anything.", .flag = &options.dry_run},
+        {"--dry-run", NULL, "Show what would change, without changing anything.", .flag = &options.dry_run},
         CONFIRM_OPTION(&options.is_confirmed),
         {"--watch", NULL, "Show the lag again and again, with rates and the time to catch up.",
-         .flag = &options.lag.watches},
-        {"--interval", "MS", "Watch the lag every MS milliseconds (default 5000).", .texts = &options.lag.interval},
-        {"--count", "N", "Stop watching after N samples.", .texts = &options.lag.count},
+         .flag = &watches},
+        {"--interval", "MS", "Watch the lag every MS milliseconds (default 5000).", .texts = &interval},
+        {"--count", "N", "Stop watching after N samples.", .texts = &count},
     };
-    struct cli cli = {.usage =
-                          "ringmain group list|describe|lag|reset-offsets|delete|delete-offsets [GROUP]... [OPTION]...",
+    struct cli cli = {.usage = "ringmain group SUBCOMMAND [GROUP]... [OPTION]...",
                       .examples = "  ringmain group list --state Stable\n"
                                   "  ringmain group describe billing --json\n"
                                   "  ringmain group lag billing --count 2 --interval 500\n"
@@ -682,15 +683,19 @@ int group_command(int argc, char **argv)
                                   "  ringmain group delete-offsets billing --topic orders --partition 3\n"
                                   "  ringmain group delete --pattern 'console-.*' --older-than 7d --dry-run\n"
                                   "  ringmain group delete billing\n",
-                      CLI_OPTIONS(list_of)};
+                      CLI_OPTIONS(list_of),
+                      CLI_SUBCOMMANDS(group_subcommands)};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if (!is_sensible(&cli, &options))
-        return cli_misused(&cli);
-    if (strcmp(cli.words[0], "lag") == 0)
-        return group_lag(&cli, &options.lag);
+    options.lag.count = watches || interval != NULL ? 0 : 1;
+    if (!cli_number_in("--interval", interval, 1, 3600000, &options.lag.interval_ms) ||
+        !cli_number_in("--count", count, 1, INT64_MAX, &options.lag.count))
+        return CLI_USAGE;
+    if (options.type != NULL && group_subcommands[cli.subcommand].run == reset_offsets &&
+        strcasecmp(options.type, "share") != 0)
+        return cli_exit_with(CLI_USAGE, "group reset-offsets takes only --type share.");
     if (!cli_connect(&cli))
         return CLI_FAILED;
-    return cli_finish(&cli, run(&cli, &options));
+    return cli_finish(&cli, group_subcommands[cli.subcommand].run(&cli, &options));
 }

@@ -263,19 +263,13 @@ static bool lag_watch(struct cli *cli, struct lag_sample samples[2], int interva
     return ok;
 }
 
-int group_lag(struct cli *cli, const struct group_lag_options *options)
+bool group_lag(struct cli *cli, const struct group_lag_options *options)
 {
-    int64_t interval_ms = 5000, count = options->watches || options->interval != NULL ? 0 : 1;
     struct lag_sample samples[2] = {0};
-    if (!cli_number_in("--interval", options->interval, 1, 3600000, &interval_ms) ||
-        !cli_number_in("--count", options->count, 1, INT64_MAX, &count))
-        return CLI_USAGE;
-    if (!cli_connect(cli))
-        return CLI_FAILED;
     for (size_t i = 0; i < COUNT_OF(samples); i++)
         arena_init(&samples[i].arena, cli->arena.mem, cli->arena.limit);
-    bool ok = lag_watch(cli, samples, (int)interval_ms, count);
+    bool ok = lag_watch(cli, samples, (int)options->interval_ms, options->count);
     for (size_t i = 0; i < COUNT_OF(samples); i++)
         arena_fini(&samples[i].arena);
-    return cli_finish(cli, ok);
+    return ok;
 }

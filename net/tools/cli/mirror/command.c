@@ -16,30 +16,33 @@ struct mirror_arguments {
     int64_t wait_seconds, gap_offsets;
 };
 
-static bool mirror_command_is(const struct cli *cli, const char *action)
-{
-    return strcmp(cli->words[0], action) == 0;
-}
+enum mirror_action {
+    MIRROR_DO_CHECK,
+    MIRROR_DO_RUN,
+    MIRROR_DO_DESCRIBE,
+    MIRROR_DO_VERIFY,
+    MIRROR_DO_PROMOTE,
+    MIRROR_DO_FAILOVER
+};
 
-static bool mirror_command_is_valid(const struct cli *cli, struct mirror_arguments *arguments)
-{
-    if (cli->word_count < 2)
-        return false;
-    if (!mirror_command_is(cli, "promote") && (arguments->reverses || arguments->wait != NULL))
-        return cli_error("Only promote takes --reverse and --wait.");
-    if (!mirror_command_is(cli, "failover") && (arguments->has_gap || arguments->gap != NULL))
-        return cli_error("Only failover takes --gap and --gap-offsets.");
-    if (mirror_command_is(cli, "failover")) {
-        arguments->gap_offsets = arguments->has_gap ? MIRROR_GAP_OFFSETS : -1;
-        return cli_number_in("--gap-offsets", arguments->gap, MIRROR_GAP_OFFSETS, MIRROR_GAP_OFFSETS_MAX,
-                             &arguments->gap_offsets);
-    }
-    if (mirror_command_is(cli, "run") || mirror_command_is(cli, "check"))
-        return cli->word_count == 2;
-    if (mirror_command_is(cli, "promote"))
-        return cli_number_in("--wait", arguments->wait, 0, INT32_MAX, &arguments->wait_seconds);
-    return mirror_command_is(cli, "describe") || mirror_command_is(cli, "verify");
-}
+static const struct {
+    struct cli_subcommand row;
+} mirror_subcommands[] = {
+    [MIRROR_DO_CHECK] = {{"check", "FILE", "Check the file and both clusters, and show what would be copied.",
+                          .options = NULL}},
+    [MIRROR_DO_RUN] = {{"run", "FILE", "Copy records, settings and committed offsets until it is stopped.",
+                        .options = NULL}},
+    [MIRROR_DO_DESCRIBE] = {{"describe", "FILE [TOPIC]...", "Show the state and the lag of the copies.",
+                             .options = NULL}},
+    [MIRROR_DO_VERIFY] = {{"verify", "FILE [TOPIC]...", "Compare the records of the copies with those of the source.",
+                           .options = NULL}},
+    [MIRROR_DO_PROMOTE] = {{"promote", "FILE [TOPIC]...", "Make the copies writable once nothing is missing.",
+                            .options = "--reverse --wait"}},
+    [MIRROR_DO_FAILOVER] = {{"failover", "FILE|NAME [TOPIC]...",
+                             "Make the copies writable at once, without the source.", "--gap --gap-offsets",
+                             .description = "--bootstrap and --command-config replace the file's destination.",
+                             .changes = true}},
+};
 
 /* A valid name stays a name if it comes with the destination's address or login, unless it ends like a file. */
 static bool mirror_command_has_file(const struct cli *cli)
@@ -47,7 +50,7 @@ static bool mirror_command_has_file(const struct cli *cli)
     bool has_destination = cli->has_bootstrap_option || cli->has_command_config_option;
     const char *word = cli->words[1];
     struct fs_info info;
-    if (!mirror_command_is(cli, "failover") || !mirror_name_is_valid(slice_from_string(word)))
+    if (cli->subcommand != MIRROR_DO_FAILOVER || !mirror_name_is_valid(slice_from_string(word)))
         return true;
     return (!has_destination || string_ends_with(word, ".properties")) &&
            fs_info(io_fs(cli->client.io), word, &info) == ERR_OK && !info.is_directory;
@@ -63,10 +66,10 @@ static bool mirror_command_open(struct mirror *mirror)
         mirror->clients[MIRROR_DESTINATION] = &cli->client;
         return true;
     }
-    if (!mirror_file_read(mirror, cli->words[1], mirror_command_is(cli, "failover")))
+    if (!mirror_file_read(mirror, cli->words[1], cli->subcommand == MIRROR_DO_FAILOVER))
         return false;
     struct client *destination = mirror->clients[MIRROR_DESTINATION];
-    if (!mirror_command_is(cli, "failover"))
+    if (cli->subcommand != MIRROR_DO_FAILOVER)
         return true;
     if (cli->has_command_config_option) {
         mirror->clients[MIRROR_DESTINATION] = &cli->client;
@@ -82,10 +85,10 @@ static int mirror_command_run(struct mirror *mirror, const struct mirror_argumen
     const struct cli *cli = mirror->cli;
     struct mirror_round round;
     mirror_round_init(&round, mirror);
-    int code = mirror_command_is(cli, "check")      ? mirror_check(&round)
-               : mirror_command_is(cli, "describe") ? mirror_describe(&round)
-               : mirror_command_is(cli, "verify")   ? mirror_verify(&round)
-               : mirror_command_is(cli, "failover")
+    int code = cli->subcommand == MIRROR_DO_CHECK      ? mirror_check(&round)
+               : cli->subcommand == MIRROR_DO_DESCRIBE ? mirror_describe(&round)
+               : cli->subcommand == MIRROR_DO_VERIFY   ? mirror_verify(&round)
+               : cli->subcommand == MIRROR_DO_FAILOVER
                    ? mirror_failover(&round, arguments->gap_offsets)
                    : mirror_promote(&round, arguments->reverses, arguments->wait_seconds * 1000);
     mirror_round_fini(&round);
@@ -105,14 +108,8 @@ int mirror_command(int argc, char **argv)
         {"--gap-offsets", "N", "failover: the same with a larger number of offsets.", .texts = &arguments.gap},
     };
     struct cli cli = {
-        .usage = "ringmain mirror check FILE\n"
-                 "       ringmain mirror run FILE\n"
-                 "       ringmain mirror describe FILE [TOPIC]...\n"
-                 "       ringmain mirror verify FILE [TOPIC]...\n"
-                 "       ringmain mirror promote FILE [TOPIC]... [--reverse]\n"
-                 "       ringmain mirror failover FILE|NAME [TOPIC]... [--gap]\n\n"
+        .usage = "ringmain mirror SUBCOMMAND FILE [TOPIC]... [OPTION]...\n\n"
                  "Copies topics and committed offsets from any Kafka cluster into Ringmain, with the same offsets.\n"
-                 "promote makes the copies writable once nothing is missing, and failover does so at once.\n"
                  "FILE has the keys name, source.bootstrap.servers, destination.bootstrap.servers and\n"
                  "mirror.topics.include. Only failover uses --bootstrap and --command-config, for the destination.",
         .examples = "  ringmain mirror run site-a.properties\n"
@@ -121,20 +118,24 @@ int mirror_command(int argc, char **argv)
                     "  ringmain mirror failover site-a --gap --bootstrap standby1:9092\n",
         .timeout_help = "Wait MS milliseconds for a response (default 30000 for run, otherwise 10000).",
         .catch_signals = true,
-        CLI_OPTIONS(options)};
+        CLI_OPTIONS(options),
+        CLI_SUBCOMMANDS(mirror_subcommands)};
     struct mirror mirror;
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if (!mirror_command_is_valid(&cli, &arguments))
-        return cli_misused(&cli);
-    if (!mirror_command_is(&cli, "failover")) {
+    arguments.gap_offsets = arguments.has_gap ? MIRROR_GAP_OFFSETS : -1;
+    if (!cli_number_in("--wait", arguments.wait, 0, INT32_MAX, &arguments.wait_seconds) ||
+        !cli_number_in("--gap-offsets", arguments.gap, MIRROR_GAP_OFFSETS, MIRROR_GAP_OFFSETS_MAX,
+                       &arguments.gap_offsets))
+        return CLI_USAGE;
+    if (cli.subcommand != MIRROR_DO_FAILOVER) {
         cli.command_config = NULL;
         cli.has_bootstrap = true;
     }
     if (!cli_connect(&cli))
         return CLI_FAILED;
-    if (mirror_command_is(&cli, "run"))
+    if (cli.subcommand == MIRROR_DO_RUN)
         return cli_finish_with(&cli, mirror_run(&cli, cli.words[1]));
     if (cli.timeout == NULL)
         cli.client.timeout_ms = MIRROR_COMMAND_TIMEOUT_MS;

@@ -1,4 +1,4 @@
-/* The options of Kafka's scripts and of kcat. parser.h explains the columns. */
+/* The options of Kafka's scripts, rpk and kcat. parser.h explains the columns. */
 #include "net/tools/cli/options/parser.h"
 
 #define OPTION(name)    .kind = ALIAS_OPTION, .ours = (name)
@@ -9,6 +9,9 @@
 #define ENTITY(type)    .kind = ALIAS_ENTITY, .ours = (type)
 #define NOTED           .kind = ALIAS_NOTED
 #define REFUSED(advice) .kind = ALIAS_REFUSED, .ours = (advice)
+
+#define RPK_REPORTS "topic group cluster log-dirs txn acl user"
+#define TEN_DIGITS  "[0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9]"
 
 #define READER_PROPERTY   "--reader-property --property"
 #define PRODUCER_PROPERTY "--command-property --producer-property"
@@ -24,12 +27,56 @@ const struct alias aliases[] = {
     {NULL, "--bootstrap-server --broker-list", "*", OPTION("--bootstrap")},
     {NULL, "-t", "*", OPTION("--topic")},
     {NULL, "--zookeeper --bootstrap-controller", NULL, REFUSED("Give a broker's address with --bootstrap.")},
-    {NULL, "-X -F", NULL, REFUSED("Give a file of client properties with --command-config.")},
+    {"cluster/wait", "--brokers", "*:*", OPTION("--bootstrap")},
+    {"cluster/wait", "--brokers", "*", OPTION("--brokers")}, /* its own option, which is a count */
+    {NULL, "--brokers", "*[!0-9+ ]*", OPTION("--bootstrap")},
+    {NULL, "-X", "brokers=*", OPTION("--bootstrap")},
+    {NULL, "-X -F", NULL,
+     REFUSED("Apart from -X brokers=, give client properties in a file with --command-config, or in a profile.")},
     {"produce consume log-dirs", "--topic -t", "?*", NAME},
     {"cluster", "--topic -t", "?*", NAME, .subcommands = "elect"},
     {"txn", "--topic -t", "?*", NAME, .subcommands = "find-hanging abort-hanging"},
     {"txn", "--transactional-id", "?*", NAME, .subcommands = "describe terminate"},
     {"sql", "--topic -t", NULL, REFUSED("Name the topic in the statement, as in SELECT * FROM orders.")},
+
+    /* rpk */
+    {RPK_REPORTS, "--format", "json", OPTION("--json")},
+    {RPK_REPORTS, "--format", "text", NOTED},
+    {"topic config", "--no-confirm", NULL, OPTION("--yes")},
+    {"topic/create", "-p", "*", OPTION("--partitions")},
+    {"topic/create", "-r --replicas", "*", OPTION("--replication-factor")},
+    {"topic/create", "-c --topic-config", "*", OPTION("--config")},
+    {"topic/create", "-d", NULL, OPTION("--dry-run")},
+    {"topic/create topic/alter", "--dry", NULL, OPTION("--dry-run")},
+    {"topic/alter", "-s --set", "*", OPTION("--config")},
+    {"topic/alter", "-d --delete", "[!-]*", LIST("--delete-config")},
+    {"topic/describe", "-p --print-partitions -s --print-summary", NULL, NOTED},
+    {"topic/describe", "-c --print-configs -a --print-all", NULL, NOTED},
+    {"topic/list", "-i --internal", NULL, NOTED},
+    {"topic/list topic/describe topic/delete group/describe", "-r --regex", NULL, REFUSED("Give the exact names.")},
+    {"group/list", "-s --states", "?*", LIST("--state")},
+    {"group/describe", "-s --print-summary -c --print-commits", NULL, NOTED},
+    {"group/reset-offsets", "--topics", "?*", LIST("--topic")},
+    {"group/reset-offsets", "--to", "start", OPTION("--to-earliest")},
+    {"group/reset-offsets", "--to", "end", OPTION("--to-latest")},
+    {"group/reset-offsets", "--to", "*", REFUSED("Give start or end, or use --to-offset or --to-timestamp.")},
+    {"log-dirs/describe", "--topics", "?*", NAME},
+    {"produce", "-z", "*", OPTION("--compression")},
+    {"produce", "--acks", "-1", OPTION("--acks"), .value = "all"},
+    {"produce", "-H", "*:*", REFUSED("Use --header KEY=VALUE.")},
+    {"produce", "-H", "*", OPTION("--header")},
+    {"produce", "-k --key", NULL, REFUSED("Begin each line with its key, and use --key-separator.")},
+    {"consume", "-g", "*", OPTION("--group")},
+    {"consume", "-n --num", "0", NOTED}, /* no limit */
+    {"consume", "-n --num", "*", OPTION("--count")},
+    {"consume", "--partitions", "*", OPTION("--partition")},
+    {"consume", "--read-committed", NULL, OPTION("--isolation"), .value = "committed"},
+    {"consume", "--use-schema-registry", NULL, OPTION("--decode")},
+    {"consume", "-o --offset", "start", OPTION("--beginning")},
+    {"consume", "--offset", "end", OPTION("--end")},
+    {"consume", "--offset", "-[1-9]*", OPTION("--last")},
+    {"consume", "-o --offset", "[@]" TEN_DIGITS, OPTION("--timestamp")}, /* seconds */
+    {"consume", "-o --offset", "@*", OPTION("--timestamp")},
 
     /* kafka-topics.sh */
     {"topic", "--create --list --describe --alter --delete", NULL, ACTION},

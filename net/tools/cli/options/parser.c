@@ -7,8 +7,6 @@
 
 #include <fnmatch.h>
 
-enum { PARSER_HELP_COLUMNS = 100 };
-
 bool parser_is_listed(const char *list, struct slice word)
 {
     for (struct slice rest = slice_from_string(list); rest.length > 0;)
@@ -50,12 +48,12 @@ static void parser_init(struct parser *parser, struct cli *cli, const char *comm
     cli->bootstrap = "127.0.0.1:9092";
 }
 
-static const char *parser_long_name(const struct cli_option *option)
+const char *parser_long_name(const struct cli_option *option)
 {
     return option->name + (option->name[1] == '-' ? 0 : strlen("-x, "));
 }
 
-static const struct cli_option *parser_find_option(const struct parser *parser, struct slice name)
+const struct cli_option *parser_find_option(const struct parser *parser, struct slice name)
 {
     for (int i = 0; i < parser->option_count; i++) {
         const struct cli_option *option = &parser->options[i];
@@ -113,9 +111,12 @@ static bool parser_has_alias(const struct parser *parser, const struct alias *al
 {
     if (parser->cli->local)
         return false;
-    if (alias->commands != NULL)
-        return parser_is_listed(alias->commands, slice_from_string(parser->command));
-    return alias->kind == ALIAS_REFUSED || parser_find_option(parser, slice_from_string(alias->ours)) != NULL;
+    if (alias->commands == NULL)
+        return alias->kind == ALIAS_REFUSED || parser_find_option(parser, slice_from_string(alias->ours)) != NULL;
+    char path[64];
+    snprintf(path, sizeof path, "%s/%s", parser->command, parser->row == NULL ? "" : parser->row->name);
+    return parser_is_listed(alias->commands, slice_from_string(parser->command)) ||
+           parser_is_listed(alias->commands, slice_from_string(path));
 }
 
 static bool parser_is_alias(const struct parser *parser, struct slice name)
@@ -192,17 +193,29 @@ static bool parser_use_alias(struct parser *parser, const struct alias *alias, s
     return alias->kind != ALIAS_OPTION || parser_set(parser, alias->ours, value);
 }
 
-/* The distinct names that work only as aliases. Returns their number. */
-static int parser_alias_names(const struct parser *parser, struct slice names[PARSER_ALIASES_MAX])
+static bool parser_offers_alias(const struct parser *parser, const struct alias *alias)
+{
+    if (alias->kind == ALIAS_REFUSED || !parser_has_alias(parser, alias))
+        return false;
+    if (parser->row == NULL)
+        return true;
+    if (alias->kind == ALIAS_OPTION || alias->kind == ALIAS_LIST)
+        return syntax_takes(parser, parser_find_option(parser, slice_from_string(alias->ours)));
+    return alias->kind != ALIAS_ACTION && (alias->kind != ALIAS_NAME || *parser->row->arguments != '\0') &&
+           (alias->subcommands == NULL || parser_is_listed(alias->subcommands, slice_from_string(parser->row->name)));
+}
+
+int parser_alias_names(const struct parser *parser, struct slice names[PARSER_ALIASES_MAX])
 {
     int count = 0;
     for (const struct alias *alias = aliases; alias < aliases + alias_count; alias++) {
-        if (alias->kind == ALIAS_REFUSED || !parser_has_alias(parser, alias))
+        if (!parser_offers_alias(parser, alias))
             continue;
         for (struct slice rest = slice_from_string(alias->names); rest.length > 0;) {
             ASSERT(count < PARSER_ALIASES_MAX);
             names[count] = words_next(&rest);
-            bool is_new = parser_find_option(parser, names[count]) == NULL;
+            const struct cli_option *own = parser_find_option(parser, names[count]);
+            bool is_new = own == NULL || !syntax_takes(parser, own);
             for (int i = 0; i < count; i++)
                 is_new &= !slice_equal(names[i], names[count]);
             count += is_new;
@@ -211,56 +224,7 @@ static int parser_alias_names(const struct parser *parser, struct slice names[PA
     return count;
 }
 
-/* ---- help -------------------------------------------------------------------------------------------------------- */
-
-static void parser_print_units(const struct parser *parser)
-{
-    const char *gap = "\n";
-    for (int i = 0; i < parser->option_count; i++) {
-        const char *help = cli_value_help(&parser->options[i]);
-        for (int k = 0; k < i; k++)
-            help = help == cli_value_help(&parser->options[k]) ? NULL : help;
-        if (help != NULL) {
-            printf("%s%s\n", gap, help);
-            gap = "";
-        }
-    }
-}
-
-static void parser_print_aliases(const struct parser *parser)
-{
-    struct slice names[PARSER_ALIASES_MAX];
-    int count = parser_alias_names(parser, names);
-    int column = count == 0 ? 0 : printf("\nThese options of Kafka's scripts and of kcat work too:");
-    for (int i = 0; i < count; i++) {
-        bool fits = column + (int)names[i].length < PARSER_HELP_COLUMNS;
-        column = (fits ? column : 0) +
-                 printf("%c%.*s%s", fits ? ' ' : '\n', SLICE_ARG(names[i]), i + 1 < count ? "," : ".\n");
-    }
-    const char *defaults = scripts_help(parser->command);
-    if (defaults != NULL)
-        puts(defaults);
-}
-
-static void parser_print_help(const struct parser *parser)
-{
-    printf("usage: %s\n\noptions:\n", parser->cli->usage);
-    for (int i = 0; i < parser->option_count; i++) {
-        char left[64];
-        const struct cli_option *option = &parser->options[i];
-        snprintf(left, sizeof left, "%s%s%s", option->name, option->value == NULL ? "" : " ",
-                 option->value == NULL ? "" : option->value);
-        for (const char *line = option->help; line != NULL; left[0] = '\0') { /* later lines are indented */
-            int length = (int)strcspn(line, "\n");
-            printf("  %-28s %.*s\n", left, length, line);
-            line = line[length] == '\0' ? NULL : line + length + 1;
-        }
-    }
-    parser_print_units(parser);
-    parser_print_aliases(parser);
-    if (parser->cli->examples != NULL)
-        printf("\nexamples:\n%s", parser->cli->examples);
-}
+/* ---- the arguments ----------------------------------------------------------------------------------------------- */
 
 static bool parser_report_unknown(const struct parser *parser, struct slice name)
 {
@@ -270,7 +234,8 @@ static bool parser_report_unknown(const struct parser *parser, struct slice name
         return cli_out_of_memory();
     suggestion_consider(&suggestion, "--help");
     for (int i = 0; i < parser->option_count; i++)
-        suggestion_consider(&suggestion, parser_long_name(&parser->options[i]));
+        if (syntax_takes(parser, &parser->options[i]))
+            suggestion_consider(&suggestion, parser_long_name(&parser->options[i]));
     for (int i = 0, count = parser_alias_names(parser, names); i < count; i++) {
         const char *candidate = arena_string(cli_value_arena(), names[i].data, names[i].length);
         if (candidate != NULL)
@@ -280,8 +245,6 @@ static bool parser_report_unknown(const struct parser *parser, struct slice name
         return cli_error("'%s' is an unknown option.", suggestion.typed);
     return cli_error("'%s' is an unknown option. Did you mean %s?", suggestion.typed, suggestion.best);
 }
-
-/* ---- the arguments ----------------------------------------------------------------------------------------------- */
 
 /* After an unset shell variable, an option such as --dry-run stands where the value should. In a command line without
  * aliases, the name of one is an ordinary value. */
@@ -307,9 +270,11 @@ static bool parser_take_option(struct parser *parser, int argc, char **argv, int
         value = argv[*at + 1];
     const struct alias *alias = parser_find_alias(parser, name, value);
     const struct cli_option *option = parser_find_option(parser, name);
+    if (alias == NULL && option == NULL && !parser_is_alias(parser, name))
+        return parser_report_unknown(parser, name);
     if (alias == NULL && option == NULL)
-        return parser_is_alias(parser, name) ? cli_error("'%.*s' needs a value.", SLICE_ARG(name))
-                                             : parser_report_unknown(parser, name);
+        return cli_error(value == NULL || *value == '\0' ? "'%.*s' needs a value." : "'%.*s' does not take this value.",
+                         SLICE_ARG(name));
     bool takes_value = alias != NULL ? parser_takes_value(alias) : option->value != NULL;
     if (takes_value && value == NULL)
         return cli_error("'%.*s' needs a value.", SLICE_ARG(name));
@@ -328,6 +293,41 @@ bool parser_add_word(struct cli *cli, const char *word)
     return true;
 }
 
+/* The aliases and suggestions of the options that follow depend on the subcommand. */
+static bool parser_take_word(struct parser *parser, const char *word)
+{
+    if (parser->cli->word_count == 0)
+        syntax_select(parser, word);
+    return parser_add_word(parser->cli, word);
+}
+
+static bool parser_is_action(const struct parser *parser, const char *argument)
+{
+    const struct alias *alias = parser_find_alias(parser, slice_from_string(argument), NULL);
+    return alias != NULL && alias->kind == ALIAS_ACTION;
+}
+
+/* An unknown subcommand is reported before its options. Beside --help or an action, the word is not meant as one. */
+static bool parser_may_go_on(const struct parser *parser, int argc, char **argv)
+{
+    const struct cli *cli = parser->cli;
+    if (parser->row != NULL || cli->word_count == 0 || cli->subcommands.count == 0)
+        return true;
+    for (int i = 1; i < argc; i++)
+        if (parser_is_listed("--help -h", slice_from_string(argv[i])) || parser_is_action(parser, argv[i]))
+            return true;
+    return syntax_report_subcommand(parser);
+}
+
+/* The subcommand may also follow --help, or be given as one of Kafka's actions. */
+static int parser_print_help(struct parser *parser, int argc, char **argv)
+{
+    for (int i = 1; i < argc && parser->row == NULL; i++)
+        syntax_select(parser, argv[i] + (parser_is_action(parser, argv[i]) ? strlen("--") : 0));
+    help_print(parser);
+    return CLI_OK;
+}
+
 int cli_parse(struct cli *cli, int argc, char **argv)
 {
     struct parser parser;
@@ -335,14 +335,16 @@ int cli_parse(struct cli *cli, int argc, char **argv)
     bool ok = true;
     parser_init(&parser, cli, argv[0]);
     for (int i = 1; ok && i < argc; i++) {
-        if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
-            parser_print_help(&parser);
-            return CLI_OK;
-        }
+        bool is_help = strcmp(argv[i], "help") == 0 && cli->word_count == 0 && cli->subcommands.count > 0;
+        if (is_help || parser_is_listed("--help -h", slice_from_string(argv[i])))
+            return parser_print_help(&parser, argc, argv);
         bool is_word = argv[i][0] != '-' || argv[i][1] == '\0';
-        ok = is_word ? parser_add_word(cli, argv[i]) : parser_take_option(&parser, argc, argv, &i);
+        ok = is_word ? parser_take_word(&parser, argv[i]) && parser_may_go_on(&parser, argc, argv)
+                     : parser_take_option(&parser, argc, argv, &i);
     }
-    if (!ok || !scripts_apply(&parser) || (!cli->local && !environment_apply(&parser)))
+    ok = ok && scripts_apply(&parser) && syntax_check(&parser);
+    cli->synopsis = syntax_synopsis(&parser);
+    if (!ok || (!cli->local && !environment_apply(&parser)))
         return console_was_refused_memory() ? CLI_FAILED : cli_misused(cli);
     return cli_number_in("--timeout", cli->timeout, 1, INT32_MAX, &timeout_ms) ? -1 : CLI_USAGE;
 }

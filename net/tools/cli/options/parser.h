@@ -1,11 +1,13 @@
 /* net/tools/cli/options/parser.h -- the parts of cli_parse.
  *
  *   parser.c    reads each argument as an alias, as one of the command's options, or as a word
- *   aliases.c   the table of the options of Kafka's scripts and of kcat
+ *   aliases.c   the table of the options of Kafka's scripts, rpk and kcat
  *   scripts.c   afterwards arranges the words, and applies a script's defaults where they differ from the command's
+ *   syntax.c    then compares the result with the subcommand's row, or with the command's synopsis and rules
+ *   help.c      prints --help from the same
  *
- * An alias means what it means in Kafka 4.4 or kcat, or it is refused with advice. A command sees only its own options
- * and words. Local commands have no aliases.
+ * An alias means what it means in Kafka 4.4, rpk or kcat, or it is refused with advice. A command sees only its own
+ * options and words. Local commands have no aliases.
  *
  * Core: the command line's one thread. Memory: argv and cli_value_arena. Errors: false, after printing the reason.
  */
@@ -30,7 +32,7 @@ enum alias_kind {
 
 /* The first row that matches counts, and rows come before the command's own options. */
 struct alias {
-    const char *commands; /* separated by spaces; NULL: all that have the option `ours` */
+    const char *commands; /* separated by spaces; topic/create: after that subcommand; NULL: all that have `ours` */
     const char *names;    /* separated by spaces */
     const char *pattern;  /* of the value, for fnmatch; NULL: it takes none. Of TEXT*, only the rest is passed on */
     enum alias_kind kind;
@@ -51,6 +53,7 @@ struct alias_use {
 struct parser {
     struct cli *cli;
     const char *command;
+    const struct cli_subcommand *row;              /* NULL: the command has none, or it is not known yet */
     struct cli_option options[PARSER_OPTIONS_MAX]; /* the command's, then the common ones */
     bool is_given[PARSER_OPTIONS_MAX];
     int option_count;
@@ -59,12 +62,26 @@ struct parser {
 };
 
 bool parser_is_listed(const char *list, struct slice word);
+const char *parser_long_name(const struct cli_option *option);
+const struct cli_option *parser_find_option(const struct parser *parser, struct slice name); /* of any subcommand */
+/* The distinct names that work only as aliases. Returns their number. */
+int parser_alias_names(const struct parser *parser, struct slice names[PARSER_ALIASES_MAX]);
 bool parser_add_word(struct cli *cli, const char *word);
 bool parser_has_any(const struct parser *parser, const char *names);        /* of the command's own options */
 bool parser_set(struct parser *parser, const char *name, const char *text); /* a flag ignores the text */
 
 bool environment_apply(struct parser *parser);
 const char *environment_bootstrap(void); /* NULL: the variable is not set */
+
+const struct cli_subcommand *syntax_row(const struct cli *cli, int index);
+bool syntax_select(struct parser *parser, const char *word); /* false, silently: no subcommand has this name */
+bool syntax_report_subcommand(const struct parser *parser);  /* which is missing or unknown; always false */
+bool syntax_takes(const struct parser *parser, const struct cli_option *option);
+const char *syntax_title(const struct parser *parser); /* such as "topic create" */
+const char *syntax_synopsis(const struct parser *parser);
+bool syntax_check(struct parser *parser);
+
+void help_print(const struct parser *parser);
 
 bool scripts_apply(struct parser *parser);
 const char *scripts_help(const char *command); /* which defaults change; NULL: none */

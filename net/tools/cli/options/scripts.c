@@ -33,7 +33,8 @@ static bool scripts_add_action(struct parser *parser)
 static bool scripts_check_subcommand(const struct parser *parser, const struct alias_use *use)
 {
     const struct alias *alias = use->alias;
-    const char *subcommand = parser->cli->word_count > 0 ? parser->cli->words[0] : "";
+    const char *word = parser->cli->word_count > 0 ? parser->cli->words[0] : "";
+    const char *subcommand = parser->row != NULL ? parser->row->name : word;
     if (alias->subcommands == NULL || parser_is_listed(alias->subcommands, slice_from_string(subcommand)))
         return true;
     if (alias->pattern != NULL && strcmp(alias->pattern, ALIAS_NO_VALUE) == 0)
@@ -63,7 +64,7 @@ static bool scripts_add_name(struct parser *parser, const struct alias_use *use)
         return cli_error("%.*s cannot be combined with '%s'. Give the topic as the first argument instead.",
                          SLICE_ARG(use->name), parser->cli->words[0]);
     if (!is_first && parser->cli->word_count == 0)
-        return cli_error("The subcommand is missing.");
+        return syntax_report_subcommand(parser);
     return parser_add_word(parser->cli, use->value);
 }
 

@@ -150,6 +150,7 @@ static bool find_offsets(struct consumer *consumer)
             position->next = MAX(position->next, position->stop - consumer->last_count);
         if (position->next < 0) /* no record is that young */
             position->next = position->stop;
+        position->stop = MIN(position->stop, consumer->end_offset);
         position->written = position->next;
         position->next_epoch = position->written_epoch = -1;
     }
@@ -275,7 +276,7 @@ static bool rewind_after_truncation(struct consumer *consumer, struct reader_ran
             continue;
         if (!consumer_ask_offset(consumer, position, FROM_END, &end_offset))
             return false;
-        position->stop = end_offset;
+        position->stop = end_offset = MIN(end_offset, consumer->end_offset);
     }
     reader_seek(&consumer->reader, range, offset, end_offset);
     return true;
@@ -439,10 +440,25 @@ static bool consume(struct consumer *consumer, const char *group, const char *in
     return ok;
 }
 
+/* N, or as in rpk FIRST:END, where either may be left out and END may be the word end. */
+static bool consume_choose_range(struct consumer *consumer, const char *text)
+{
+    const char *colon = text == NULL ? NULL : strchr(text, ':');
+    if (colon == NULL)
+        return cli_number_in("--offset", text, 0, INT64_MAX, &consumer->offset);
+    const char *first = arena_string(cli_value_arena(), text, (size_t)(colon - text)), *end = colon + 1;
+    if (first == NULL)
+        return cli_out_of_memory();
+    consumer->exit_at_end |= *end != '\0';
+    return (*first == '\0' || cli_number_in("--offset", first, 0, INT64_MAX, &consumer->offset)) &&
+           (*end == '\0' || strcmp(end, "end") == 0 ||
+            cli_number_in("The end of --offset", end, MAX(consumer->offset, 0), INT64_MAX, &consumer->end_offset));
+}
+
 static bool choose(struct consumer *consumer, const char *const *texts)
 {
     if (!cli_number_in("--partition", texts[0], 0, INT32_MAX, &consumer->only) ||
-        !cli_number_in("--offset", texts[1], 0, INT64_MAX, &consumer->offset) ||
+        !consume_choose_range(consumer, texts[1]) ||
         !cli_time_parse("--timestamp", texts[2], &consumer->start) ||
         !cli_number_in("--count", texts[3], 0, INT64_MAX, &consumer->count) ||
         !cli_number_in("--last", texts[5], 1, INT64_MAX, &consumer->last_count) ||
@@ -455,30 +471,10 @@ static bool choose(struct consumer *consumer, const char *const *texts)
     consumer->reads_committed = strcmp(texts[4], "committed") == 0;
     if (!consumer->reads_committed && strcmp(texts[4], "uncommitted") != 0)
         return cli_error("--isolation must be committed or uncommitted, not '%s'.", texts[4]);
-    if (consumer->registry.options.url != NULL && !consumer->decodes)
-        return cli_error("--schema-registry needs --decode.");
-    if (consumer->registry.options.schema_context != NULL && !consumer->decodes)
-        return cli_error("--schema-context needs --decode.");
     const char *wrong = format_check(consumer->format);
     if (wrong != NULL)
         cli_error("--format is not valid: %s.", wrong);
     return wrong == NULL;
-}
-
-static bool may_combine(const char *const *texts, bool has_start, const char *group, const char *instance,
-                        const char *share, bool rejects)
-{
-    if (rejects && share == NULL)
-        return cli_error("--reject needs --share.");
-    bool has_position = texts[0] != NULL || texts[1] != NULL || texts[2] != NULL || texts[5] != NULL;
-    if ((group != NULL && has_position) || (group == NULL && instance != NULL))
-        return cli_error("--instance needs --group, and --group excludes --partition, --offset, --last and "
-                         "--timestamp. --beginning and --end apply to partitions without a committed offset.");
-    if (share != NULL && (group != NULL || has_position || has_start || strcmp(texts[4], "uncommitted") != 0))
-        return cli_error("--share excludes --group, --partition, --isolation and the options that say where to start. "
-                         "The group's settings share.auto.offset.reset and share.isolation.level decide that: see "
-                         "ringmain config --help.");
-    return true;
 }
 
 /* Kafka's console consumer takes its defaults from the client file. In the command's own form, the file only secures
@@ -525,16 +521,25 @@ static int consume_connect(struct consumer *consumer, const char *group, const c
     return cli_finish(cli, ok);
 }
 
+static const char consume_examples[] =
+    "  ringmain consume greetings --exit\n"
+    "  ringmain consume orders --last 10 --exit\n"
+    "  ringmain consume orders --format '%p:%o %k=%v\\n' --partition 0 --offset 100 --count 10\n"
+    "  ringmain consume orders --group billing      # Ctrl-C leaves the group\n"
+    "  ringmain consume jobs --share workers        # a queue: each record goes to one member\n"
+    "  ringmain consume orders --json      # each record is a line of JSON\n";
+
 int consume_command(int argc, char **argv)
 {
     const char *texts[6] = {0};
     const char *group = NULL, *instance = NULL, *share = NULL;
     bool beginning = false, end = false, reject = false;
-    struct consumer consumer = {.only = -1, .offset = -1, .count = -1};
+    struct consumer consumer = {.only = -1, .offset = -1, .end_offset = INT64_MAX, .count = -1};
     const struct cli_option options[] = {
         {"--beginning", NULL, "Start at the earliest offset (default).", .flag = &beginning},
         {"--end", NULL, "Start at the latest offset and print only new records.", .flag = &end},
-        {"--offset", "N", "Start at offset N.", .texts = &texts[1]},
+        {"--offset", "N", "Start at offset N. With N:M, exit before offset M, or at the end if that comes first.",
+         .texts = &texts[1]},
         {"--timestamp", "TIME", "Start at the first record at or after this time.", .texts = &texts[2]},
         {"--last", "N", "Start N offsets before the end of each partition.", .texts = &texts[5]},
         {"--partition", "N", "Read only partition N.", .texts = &texts[0]},
@@ -564,28 +569,26 @@ int consume_command(int argc, char **argv)
         CLI_REGISTRY_OPTIONS(consumer.registry),
     };
     struct cli cli = {.usage = "ringmain consume TOPIC [OPTION]...",
-                      .examples =
-                          "  ringmain consume greetings --exit\n"
-                          "  ringmain consume orders --last 10 --exit\n"
-                          "  ringmain consume orders --format '%p:%o %k=%v\\n' --partition 0 --offset 100 --count 10\n"
-                          "  ringmain consume orders --group billing      # Ctrl-C leaves the group\n"
-                          "  ringmain consume jobs --share workers        # a queue: each record goes to one member\n"
-                          "  ringmain consume orders --json      # each record is a line of JSON\n",
+                      .examples = consume_examples,
                       .json_help = "Print each record as a JSON document on its own line.",
-                      CLI_OPTIONS(options)};
+                      CLI_OPTIONS(options),
+                      .rules = {{RULE_AT_MOST_ONE, "--beginning --end --offset --last --timestamp"},
+                                {RULE_EXCLUDES, "--group", "--share --partition --offset --last --timestamp"},
+                                {RULE_NEEDS, "--instance", "--group"},
+                                {RULE_NEEDS, "--reject", "--share"},
+                                {RULE_NEEDS, "--schema-registry --schema-context", "--decode"}}};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if (cli.word_count != 1 || beginning + end + (texts[1] != NULL) + (texts[2] != NULL) + (texts[5] != NULL) > 1) {
-        cli_error("Give one topic and at most one of --beginning, --end, --offset, --last and --timestamp.");
-        return cli_misused(&cli);
-    }
     consumer.has_isolation = texts[4] != NULL;
     if (!consumer.has_isolation)
         texts[4] = "uncommitted";
-    if (!may_combine(texts, beginning || end, group, instance, share, reject))
-        return CLI_USAGE;
-    cli.catch_signals = group != NULL || share != NULL;
+    bool has_position = texts[0] != NULL || texts[1] != NULL || texts[2] != NULL || texts[5] != NULL;
+    if (share != NULL && (has_position || beginning || end || strcmp(texts[4], "uncommitted") != 0))
+        return cli_exit_with(CLI_USAGE, "--share excludes --partition, --isolation and the options that say where to "
+                                        "start. The group's settings share.auto.offset.reset and share.isolation.level "
+                                        "decide that: see ringmain config --help.");
+    cli.catch_signals = cli.changes = group != NULL || share != NULL;
     consumer.start.ms = end ? FROM_END : FROM_BEGINNING;
     consumer.cli = &cli;
     consumer.group = group;

@@ -39,6 +39,7 @@ struct consumer {
     int64_t last_count;    /* --last; 0: not given */
     const char *group; /* NULL: none */
     int64_t only, offset, timestamp, count; /* -1: all partitions; -1: not given; special or milliseconds; -1: all */
+    int64_t end_offset; /* of --offset N:M; otherwise INT64_MAX */
     bool exit_at_end;
     bool reads_committed; /* --isolation committed */
     int64_t printed;

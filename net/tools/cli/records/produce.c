@@ -586,13 +586,11 @@ int produce_command(int argc, char **argv)
                                   "  ringmain produce orders orders.jsonl --encode\n"
                                   "  ringmain consume orders.dlq --exit --json | ringmain produce orders --input json\n"
                                   "  ringmain produce payments today.txt --transactional-id daily\n",
-                      .options = options,
-                      .option_count = COUNT_OF(options)};
+                      CLI_OPTIONS(options),
+                      .changes = true};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if (cli.word_count < 1)
-        return cli_misused(&cli);
     produce.cli = &cli;
     cli.catch_signals = produce.txn_id != NULL;
     produce.topic = slice_from_string(cli.words[0]);

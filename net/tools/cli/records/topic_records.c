@@ -315,24 +315,18 @@ static bool records_report(const struct records_deletion *deletion, bool is_dry_
     return ok;
 }
 
-int topic_delete_records(struct cli *cli, const struct delete_records_options *options)
+int topic_delete_records(struct cli *cli, const struct delete_records_options *options, bool is_dry_run)
 {
     struct records_deletion deletion = {.view.cli = cli, .offset = -1};
     struct cli_time before = {.ms = -1};
     int64_t partition = -1;
-    if (cli->word_count != 2 || (options->offset != NULL) + (options->timestamp != NULL) + options->is_all != 1) {
-        cli_error("delete-records needs one topic and one of --before-offset, --before-timestamp and --all.");
-        return CLI_USAGE;
-    }
     if (!cli_number_in("--partition", options->partition, 0, INT32_MAX, &partition) ||
         !cli_number_in("--before-offset", options->offset, 0, INT64_MAX, &deletion.offset) ||
         !cli_time_parse("--before-timestamp", options->timestamp, &before))
         return CLI_USAGE;
-    if (!cli_connect(cli))
-        return CLI_FAILED;
     deletion.timestamp = cli_time_ms(before, io_wall_ms(cli->client.io));
     bool ok = records_read_partitions(&deletion, cli->words[1], (int32_t)partition) && records_choose(&deletion) &&
-              (deletion.timestamp < 0 || records_keep_tails(&deletion)) &&
-              (options->is_dry_run || records_delete(&deletion)) && records_report(&deletion, options->is_dry_run);
-    return cli_finish(cli, ok);
+              (deletion.timestamp < 0 || records_keep_tails(&deletion)) && (is_dry_run || records_delete(&deletion)) &&
+              records_report(&deletion, is_dry_run);
+    return ok ? CLI_OK : CLI_FAILED;
 }

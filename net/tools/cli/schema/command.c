@@ -10,7 +10,7 @@
 #include <ctype.h>
 #include <strings.h>
 
-enum { SCHEMA_FILE_MAX_BYTES = 16 << 20, SCHEMA_COMMON_OPTIONS = 3 };
+enum { SCHEMA_FILE_MAX_BYTES = 16 << 20 };
 
 struct schema_arguments {
     struct schema_session session;
@@ -323,50 +323,54 @@ static bool schema_import_all(struct schema_arguments *given)
 
 /* ---- arguments ---- */
 
-static const struct schema_subcommand {
-    const char *name;
-    bool (*run)(struct schema_arguments *given);
-    int least, most; /* arguments */
-    const char *options;
-} schema_subcommands[] = {
-    {"list", schema_list, 0, 1, "--deleted"},
-    {"show", schema_show, 0, 1, "--version --id --deleted"},
-    {"register", schema_register, 2, 2, "--type --reference --normalize"},
-    {"test", schema_test, 2, 2, "--type --reference --normalize --version"},
-    {"delete", schema_delete, 1, 1, "--version --permanent"},
-    {"compatibility", schema_compatibility, 0, 1, "--set --reset"},
-    {"mode", schema_mode, 0, 1, "--set --reset --force"},
-    {"import", schema_import_all, 0, 0, "--from --from-ca --dry-run --keep-import-mode"},
-};
+#define SCHEMA_REGISTRY " --schema-registry --schema-context --schema-registry-ca"
 
 /* An option is never ignored: `delete SUBJECT --id 3` must not delete the whole subject. */
-static bool schema_check_arguments(const struct cli *cli, const struct schema_subcommand *subcommand,
-                                   struct schema_arguments *given)
+static const struct schema_subcommand {
+    struct cli_subcommand row;
+    bool (*run)(struct schema_arguments *given);
+} schema_subcommands[] = {
+    {{"list", "[SUBJECT]", "List the subjects, or the versions of one.", "--deleted" SCHEMA_REGISTRY, .synonyms = "ls"},
+     schema_list},
+    {{"show", "[SUBJECT]", "Print the latest schema, or that of --version or --id.",
+      "--version --id --deleted" SCHEMA_REGISTRY,
+      .rules = {{RULE_EXACTLY_ONE, "SUBJECT --id"}, {RULE_NEEDS, "--version", "SUBJECT"}}},
+     schema_show},
+    {{"register", "SUBJECT FILE", "Add a version, unless the subject has this schema. The file - is standard input.",
+      "--type --reference --normalize" SCHEMA_REGISTRY, .changes = true},
+     schema_register},
+    {{"test", "SUBJECT FILE", "Exit with 1 if the schema is not compatible.",
+      .options = "--type --reference --normalize --version" SCHEMA_REGISTRY},
+     schema_test},
+    {{"delete", "SUBJECT", "Soft-delete all versions, or --version.", "--version --permanent" SCHEMA_REGISTRY,
+      .changes = true},
+     schema_delete},
+    {{"compatibility", "[SUBJECT]", "Show or set the level: BACKWARD, FORWARD, FULL, these with _TRANSITIVE, or NONE.",
+      "--set --reset" SCHEMA_REGISTRY,
+      .rules = {{RULE_NEEDS, "--reset", "SUBJECT"}, {RULE_EXCLUDES, "--reset", "--set"}}},
+     schema_compatibility},
+    {{"mode", "[SUBJECT]", "Show or set the mode: READWRITE, READONLY or IMPORT.",
+      "--set --reset --force" SCHEMA_REGISTRY,
+      .rules = {{RULE_NEEDS, "--reset", "SUBJECT"}, {RULE_EXCLUDES, "--reset", "--set"}}},
+     schema_mode},
+    {{"import", "", "Copy another registry with all its contexts, and keep the ids and versions.",
+      "--from --from-ca --dry-run --keep-import-mode --schema-registry --schema-registry-ca", .changes = true},
+     schema_import_all},
+};
+
+static bool schema_check_arguments(const struct schema_subcommand *subcommand, struct schema_arguments *given)
 {
     const char *source = given->import.source.registry.options.url;
     int64_t number;
-    for (int i = 0; i < cli->option_count - SCHEMA_COMMON_OPTIONS; i++) {
-        const struct cli_option *option = &cli->options[i];
-        bool is_given = option->flag != NULL ? *option->flag : option->texts[0] != NULL;
-        if (is_given && strstr(subcommand->options, option->name) == NULL)
-            return cli_error("%s does not apply to `ringmain schema %s`.", option->name, subcommand->name);
-    }
     for (int i = 0; i < given->reference_count; i++)
         if (schema_reference_of(given->references[i]) == NULL)
             return false;
     if (given->subject != NULL && given->subject[0] == '\0')
         return cli_error("The subject must not be empty.");
-    if (subcommand->run == schema_show &&
-        (given->id == NULL ? given->subject == NULL : given->subject != NULL || given->version != NULL))
-        return cli_error("show needs either a subject, with or without --version, or --id.");
-    if (given->resets && (given->subject == NULL || given->setting != NULL))
-        return cli_error("--reset needs a subject and excludes --set.");
     if (given->type != NULL && schema_type_of_option(given->type) == SCHEMA_TYPE_COUNT)
         return cli_error("--type must be avro, protobuf or json, not '%s'.", given->type);
     if (subcommand->run == schema_import_all && (source == NULL || source[0] == '\0'))
         return cli_error("import needs --from URL.");
-    if (subcommand->run == schema_import_all && given->session.registry.options.schema_context != NULL)
-        return cli_error("import copies all contexts, and does not take --schema-context.");
     /* A repeated DELETE of the latest version would delete two. */
     bool is_latest =
         subcommand->run != schema_delete && given->version != NULL && strcmp(given->version, "latest") == 0;
@@ -379,14 +383,13 @@ static int schema_run(struct cli *cli, const struct schema_subcommand *subcomman
     struct registry_options *source = &given->import.source.registry.options,
                             *target = &given->session.registry.options;
     given->subject = cli->word_count > 1 ? cli->words[1] : NULL;
-    if (cli->word_count - 1 < subcommand->least || cli->word_count - 1 > subcommand->most)
-        return cli_misused(cli);
+    cli->changes |= given->setting != NULL || given->resets;
     /* Before a migration, the variable names the old registry. As the target, it would be a false success. */
     if (subcommand->run == schema_import_all) {
         source->url = cli_registry_url(&given->import.source.registry);
         target->url = target->url != NULL ? target->url : "";
     }
-    if (!schema_check_arguments(cli, subcommand, given))
+    if (!schema_check_arguments(subcommand, given))
         return CLI_USAGE;
     if (!cli_connect(cli))
         return CLI_FAILED;
@@ -396,18 +399,6 @@ static int schema_run(struct cli *cli, const struct schema_subcommand *subcomman
     schema_session_close(&given->session);
     return cli_finish(cli, is_done);
 }
-
-static const char schema_usage[] =
-    "ringmain schema SUBCOMMAND [SUBJECT [FILE]] [OPTION]...\n"
-    "\n"
-    "  list [SUBJECT]           List the subjects, or the versions of one.\n"
-    "  show SUBJECT             Print the latest schema, or that of --version or --id.\n"
-    "  register SUBJECT FILE    Add a version, unless the subject has this schema. The file - is standard input.\n"
-    "  test SUBJECT FILE        Exit with 1 if the schema is not compatible.\n"
-    "  delete SUBJECT           Soft-delete all versions, or --version.\n"
-    "  compatibility [SUBJECT]  Show or set the level: BACKWARD, FORWARD, FULL, these with _TRANSITIVE, or NONE.\n"
-    "  mode [SUBJECT]           Show or set the mode: READWRITE, READONLY or IMPORT.\n"
-    "  import --from URL        Copy another registry, with the same ids and versions.";
 
 static const char schema_examples[] =
     "  ringmain schema register orders-value order.avsc\n"
@@ -420,10 +411,10 @@ int schema_command(int argc, char **argv)
     struct schema_arguments given = {0};
     struct cli_registry *source = &given.import.source.registry;
     const struct cli_option options[] = {
-        {"--version", "N", "Show, delete or test against this version. Except for delete, N may be latest.",
+        {"--version", "N", "show, test: use this version, which may be latest.\ndelete: delete only this version.",
          .texts = &given.version},
         {"--id", "N", "Show the schema with this id.", .texts = &given.id},
-        {"--deleted", NULL, "Also list or show what is soft-deleted.", .flag = &given.has_deleted},
+        {"--deleted", NULL, "Include what is soft-deleted.", .flag = &given.has_deleted},
         {"--type", "TYPE", "Read the file as avro, protobuf or json (default: by its name or content).",
          .texts = &given.type},
         {"--reference", "NAME=SUBJECT:N", "Resolve an import, type name or $ref to this version. May be repeated.",
@@ -444,10 +435,10 @@ int schema_command(int argc, char **argv)
          .flag = &given.import.keeps_mode},
         CLI_REGISTRY_OPTIONS(given.session.registry),
     };
-    struct cli cli = {.usage = schema_usage, .examples = schema_examples, CLI_OPTIONS(options)};
+    struct cli cli = {.usage = "ringmain schema SUBCOMMAND [SUBJECT [FILE]] [OPTION]...",
+                      .examples = schema_examples,
+                      CLI_OPTIONS(options),
+                      CLI_SUBCOMMANDS(schema_subcommands)};
     int code = cli_parse(&cli, argc, argv);
-    for (size_t i = 0; code < 0 && cli.word_count > 0 && i < COUNT_OF(schema_subcommands); i++)
-        if (strcmp(cli.words[0], schema_subcommands[i].name) == 0)
-            return schema_run(&cli, &schema_subcommands[i], &given);
-    return code >= 0 ? code : cli_misused(&cli);
+    return code >= 0 ? code : schema_run(&cli, &schema_subcommands[cli.subcommand], &given);
 }

@@ -205,14 +205,30 @@ static bool acl_remove(struct cli *cli, struct acl_bindings filters)
 
 /* ---- the command ------------------------------------------------------------------------------------------------- */
 
-static const char acl_usage[] = "ringmain acl list|add|remove [OPTION]...\n\n"
-                                "Manages ACLs. add combines each resource with each principal, host and operation.\n"
-                                "list and remove select the ACLs that match; an option that is not given matches all.\n"
-                                "But remove takes names as literal, unless --resource-pattern-type is given.\n"
-                                "Options that take a name, principal, host or operation may be repeated.\n\n"
-                                "The operations are Read, Write, Create, Delete, Alter, Describe, DescribeConfigs,\n"
-                                "AlterConfigs, ClusterAction, IdempotentWrite, CreateTokens, DescribeTokens,\n"
-                                "TwoPhaseCommit and All.";
+#define ACL_HELP                                                                                                       \
+    "Options that take a name, principal, host or operation may be repeated. The operations are\n"                     \
+    "Read, Write, Create, Delete, Alter, Describe, DescribeConfigs, AlterConfigs, ClusterAction,\n"                    \
+    "IdempotentWrite, CreateTokens, DescribeTokens, TwoPhaseCommit and All."
+#define ACL_SELECTORS                                                                                                  \
+    "--topic --group --transactional-id --cluster --subject --registry --delegation-token --user-principal "           \
+    "--resource-pattern-type --allow-principal --deny-principal --allow-host --deny-host --operation --producer "      \
+    "--consumer --idempotent"
+
+static const struct {
+    struct cli_subcommand row;
+} acl_subcommands[] = {
+    [ACL_SUBCOMMAND_LIST] = {{"list", "", "List the ACLs that match. An option that is not given matches all.",
+                              ACL_SELECTORS " --principal", .synonyms = "ls", .description = ACL_HELP}},
+    [ACL_SUBCOMMAND_ADD] = {{"add", "", "Add an ACL for each combination of resource, principal, host and operation.",
+                             ACL_SELECTORS " --dry-run", .synonyms = "create", .description = ACL_HELP,
+                             .changes = true}},
+    [ACL_SUBCOMMAND_REMOVE] = {{"remove", "", "Remove the ACLs that match. An option that is not given matches all.",
+                                ACL_SELECTORS " --principal --dry-run",
+                                .description = "Names are literal, unless --resource-pattern-type is given.\n" ACL_HELP,
+                                .changes = true}},
+};
+
+static const char acl_usage[] = "ringmain acl SUBCOMMAND [OPTION]...\n\n" ACL_HELP;
 
 static const char acl_examples[] =
     "  ringmain acl add --allow-principal User:alice --producer --topic orders\n"
@@ -224,13 +240,7 @@ static const char acl_examples[] =
 static int acl_run(struct cli *cli, struct acl_selection *selection, bool is_dry_run)
 {
     struct acl_bindings acls;
-    const char *name = cli->word_count == 1 ? cli->words[0] : "";
-    if (strcmp(name, "add") == 0)
-        selection->subcommand = ACL_SUBCOMMAND_ADD;
-    else if (strcmp(name, "remove") == 0)
-        selection->subcommand = ACL_SUBCOMMAND_REMOVE;
-    else if (strcmp(name, "list") != 0 || is_dry_run)
-        return cli_misused(cli);
+    selection->subcommand = cli->subcommand;
     if (!acl_selection_check(selection))
         return CLI_USAGE;
     if (!cli_connect(cli))
@@ -264,10 +274,11 @@ int acl_command(int argc, char **argv)
         {"--delegation-token", "ID", "Select this delegation token.", VALUES(names[ACL_DELEGATION_TOKEN])},
         {"--user-principal", "PRINCIPAL", "Select this user as an owner of tokens.", VALUES(names[ACL_USER])},
         {"--resource-pattern-type", "TYPE",
-         "Take names as literal or prefixed; list and remove also know match and any.", .texts = &selection.pattern},
+         "add: take names as literal or prefixed.\nlist, remove: take names as literal, prefixed, match or any.",
+         .texts = &selection.pattern},
         {"--allow-principal", "PRINCIPAL", "Allow this principal; User:* is everybody.", VALUES(principals[ACL_ALLOW])},
         {"--deny-principal", "PRINCIPAL", "Deny this principal.", VALUES(principals[ACL_DENY])},
-        {"--principal", "PRINCIPAL", "List or remove the allowing and the denying ACLs of this principal.",
+        {"--principal", "PRINCIPAL", "Select the allowing and the denying ACLs of this principal.",
          VALUES(principals[ACL_ANY_PERMISSION])},
         {"--allow-host", "IP", "Allow it only from this address or CIDR range.", VALUES(hosts[ACL_ALLOW])},
         {"--deny-host", "IP", "Deny it only from this address or CIDR range.", VALUES(hosts[ACL_DENY])},
@@ -278,9 +289,10 @@ int acl_command(int argc, char **argv)
          .flag = &selection.is_consumer},
         {"--idempotent", NULL, "With --producer, also select IdempotentWrite on the cluster.",
          .flag = &selection.is_idempotent},
-        {"--dry-run", NULL, "Show what would be added or removed.", .flag = &is_dry_run},
+        {"--dry-run", NULL, "Show what would change, without changing anything.", .flag = &is_dry_run},
     };
-    struct cli cli = {.usage = acl_usage, .examples = acl_examples, CLI_OPTIONS(options)};
+    struct cli cli = {
+        .usage = acl_usage, .examples = acl_examples, CLI_OPTIONS(options), CLI_SUBCOMMANDS(acl_subcommands)};
     int code = cli_parse(&cli, argc, argv);
     return code >= 0 ? code : acl_run(&cli, &selection, is_dry_run);
 }

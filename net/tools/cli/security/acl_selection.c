@@ -156,8 +156,8 @@ static bool acl_selection_check_add(const struct acl_selection *selection)
 {
     if (acl_selection_resource_count(selection) == 0)
         return cli_error("add needs a resource, such as --topic NAME or --cluster.");
-    if (acl_selection_principal_count(selection) == 0 || selection->principals[ACL_ANY_PERMISSION].count > 0)
-        return cli_error("add needs --allow-principal or --deny-principal, and takes no --principal.");
+    if (acl_selection_principal_count(selection) == 0)
+        return cli_error("add needs --allow-principal or --deny-principal.");
     if (selection->operations.count == 0 && !acl_selection_has_role(selection))
         return cli_error("add needs --operation, --producer or --consumer.");
     if (acl_selection_pattern(selection) < ACL_LITERAL)

@@ -200,30 +200,47 @@ static void quota_warn_of_name(int part, const char *name)
         cli_error("Warning: --user takes the name without User:, so this is not the user %s.", name + strlen("User:"));
 }
 
-/* -1: go on; otherwise the exit code. */
-static int quota_read_arguments(struct quota_command *command, const char *what)
+static void quota_read_entity(struct quota_command *command)
 {
-    int part_count = 0, change_count = command->set_count + command->delete_count;
     for (int part = 0; part < QUOTA_PART_COUNT; part++) {
-        if (command->names[part] != NULL && command->is_default[part])
-            return cli_misused(&command->cli);
         command->entity.has[part] = command->names[part] != NULL || command->is_default[part];
         command->entity.names[part] = slice_from_string(command->names[part]);
-        part_count += command->entity.has[part];
         if (command->names[part] != NULL)
             quota_warn_of_name(part, command->names[part]);
     }
-    if (strcmp(what, "describe") == 0 && change_count == 0)
-        return -1;
-    if (strcmp(what, "alter") == 0 && part_count > 0 && change_count > 0)
-        return quota_read_ops(command) ? -1 : CLI_USAGE;
-    if (strcmp(what, "delete") != 0 || part_count == 0 || change_count > 0)
-        return cli_misused(&command->cli);
+}
+
+static bool quota_delete(struct quota_command *command)
+{
     for (int kind = 0; kind < QUOTA_KIND_COUNT; kind++)
         if ((kind == QUOTA_CONNECTION) == command->entity.has[QUOTA_IP])
             command->ops[command->op_count++] = (quota_op){.key = slice_from_string(quota_keys[kind]), .remove = true};
-    return -1;
+    return quota_alter(command);
 }
+
+#define QUOTA_ENTITIES "--user --client-id --ip --user-defaults --client-id-defaults --ip-defaults"
+/* clang-format off */
+#define QUOTA_RULES                                                                                                    \
+    {RULE_EXCLUDES, "--user", "--user-defaults"}, {RULE_EXCLUDES, "--client-id", "--client-id-defaults"},              \
+    {RULE_EXCLUDES, "--ip", "--ip-defaults"}
+/* clang-format on */
+
+static const struct {
+    struct cli_subcommand row;
+    bool (*run)(struct quota_command *command);
+} quota_subcommands[] = {
+    {{"describe", "", "Show the selected quotas, or all.", QUOTA_ENTITIES, .ignored = "--dry-run",
+      .rules = {QUOTA_RULES}},
+     quota_describe},
+    {{"alter", "", "Set or remove quotas of a user, a client id, both, or an IP address.",
+      QUOTA_ENTITIES " --set --delete --dry-run",
+      .rules = {QUOTA_RULES, {RULE_AT_LEAST_ONE, QUOTA_ENTITIES}, {RULE_AT_LEAST_ONE, "--set --delete"}},
+      .changes = true},
+     quota_alter},
+    {{"delete", "", "Remove all quotas of a user, a client id, both, or an IP address.", QUOTA_ENTITIES " --dry-run",
+      .rules = {QUOTA_RULES, {RULE_AT_LEAST_ONE, QUOTA_ENTITIES}}, .changes = true},
+     quota_delete},
+};
 
 int quota_command(int argc, char **argv)
 {
@@ -245,19 +262,21 @@ int quota_command(int argc, char **argv)
          .count = &command.delete_count},
         {"--dry-run", NULL, "Validate the change without making it.", .flag = &command.is_dry_run},
     };
-    command.cli = (struct cli){.usage = "ringmain quota describe|alter|delete [OPTION]...\n\n"
-                                        "Shows, changes or removes the quotas of a user, a client id, both, or an IP\n"
-                                        "address. Each broker enforces them separately.",
-                               .examples = "  ringmain quota alter --user alice --set producer_byte_rate=10000000\n"
-                                           "  ringmain quota alter --client-id-defaults --set request_percentage=50\n"
-                                           "  ringmain quota describe --json\n"
-                                           "  ringmain quota delete --user alice\n",
-                               CLI_OPTIONS(options)};
+    command.cli =
+        (struct cli){.usage = "ringmain quota SUBCOMMAND [OPTION]...\n\nEach broker enforces the quotas separately.",
+                     .examples = "  ringmain quota alter --user alice --set producer_byte_rate=10000000\n"
+                                 "  ringmain quota alter --client-id-defaults --set request_percentage=50\n"
+                                 "  ringmain quota describe --json\n"
+                                 "  ringmain quota delete --user alice\n",
+                     CLI_OPTIONS(options),
+                     CLI_SUBCOMMANDS(quota_subcommands)};
     int code = cli_parse(&command.cli, argc, argv);
-    const char *what = command.cli.word_count == 1 ? command.cli.words[0] : "";
-    if (code >= 0 || (code = quota_read_arguments(&command, what)) >= 0)
+    if (code >= 0)
         return code;
+    quota_read_entity(&command);
+    if (!quota_read_ops(&command))
+        return CLI_USAGE;
     if (!cli_connect(&command.cli))
         return CLI_FAILED;
-    return cli_finish(&command.cli, strcmp(what, "describe") == 0 ? quota_describe(&command) : quota_alter(&command));
+    return cli_finish(&command.cli, quota_subcommands[command.cli.subcommand].run(&command));
 }

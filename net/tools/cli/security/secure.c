@@ -471,7 +471,7 @@ int secure_command(int argc, char **argv)
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if (cli.word_count != 1 || !cli_number_in("--days", days, 1, AUTHORITY_DAYS - 1, &day_count))
+    if (!cli_number_in("--days", days, 1, AUTHORITY_DAYS - 1, &day_count))
         return cli_misused(&cli);
     plan.hosts = cli.words[0];
     plan.days = (int)day_count;

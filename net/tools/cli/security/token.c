@@ -180,21 +180,17 @@ static bool token_expire(struct cli *cli, struct token_options *options)
 
 /* ---- the command ------------------------------------------------------------------------------------------------- */
 
-typedef bool (*token_action)(struct cli *cli, struct token_options *options);
-
-/* NULL: the arguments fit none. */
-static token_action token_choose_action(const struct cli *cli, const struct token_options *options)
-{
-    const char *name = cli->word_count > 0 ? cli->words[0] : "";
-    bool has_create_options = options->renewer_count > 0 || options->max_lifetime != NULL;
-    if (cli->word_count == 1 && options->period == NULL && strcmp(name, "list") == 0)
-        return has_create_options ? NULL : token_list;
-    if (cli->word_count == 1 && options->period == NULL && strcmp(name, "create") == 0)
-        return token_create;
-    if (cli->word_count != 2 || has_create_options || options->owner != NULL || options->shows_hmac)
-        return NULL;
-    return strcmp(name, "renew") == 0 ? token_renew : strcmp(name, "expire") == 0 ? token_expire : NULL;
-}
+static const struct {
+    struct cli_subcommand row;
+    bool (*run)(struct cli *cli, struct token_options *options);
+} token_subcommands[] = {
+    {{"list", "", "List the delegation tokens that you may see.", "--owner --show-hmac", .synonyms = "ls"}, token_list},
+    {{"create", "", "Create a token, and print its id and its HMAC.", "--owner --renewer --max-lifetime",
+      .ignored = "--show-hmac", .changes = true},
+     token_create},
+    {{"renew", "ID", "Postpone the expiry of a token.", "--period", .changes = true}, token_renew},
+    {{"expire", "ID", "Let a token expire, by default at once.", "--period", .changes = true}, token_expire},
+};
 
 static bool token_read_options(struct token_options *options)
 {
@@ -213,32 +209,30 @@ int token_command(int argc, char **argv)
 {
     struct token_options options = {.duration_ms = -1};
     const struct cli_option known[] = {
-        {"--owner", "PRINCIPAL", "Create a token for this principal, or list only the tokens that involve it.",
+        {"--owner", "PRINCIPAL",
+         "create: make this principal the owner.\nlist: select the tokens that involve this principal.",
          .texts = &options.owner},
         {"--renewer", "PRINCIPAL", "Let this principal renew and expire the new token. May be repeated.",
          options.renewers, &options.renewer_count, NULL},
         {"--max-lifetime", "MS", "Let the new token be renewed for at most MS milliseconds.",
          .texts = &options.max_lifetime},
-        {"--period", "MS", "Renew the token for MS milliseconds, or let it expire after MS milliseconds.",
-         .texts = &options.period},
+        {"--period", "MS", "Let the token expire after MS milliseconds.", .texts = &options.period},
         {"--show-hmac", NULL, "List the secrets of the tokens too.", .flag = &options.shows_hmac},
     };
-    struct cli cli = {.usage = "ringmain token list|create|renew|expire [ID] [OPTION]...\n\n"
+    struct cli cli = {.usage = "ringmain token SUBCOMMAND [ID] [OPTION]...\n\n"
                                "Manages delegation tokens. A client logs in with SCRAM, the token's id as its\n"
                                "username, the HMAC as its password, and tokenauth=true.",
                       .examples = "  ringmain token create --renewer User:scheduler --command-config alice.properties\n"
                                   "  ringmain token list --command-config alice.properties\n"
                                   "  ringmain token expire 3mTqyCuNQVWX0pAeGs1XkA --command-config alice.properties\n",
-                      CLI_OPTIONS(known)};
+                      CLI_OPTIONS(known),
+                      CLI_SUBCOMMANDS(token_subcommands)};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    token_action action = token_choose_action(&cli, &options);
-    if (action == NULL)
-        return cli_misused(&cli);
     if (!token_read_options(&options))
         return CLI_USAGE;
     if (!cli_connect(&cli))
         return CLI_FAILED;
-    return cli_finish(&cli, action(&cli, &options));
+    return cli_finish(&cli, token_subcommands[cli.subcommand].run(&cli, &options));
 }

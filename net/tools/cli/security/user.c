@@ -18,7 +18,7 @@ struct user_options {
 
 typedef struct describe_user_scram_credentials_response_result described_user;
 
-static bool user_list(struct cli *cli)
+static bool user_list(struct cli *cli, const struct user_options *options)
 {
     static const char *const keys[] = {"user", "mechanism", "iterations"};
     struct describe_user_scram_credentials_request_user names[CLI_WORDS_MAX];
@@ -183,17 +183,19 @@ static bool user_delete(struct cli *cli, const struct user_options *options)
 
 /* ---- the command ------------------------------------------------------------------------------------------------- */
 
-static bool user_is_valid_usage(const struct cli *cli, const struct user_options *options)
-{
-    const char *action = cli->word_count > 0 ? cli->words[0] : "";
-    int password_sources = options->generates_password + (options->password_file != NULL);
-    if (strcmp(action, "set") == 0)
-        return cli->word_count == 2 && password_sources == 1;
-    if (password_sources > 0 || options->iterations != NULL)
-        return false;
-    return strcmp(action, "delete") == 0 ? cli->word_count == 2
-                                         : strcmp(action, "list") == 0 && options->mechanism == NULL;
-}
+static const struct {
+    struct cli_subcommand row;
+    bool (*run)(struct cli *cli, const struct user_options *options);
+} user_subcommands[] = {
+    {{"list", "[NAME]...", "List the SCRAM users and their mechanisms.", .synonyms = "ls"}, user_list},
+    {{"set", "NAME", "Create a user, or change its password.",
+      "--password-file --generate-password --mechanism --iterations",
+      .rules = {{RULE_EXACTLY_ONE, "--password-file --generate-password"}}, .changes = true},
+     user_set},
+    {{"delete", "NAME", "Delete a user's password. Its ACLs, quotas and delegation tokens are kept.", "--mechanism",
+      .changes = true},
+     user_delete},
+};
 
 static bool user_read_options(struct user_options *options)
 {
@@ -218,27 +220,19 @@ int user_command(int argc, char **argv)
         {"--iterations", "N", "Hash the password N times, from 4096 (the default) to 16384.",
          .texts = &options.iterations},
     };
-    struct cli cli = {.usage = "ringmain user list|set|delete [NAME]... [OPTION]...\n\n"
-                               "Manages SCRAM users. set creates a user or changes its password, and needs\n"
-                               "--password-file or --generate-password. delete keeps the user's ACLs, quotas and\n"
-                               "delegation tokens.",
+    struct cli cli = {.usage = "ringmain user SUBCOMMAND [NAME]... [OPTION]...",
                       .examples = "  ringmain user set alice --generate-password\n"
                                   "  ringmain user set bob --password-file bob.txt --mechanism SCRAM-SHA-512\n"
                                   "  ringmain user list --json\n"
                                   "  ringmain user delete bob\n",
-                      CLI_OPTIONS(known)};
+                      CLI_OPTIONS(known),
+                      CLI_SUBCOMMANDS(user_subcommands)};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if (!user_is_valid_usage(&cli, &options))
-        return cli_misused(&cli);
     if (!user_read_options(&options))
         return CLI_USAGE;
     if (!cli_connect(&cli))
         return CLI_FAILED;
-    if (strcmp(cli.words[0], "list") == 0)
-        return cli_finish(&cli, user_list(&cli));
-    if (strcmp(cli.words[0], "set") == 0)
-        return cli_finish(&cli, user_set(&cli, &options));
-    return cli_finish(&cli, user_delete(&cli, &options));
+    return cli_finish(&cli, user_subcommands[cli.subcommand].run(&cli, &options));
 }

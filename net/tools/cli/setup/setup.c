@@ -389,8 +389,6 @@ int setup_command(int argc, char **argv)
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if (cli.word_count > 0)
-        return cli_misused(&cli);
     if (!cli_connect(&cli)) /* connects to nothing */
         return CLI_FAILED;
     umask(022); /* the service's user must pass through the directories that this command creates */

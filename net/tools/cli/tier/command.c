@@ -1,15 +1,6 @@
 /* `ringmain tier`, and its subcommand `test`. */
 #include "net/tools/cli/tier/tier.h"
 
-static const char tier_usage[] = "usage: ringmain tier COMMAND [OPTION]...\n"
-                                 "\n"
-                                 "  test     Check that the bucket can be written, read, listed and deleted from.\n"
-                                 "  status   Show what is local and what is remote, the upload lag and its reason.\n"
-                                 "  verify   Find gaps, and missing, damaged, unreadable and orphaned objects.\n"
-                                 "  restore  Rebuild a cluster from its bucket after all disks were lost.\n"
-                                 "\n"
-                                 "Run `ringmain tier COMMAND --help` for the options of a command.\n";
-
 /* A broker begins with a GET of the owner object, which may not exist yet. */
 static bool tier_test_absence(struct tier_store *store, const char *key)
 {
@@ -61,48 +52,91 @@ static bool tier_test(struct tier_store *store)
     return true;
 }
 
-static int tier_test_command(int argc, char **argv)
+static bool tier_test_bucket(struct cli *cli, const struct tier_options *options)
 {
-    struct tier_store store = {0};
-    bool prints_json = false;
-    const struct cli_option options[] = {TIER_STORE_OPTIONS(&store), TIER_JSON_OPTION(&prints_json)};
-    struct cli cli = {.usage = "ringmain tier test [OPTION]...\n\n"
-                               "Writes, reads, lists and deletes one small object, and requests it again when it\n"
-                               "is gone, with the settings and the credentials that a broker would use. No broker\n"
-                               "needs to run.",
-                      .examples = "  ringmain tier test --config server.properties\n"
-                                  "  ringmain tier test --override ringmain.tier.url=s3://my-bucket/kafka\n",
-                      CLI_OPTIONS(options),
-                      .local = true};
-    int code = cli_parse(&cli, argc, argv);
-    if (code >= 0)
-        return code;
-    if (cli.word_count != 0)
-        return cli_misused(&cli);
-    cli.json = prints_json;
-    cli.timeout = "3000"; /* of the retries; a wrong endpoint should show soon */
-    if (!cli_connect(&cli))
-        return CLI_FAILED;
-    code = tier_store_open(&store, &cli) && tier_test(&store) ? CLI_OK : CLI_FAILED;
-    if (cli.json)
-        tier_print_json(&store, code == CLI_OK, cli_json_object());
+    struct tier_store store = options->store;
+    bool is_ok = tier_store_open(&store, cli) && tier_test(&store);
+    if (cli->json)
+        tier_print_json(&store, is_ok, cli_json_object());
     tier_store_close(&store);
-    return cli_finish_with(&cli, code);
+    return is_ok;
 }
+
+#define TIER_STORE_OPTIONS "--config --env --override"
+
+static const struct {
+    struct cli_subcommand row;
+    bool (*run)(struct cli *cli, const struct tier_options *options);
+} tier_subcommands[] = {
+    {{"test", "", "Check that the bucket can be written, read, listed and deleted from.", TIER_STORE_OPTIONS,
+      .description = "It uses one small object, and requests it again when it is gone, with the settings and the\n"
+                     "credentials that a broker would use. No broker needs to run.",
+      .examples = "  ringmain tier test --override ringmain.tier.url=s3://my-bucket/kafka\n", .is_local = true},
+     tier_test_bucket},
+    {{"status", "[TOPIC]...", "Show what is local and what is remote, the upload lag and its reason.",
+      .description = "It exits with 1 if a broker cannot use the bucket or has found objects missing, uploads or\n"
+                     "deletions fail, or a partition cannot be shown.",
+      .examples = "  ringmain tier status orders --json\n"},
+     tier_status},
+    {{"verify", "", "Find gaps, and missing, damaged, unreadable and orphaned objects.",
+      TIER_STORE_OPTIONS " --contents --delete-orphans --force --min-age",
+      .description = "It compares the bucket with the cluster's list of remote segments, reads every manifest, and\n"
+                     "checks the sizes of the other objects. It exits with 1 if an object is missing, damaged,\n"
+                     "archived or unreadable, or if offsets are in no segment.",
+      .examples = "  ringmain tier verify --config server.properties --contents\n"
+                  "  ringmain tier verify --config server.properties --delete-orphans\n"},
+     tier_verify},
+    {{"restore", "", "Rebuild a cluster from its bucket after all disks were lost.",
+      TIER_STORE_OPTIONS " --execute --rehearse --force",
+      .description = "It creates the first node of a new cluster: topics, settings, ACLs, quotas, the uploaded\n"
+                     "records and the committed offsets. The node's log directories must be empty. Without\n"
+                     "--execute or --rehearse it only shows what would be restored. It deletes nothing. It exits\n"
+                     "with 1 if the old cluster is running (except with --rehearse), or if objects are missing,\n"
+                     "damaged or archived.",
+      .examples = "  ringmain tier restore --config server.properties --rehearse\n"
+                  "  ringmain tier restore --config server.properties --execute\n",
+      .is_local = true},
+     tier_restore},
+};
 
 int tier_command(int argc, char **argv)
 {
-    static const struct {
-        const char *name;
-        int (*run)(int argc, char **argv);
-    } commands[] = {{"test", tier_test_command},
-                    {"status", tier_status_command},
-                    {"verify", tier_verify_command},
-                    {"restore", tier_restore_command}};
-    for (size_t i = 0; argc >= 2 && i < COUNT_OF(commands); i++)
-        if (strcmp(argv[1], commands[i].name) == 0)
-            return commands[i].run(argc - 1, argv + 1);
-    bool wants_help = argc >= 2 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0);
-    fputs(tier_usage, wants_help ? stdout : stderr);
-    return wants_help ? CLI_OK : CLI_USAGE;
+    struct tier_options given = {.min_age_s = 3600};
+    const char *min_age = NULL;
+    const struct cli_option options[] = {
+        {"-c, --config", "FILE", "Take the bucket and its credentials from a broker's configuration file.",
+         .texts = &given.store.config_file},
+        LOCAL_NODE_ENV_OPTION(&given.store.reads_variables),
+        {"--override", "KEY=VALUE", "Set a key of that configuration. May be repeated.", .texts = given.store.overrides,
+         .count = &given.store.override_count},
+        {"--contents", NULL, "verify: also download all segments, and check their indexes and the CRC of every batch.",
+         .flag = &given.reads_contents},
+        {"--delete-orphans", NULL, "verify: delete the objects of segments that the cluster does not know.",
+         .flag = &given.deletes_orphans},
+        {"--min-age", "SECONDS", "verify: delete only objects that are at least this old (default 3600).",
+         .texts = &min_age},
+        {"--execute", NULL, "restore: write the log directories and take over the bucket.", .flag = &given.executes},
+        {"--rehearse", NULL, "restore: write the log directories of a cluster that only reads the bucket.",
+         .flag = &given.rehearses},
+        {"--force", NULL,
+         "verify: with --delete-orphans, also delete whole segments, and what a restore may have left out.\n"
+         "restore: do not check whether the old cluster is running.",
+         .flag = &given.is_forced},
+    };
+    struct cli cli = {.usage = "ringmain tier SUBCOMMAND [OPTION]...",
+                      .examples = "  ringmain tier test --config server.properties\n"
+                                  "  ringmain tier status\n"
+                                  "  ringmain tier verify --config server.properties\n"
+                                  "  ringmain tier restore --config server.properties\n",
+                      CLI_OPTIONS(options),
+                      CLI_SUBCOMMANDS(tier_subcommands)};
+    int code = cli_parse(&cli, argc, argv);
+    if (code >= 0)
+        return code;
+    if (!cli_number_in("--min-age", min_age, 0, INT32_MAX, &given.min_age_s))
+        return CLI_USAGE;
+    if (tier_subcommands[cli.subcommand].run == tier_test_bucket)
+        cli.timeout = "3000"; /* of the retries; a wrong endpoint should show soon */
+    cli.changes = given.deletes_orphans;
+    return cli_connect(&cli) ? cli_finish(&cli, tier_subcommands[cli.subcommand].run(&cli, &given)) : CLI_FAILED;
 }

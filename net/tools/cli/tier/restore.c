@@ -9,8 +9,8 @@
 
 struct uuid restore_random_id(const struct restore *restore)
 {
-    uint64_t high = io_random(restore->cli.client.io);
-    return uuid_from_random(high, io_random(restore->cli.client.io));
+    uint64_t high = io_random(restore->cli->client.io);
+    return uuid_from_random(high, io_random(restore->cli->client.io));
 }
 
 bool restore_corrupt(struct restore *restore, const char *key)
@@ -28,9 +28,9 @@ void restore_remark(struct restore *restore, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    const char *kept = arena_string(&restore->cli.arena, text, strlen(text));
-    ARRAY_APPEND(&restore->cli.arena, restore->notes, restore->note_count, &kept);
-    if (!restore->cli.json)
+    const char *kept = arena_string(&restore->cli->arena, text, strlen(text));
+    ARRAY_APPEND(&restore->cli->arena, restore->notes, restore->note_count, &kept);
+    if (!restore->cli->json)
         puts(text);
     fflush(stdout);
 }
@@ -61,7 +61,7 @@ static bool restore_consider_backup(struct restore *restore, struct uuid id)
 static bool restore_choose_backup(struct restore *restore)
 {
     struct tier_store *store = &restore->store;
-    const char *folder = arena_printf(&restore->cli.arena, "%s" BACKUP_FOLDER, store->settings.prefix);
+    const char *folder = arena_printf(&restore->cli->arena, "%s" BACKUP_FOLDER, store->settings.prefix);
     restore->backup_id = UUID_ZERO;
     restore->backup_ms = 0;
     if (folder == NULL)
@@ -101,9 +101,9 @@ static bool restore_download_bounds(struct restore *restore)
             continue;
         if (!tier_store_read(store, entry, &object.bytes))
             return false;
-        ARRAY_APPEND(&restore->cli.arena, restore->bounds, restore->bounds_count, &object);
+        ARRAY_APPEND(&restore->cli->arena, restore->bounds, restore->bounds_count, &object);
     }
-    return !restore->cli.arena.failed || cli_out_of_memory();
+    return !restore->cli->arena.failed || cli_out_of_memory();
 }
 
 /* Brokers write the backup at least once a day, but Apache Kafka never does. After the listing of the segments. */
@@ -255,7 +255,7 @@ static void restore_report_result(struct restore *restore)
 static bool restore_prepare(struct restore *restore)
 {
     struct tier_store *store = &restore->store;
-    if (!tier_store_open(store, &restore->cli))
+    if (!tier_store_open(store, restore->cli))
         return false;
     if (restore->mode == RESTORE_TAKEOVER && store->settings.is_read_only)
         return tier_problem(store, "--execute writes to the bucket, but ringmain.tier.read.only is set. Remove that "
@@ -292,9 +292,9 @@ static bool restore_run(struct restore *restore)
         return tier_problem(store, "There is nothing to restore in s3://%s/%s. Check the prefix.",
                             store->settings.bucket, store->settings.prefix);
     restore_report_source(restore);
-    if (!restore->cli.json)
+    if (!restore->cli->json)
         restore_print_topics(restore);
-    if (restore->cli.arena.failed)
+    if (restore->cli->arena.failed)
         return cli_out_of_memory();
     if (restore->mode != RESTORE_DRY_RUN && !restore_write_files(restore))
         return false;
@@ -309,44 +309,17 @@ static bool restore_run(struct restore *restore)
     return true;
 }
 
-int tier_restore_command(int argc, char **argv)
+bool tier_restore(struct cli *cli, const struct tier_options *options)
 {
-    struct restore restore = {0};
-    bool executes = false, rehearses = false;
-    const struct cli_option options[] = {
-        TIER_STORE_OPTIONS(&restore.store),
-        {"--execute", NULL, "Write the log directories and take over the bucket.", .flag = &executes},
-        {"--rehearse", NULL, "Write the log directories of a cluster that only reads the bucket.", .flag = &rehearses},
-        {"--force", NULL, "Do not check whether the old cluster is running.", .flag = &restore.is_forced},
-        TIER_JSON_OPTION(&restore.cli.json),
-    };
-    restore.cli =
-        (struct cli){.usage = "ringmain tier restore [OPTION]...\n\n"
-                              "Creates the first node of a new cluster from a bucket: topics, settings, ACLs,\n"
-                              "quotas, the uploaded records and the committed offsets. The node's log\n"
-                              "directories must be empty. Without --execute or --rehearse it only shows what\n"
-                              "would be restored. It deletes nothing. Exits with 1 if the old cluster is running\n"
-                              "(except with --rehearse), or if objects are missing, damaged or archived.",
-                     .examples = "  ringmain tier restore --config server.properties\n"
-                                 "  ringmain tier restore --config server.properties --rehearse\n"
-                                 "  ringmain tier restore --config server.properties --execute\n",
-                     CLI_OPTIONS(options),
-                     .local = true};
-    int code = cli_parse(&restore.cli, argc, argv);
-    if (code >= 0)
-        return code;
-    if (restore.cli.word_count != 0)
-        return cli_misused(&restore.cli);
-    if (!cli_connect(&restore.cli))
-        return CLI_FAILED;
-    restore.mode = rehearses ? RESTORE_REHEARSAL : executes ? RESTORE_TAKEOVER : RESTORE_DRY_RUN;
-    catalog_init(&restore.catalog, restore.cli.client.mem);
+    struct restore restore = {.cli = cli, .store = options->store, .is_forced = options->is_forced};
+    restore.mode = options->rehearses ? RESTORE_REHEARSAL : options->executes ? RESTORE_TAKEOVER : RESTORE_DRY_RUN;
+    catalog_init(&restore.catalog, cli->client.mem);
     bool is_finished = restore_run(&restore),
          is_ok = is_finished && !restore.is_refused && restore.store.problem_count == 0;
-    if (restore.cli.json)
+    if (cli->json)
         restore_print_json(&restore, is_finished, is_ok);
     catalog_fini(&restore.catalog);
-    image_release(restore.cli.client.mem, restore.image);
+    image_release(cli->client.mem, restore.image);
     tier_store_close(&restore.store);
-    return cli_finish(&restore.cli, is_ok);
+    return is_ok;
 }

@@ -66,7 +66,7 @@ struct restore_object {
 };
 
 struct restore {
-    struct cli cli;
+    struct cli *cli;
     struct tier_store store;
     enum restore_mode mode;
     bool is_forced, is_refused; /* only a dry run goes on after a refusal */

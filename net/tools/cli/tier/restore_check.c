@@ -146,7 +146,7 @@ bool restore_check_objects(struct restore *restore)
     struct arena scratch;
     restore_check_listing(restore);
     restore_report_losses(restore);
-    arena_init(&scratch, restore->cli.client.mem, SIZE_MAX);
+    arena_init(&scratch, restore->cli->client.mem, SIZE_MAX);
     bool is_checked = restore_probe_logs(restore, &scratch) &&
                       restore_check_coordinator(restore, CONTROLLER_GROUP_TOPIC, BACKUP_OFFSETS, &scratch) &&
                       restore_check_coordinator(restore, CONTROLLER_SHARE_TOPIC, BACKUP_SHARES, &scratch);

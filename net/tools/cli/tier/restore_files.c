@@ -60,7 +60,7 @@ bool restore_check_directories(struct restore *restore)
         return tier_problem(&restore->store, "log.dirs names more than %d directories.", LOG_DIRS_MAX);
     for (int i = 0, count = restore_list_directories(config, paths); i < count; i++) {
         bool is_empty = true;
-        enum err err = fs_list(io_fs(restore->cli.client.io), paths[i], restore_note_entry, &is_empty);
+        enum err err = fs_list(io_fs(restore->cli->client.io), paths[i], restore_note_entry, &is_empty);
         if (err != ERR_OK && err != ERR_NOT_FOUND)
             return tier_problem(&restore->store, "%s cannot be read: %s.", paths[i], err_text(err));
         if (!is_empty)
@@ -383,7 +383,7 @@ static void restore_act_as_owner(const struct restore_files *files)
 
 bool restore_write_files(struct restore *restore)
 {
-    struct io *io = restore->cli.client.io;
+    struct io *io = restore->cli->client.io;
     struct restore_files files = {.restore = restore, .fs = io_fs(io), .mem = io_mem(io), .now_ms = io_wall_ms(io)};
     files.count = restore_list_directories(restore->store.config, files.paths);
     for (int i = 0; i < files.count; i++)

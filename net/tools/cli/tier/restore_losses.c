@@ -14,7 +14,7 @@ void restore_add_loss(struct restore *restore, struct restore_partition *partiti
 {
     const struct restore_loss loss = {cause, start_offset, end_offset};
     if (start_offset < end_offset)
-        ARRAY_APPEND(&restore->cli.arena, partition->losses, partition->loss_count, &loss);
+        ARRAY_APPEND(&restore->cli->arena, partition->losses, partition->loss_count, &loss);
 }
 
 /* The offsets below the result may have expired since the backup. */

@@ -54,10 +54,10 @@ static bool restore_is_topic_name(struct slice name)
 /* is_backup: the records were in a metadata log already, so they are not checked as new ones are. */
 static enum err restore_apply(struct restore *restore, const struct meta_records *records, bool is_backup)
 {
-    struct mem *mem = restore->cli.client.mem;
+    struct mem *mem = restore->cli->client.mem;
     struct image_builder builder;
     struct image *next = NULL;
-    enum err err = restore->cli.arena.failed ? ERR_NO_MEMORY : ERR_OK;
+    enum err err = restore->cli->arena.failed ? ERR_NO_MEMORY : ERR_OK;
     image_builder_init(&builder, mem, restore->image);
     for (int i = 0; err == ERR_OK && i < records->count; i++)
         err = is_backup ? image_builder_apply(&builder, &records->items[i])
@@ -90,7 +90,7 @@ static enum err restore_decode_backup(struct slice bytes, struct arena *arena, s
 
 static bool restore_read_backup(struct restore *restore)
 {
-    struct arena *arena = &restore->cli.arena;
+    struct arena *arena = &restore->cli->arena;
     struct meta_records records = {0};
     char key[OBJECT_KEY_SIZE], why[WHY_SIZE];
     if (uuid_is_zero(restore->backup_id))
@@ -113,7 +113,7 @@ struct restore_changes {
 
 static struct meta_record *restore_add(struct restore_changes *changes, enum meta_record_type type)
 {
-    struct meta_record *record = meta_records_add(&changes->records, &changes->restore->cli.arena, type);
+    struct meta_record *record = meta_records_add(&changes->records, &changes->restore->cli->arena, type);
     return record != NULL ? record : &changes->ignored;
 }
 
@@ -150,7 +150,7 @@ static struct shared_value restore_own_default(struct restore *restore, const ch
     *is_retention = rule != NULL && rule->is_retention;
     return rule == NULL
                ? (struct shared_value){0}
-               : shared_key_value(&(struct shared_key){key, rule}, &restore->image->layers, &restore->cli.arena);
+               : shared_key_value(&(struct shared_key){key, rule}, &restore->image->layers, &restore->cli->arena);
 }
 
 /* A total retention that was longer than this node's, and any other default that this node does not set, becomes a
@@ -196,7 +196,7 @@ static void restore_keep_retention(struct restore_changes *changes)
         restore_add_config(changes, name, "retention.ms", "-1");
         if (restore->is_backup_outdated)
             restore_add_config(changes, name, "retention.bytes", "-1");
-        ARRAY_APPEND(&restore->cli.arena, restore->adopted, restore->adopted_count, &topic->id);
+        ARRAY_APPEND(&restore->cli->arena, restore->adopted, restore->adopted_count, &topic->id);
         restore_remark(restore,
                        "The last retention of %s is not known, so its records do not expire. Check its settings.",
                        topic->name);
@@ -233,7 +233,7 @@ static void restore_add_catalog_topic(struct restore_changes *changes)
     struct restore *restore = changes->restore;
     const struct slice name = SLICE_LITERAL(CATALOG_TOPIC);
     const struct image_topic *former = image_topic_by_name(restore->image, name);
-    struct controller controller = {.image = restore->image, .arena = &restore->cli.arena};
+    struct controller controller = {.image = restore->image, .arena = &restore->cli->arena};
     struct create_topics_request request;
     if (controller_auto_request(&controller, name, &request) != ERR_OK)
         return;
@@ -279,12 +279,12 @@ static struct listed_topic *restore_list_topics(struct restore *restore, int *co
             continue;
         const struct listed_topic listed = {.name = name.topic, .id = name.topic_id, .newest_ms = -1};
         if (*count == 0 || !uuid_equal(topics[*count - 1].id, listed.id))
-            ARRAY_APPEND(&restore->cli.arena, topics, *count, &listed);
-        if (restore->cli.arena.failed)
+            ARRAY_APPEND(&restore->cli->arena, topics, *count, &listed);
+        if (restore->cli->arena.failed)
             break;
         struct listed_topic *topic = &topics[*count - 1];
         topic->partition_count = name.partition < topic->partition_count ? topic->partition_count : name.partition + 1;
-        ARRAY_APPEND(&restore->cli.arena, topic->manifests, topic->manifest_count, &entry);
+        ARRAY_APPEND(&restore->cli->arena, topic->manifests, topic->manifest_count, &entry);
     }
     return topics;
 }
@@ -304,7 +304,7 @@ static bool restore_read_times(struct restore *restore, struct listed_topic *top
             is_needed = slice_equal(other->name, topic->name) && !restore_is_tiered(restore, other->id);
         if (!is_needed)
             continue;
-        int64_t *times_ms = ARENA_ARRAY(&restore->cli.arena, int64_t, (size_t)topic->manifest_count);
+        int64_t *times_ms = ARENA_ARRAY(&restore->cli->arena, int64_t, (size_t)topic->manifest_count);
         if (times_ms == NULL)
             return cli_out_of_memory();
         if (!tier_store_read_times(&restore->store, topic->manifests, topic->manifest_count, times_ms))
@@ -329,7 +329,7 @@ static bool restore_adopt_topics(struct restore_changes *changes)
     struct restore *restore = changes->restore;
     int count = 0;
     struct listed_topic *topics = restore_list_topics(restore, &count);
-    if (restore->cli.arena.failed)
+    if (restore->cli->arena.failed)
         return cli_out_of_memory();
     if (count > 0 && !restore_read_times(restore, topics, count))
         return false;
@@ -363,7 +363,7 @@ static bool restore_adopt_topics(struct restore_changes *changes)
                            known->name, topic->partition_count);
         if (is_tiered)
             continue;
-        ARRAY_APPEND(&restore->cli.arena, restore->adopted, restore->adopted_count, &topic->id);
+        ARRAY_APPEND(&restore->cli->arena, restore->adopted, restore->adopted_count, &topic->id);
         restore_keep_for_ever(changes, topic->name);
         restore_add_config(changes, topic->name, "remote.storage.enable", "true");
         restore_remark(
@@ -378,7 +378,7 @@ static bool restore_adopt_topics(struct restore_changes *changes)
 static bool restore_allocate_partitions(struct restore *restore)
 {
     const struct image *image = restore->image;
-    struct arena *arena = &restore->cli.arena;
+    struct arena *arena = &restore->cli->arena;
     restore->partitions = ARENA_ARRAY(arena, struct restore_partition *, (size_t)image->topic_count);
     for (int32_t t = 0; !arena->failed && t < image->topic_count; t++) {
         const struct image_topic *topic = image->topics[t];
@@ -395,10 +395,11 @@ static bool restore_allocate_partitions(struct restore *restore)
 static bool restore_add_initial_users(struct restore_changes *changes)
 {
     struct restore *restore = changes->restore;
-    struct controller controller = {.image = restore->image, .arena = &restore->cli.arena, .records = changes->records};
+    struct controller controller = {
+        .image = restore->image, .arena = &restore->cli->arena, .records = changes->records};
     struct meta_records users = {0};
     char why[WHY_SIZE];
-    if (initial_users_read(restore->cli.client.io, restore->store.config, controller.arena, &users, why) != ERR_OK)
+    if (initial_users_read(restore->cli->client.io, restore->store.config, controller.arena, &users, why) != ERR_OK)
         return tier_problem(&restore->store, "%s", why);
     bool has_users = restore->image->tables[IMAGE_SCRAM_CREDENTIALS] != NULL;
     if (initial_users_apply(&controller, &users, has_users ? INITIAL_USERS_SKIP : INITIAL_USERS_CREATE) != ERR_OK)
@@ -412,7 +413,7 @@ bool restore_read_metadata(struct restore *restore)
     struct tier_store *store = &restore->store;
     const struct image_node node = {store->config->node, restore->owner.cluster_id, &store->node_settings};
     struct restore_changes changes = {.restore = restore};
-    if (image_first(restore->cli.client.mem, &node, &restore->image) != ERR_OK)
+    if (image_first(restore->cli->client.mem, &node, &restore->image) != ERR_OK)
         return cli_out_of_memory();
     if (!restore_read_backup(restore))
         return false;

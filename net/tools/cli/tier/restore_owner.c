@@ -31,7 +31,7 @@ static bool owner_read_heartbeat(struct restore *restore, struct owner_broker *b
  * still arrive. */
 static bool owner_watch_heartbeats(struct restore *restore, struct owner_broker *brokers, int count)
 {
-    struct client *client = &restore->cli.client;
+    struct client *client = &restore->cli->client;
     int64_t wait_ms = 0;
     for (int i = 0; i < count; i++)
         if (!brokers[i].heartbeat.has_stopped && 2 * brokers[i].heartbeat.interval_ms + OWNER_SLACK_MS > wait_ms)
@@ -67,7 +67,7 @@ static bool owner_watch_listing(struct restore *restore)
         return true;
     restore_remark(restore,
                    "The old cluster has written no heartbeats, so it is not noticed if it is running but idle.");
-    client_pause(&restore->cli.client, OWNER_LISTING_PAUSE_MS);
+    client_pause(&restore->cli->client, OWNER_LISTING_PAUSE_MS);
     if (!tier_store_list(store, store->settings.prefix))
         return false;
     bool is_same = count == store->entry_count;
@@ -90,9 +90,9 @@ bool restore_check_owner(struct restore *restore)
             continue;
         if (!owner_read_heartbeat(restore, &broker))
             return false;
-        ARRAY_APPEND(&restore->cli.arena, brokers, count, &broker);
+        ARRAY_APPEND(&restore->cli->arena, brokers, count, &broker);
     }
-    if (restore->cli.arena.failed)
+    if (restore->cli->arena.failed)
         return cli_out_of_memory();
     if (count > 0)
         return owner_watch_heartbeats(restore, brokers, count);

@@ -74,7 +74,7 @@ static size_t restore_put_records(struct restore *restore, uint8_t *to, struct s
     struct batch_builder builder;
     batch_builder_init(&builder, to, RESTORE_LAST_BATCH_BYTES);
     for (struct slice key, value; registry_records_next(&records, &key, &value);)
-        if (!batch_builder_add(&builder, io_wall_ms(restore->cli.client.io), key, value, SLICE_NULL, 0))
+        if (!batch_builder_add(&builder, io_wall_ms(restore->cli->client.io), key, value, SLICE_NULL, 0))
             return 0;
     return batch_builder_finish(&builder, NULL).length;
 }
@@ -85,24 +85,24 @@ static enum err restore_end_schemas(struct restore *restore, struct fetch_respon
 {
     struct slice saved = data.records.data;
     struct registry_store store;
-    registry_store_init(&store, restore->cli.client.mem, SIZE_MAX, io_random(restore->cli.client.io));
-    enum err err = restore_load_schemas(restore->cli.client.mem, data, &store);
+    registry_store_init(&store, restore->cli->client.mem, SIZE_MAX, io_random(restore->cli->client.io));
+    enum err err = restore_load_schemas(restore->cli->client.mem, data, &store);
     size_t count = store.indexes[REGISTRY_BY_ID].count;
     struct json_writer skip;
-    json_writer_init(&skip, restore->cli.client.mem, RESTORE_LAST_BATCH_BYTES);
+    json_writer_init(&skip, restore->cli->client.mem, RESTORE_LAST_BATCH_BYTES);
     int32_t highest_id = registry_skip_ids(&store, RESTORE_SCHEMA_ID_MARGIN, &skip);
     struct slice records =
-        slice_of(arena_copy(&restore->cli.arena, skip.buffer.data, skip.buffer.length), skip.buffer.length);
+        slice_of(arena_copy(&restore->cli->arena, skip.buffer.data, skip.buffer.length), skip.buffer.length);
     bool has_records = !skip.buffer.failed && records.data != NULL;
     json_writer_fini(&skip);
     registry_store_fini(&store);
-    uint8_t *log = arena_reserve(&restore->cli.arena, saved.length + producers->entries.count * MARKER_BATCH_BYTES +
-                                                          RESTORE_LAST_BATCH_BYTES);
+    uint8_t *log = arena_reserve(&restore->cli->arena, saved.length + producers->entries.count * MARKER_BATCH_BYTES +
+                                                           RESTORE_LAST_BATCH_BYTES);
     if (err != ERR_OK || log == NULL || !has_records)
         return err != ERR_OK ? err : ERR_NO_MEMORY;
     memcpy(log, saved.data, saved.length);
     size_t pos = saved.length + restore_put_abort_markers(restore, producers, log + saved.length, &end_offset,
-                                                          leader_epoch, io_wall_ms(restore->cli.client.io));
+                                                          leader_epoch, io_wall_ms(restore->cli->client.io));
     size_t length = restore_put_records(restore, log + pos, records);
     if (length == 0)
         return ERR_NO_MEMORY;
@@ -118,8 +118,8 @@ static enum err restore_take_schemas(struct restore *restore, struct slice saved
     struct fetch_response_partition_data data = {.records.data = saved};
     struct producer_state producers;
     int64_t end_offset;
-    producer_state_init(&producers, restore->cli.client.mem);
-    enum err err = restore_scan_schemas(&restore->cli.arena, &data, &producers, &end_offset);
+    producer_state_init(&producers, restore->cli->client.mem);
+    enum err err = restore_scan_schemas(&restore->cli->arena, &data, &producers, &end_offset);
     if (err == ERR_OK)
         err = restore_end_schemas(restore, data, &producers, end_offset, leader_epoch);
     producer_state_fini(&producers);

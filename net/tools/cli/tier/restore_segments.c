@@ -305,11 +305,11 @@ static enum err restore_take_epochs(struct restore *restore, struct slice text, 
         if (entry.epoch <= last.epoch || entry.start_offset < last.start_offset)
             return ERR_CORRUPT;
         if (entry.start_offset < partition->end_offset)
-            ARRAY_APPEND(&restore->cli.arena, partition->epochs, partition->epoch_count, &entry);
+            ARRAY_APPEND(&restore->cli->arena, partition->epochs, partition->epoch_count, &entry);
         last = entry;
     }
     partition->leader_epoch = MAX(last.epoch, partition->leader_epoch);
-    if (restore->cli.arena.failed)
+    if (restore->cli->arena.failed)
         return ERR_NO_MEMORY;
     return err == ERR_NOT_FOUND && partition->epoch_count > 0 ? ERR_OK : ERR_CORRUPT;
 }
@@ -317,7 +317,7 @@ static enum err restore_take_epochs(struct restore *restore, struct slice text, 
 static enum err restore_take_snapshot(struct restore *restore, struct slice bytes, struct restore_partition *partition)
 {
     struct producer_state state;
-    producer_state_init(&state, restore->cli.client.mem);
+    producer_state_init(&state, restore->cli->client.mem);
     enum err err = producer_snapshot_read(&state, bytes);
     MAP_EACH (index, &state.entries) {
         int64_t id = ((const struct producer_entry *)state.entries.entries[index].value)->id;
@@ -327,8 +327,8 @@ static enum err restore_take_snapshot(struct restore *restore, struct slice byte
     producer_state_fini(&state);
     if (err == ERR_OK)
         partition->producer_snapshot =
-            slice_of(arena_copy(&restore->cli.arena, bytes.data, bytes.length), bytes.length);
-    return restore->cli.arena.failed ? ERR_NO_MEMORY : err;
+            slice_of(arena_copy(&restore->cli->arena, bytes.data, bytes.length), bytes.length);
+    return restore->cli->arena.failed ? ERR_NO_MEMORY : err;
 }
 
 /* An epoch that is later than the backup begins below its log start, so an unclean election has followed. */
@@ -468,8 +468,8 @@ static void restore_gather_tips(struct restore_reader *reader, struct restore_ti
 bool restore_read_segments(struct restore *restore)
 {
     struct restore_reader reader = {.restore = restore};
-    struct restore_tip *tips = ARENA_ARRAY(&restore->cli.arena, struct restore_tip, RESTORE_WINDOW);
-    arena_init(&reader.scratch, restore->cli.client.mem, SIZE_MAX);
+    struct restore_tip *tips = ARENA_ARRAY(&restore->cli->arena, struct restore_tip, RESTORE_WINDOW);
+    arena_init(&reader.scratch, restore->cli->client.mem, SIZE_MAX);
     bool is_read = tier_store_read_keys(&restore->store, &reader.keys) && restore_read_bounds(restore) &&
                    restore_read_manifests(&reader);
     while (is_read) {

@@ -28,7 +28,7 @@ static bool restore_take_shares(struct restore *restore, struct slice bytes)
             restore->clamped_count++;
         }
         restore->offset_count++;
-        ARRAY_APPEND(&restore->cli.arena, restore->shares, restore->share_count, &share);
+        ARRAY_APPEND(&restore->cli->arena, restore->shares, restore->share_count, &share);
     }
     return err == ERR_NOT_FOUND;
 }
@@ -55,7 +55,7 @@ bool restore_read_shares(struct restore *restore)
             return restore_corrupt(restore, key);
     }
     ARRAY_SORT(restore->shares, restore->share_count, restore_shares_compare);
-    return !restore->cli.arena.failed || cli_out_of_memory();
+    return !restore->cli->arena.failed || cli_out_of_memory();
 }
 
 static void restore_add_share_record(struct backup_writer *writer, int16_t type, const struct wire_schema *key_schema,
@@ -71,7 +71,7 @@ static void restore_add_share_record(struct backup_writer *writer, int16_t type,
 
 void restore_add_share_state(const struct restore *restore, int32_t index, int32_t count, struct backup_writer *writer)
 {
-    int64_t now_ms = io_wall_ms(restore->cli.client.io);
+    int64_t now_ms = io_wall_ms(restore->cli->client.io);
     for (int i = 0; i < restore->share_count; i++) {
         const struct backup_share *share = &restore->shares[i];
         if (share_key_partition(&(struct share_key){share->group_id, share->topic_id, share->partition}, count) !=

@@ -262,21 +262,9 @@ static bool status_run(struct tier_status *status)
     return is_ok;
 }
 
-int tier_status_command(int argc, char **argv)
+bool tier_status(struct cli *cli, const struct tier_options *options)
 {
-    struct cli cli = {.usage = "ringmain tier status [TOPIC]... [OPTION]...\n\n"
-                               "Shows for each tiered partition which offsets are on the leader's disk and which are\n"
-                               "in the bucket, how much is waiting to be uploaded, and why. Exits with 1 if a broker\n"
-                               "cannot use the bucket or has found objects missing, uploads or deletions fail,\n"
-                               "or a partition cannot be shown.",
-                      .examples = "  ringmain tier status\n"
-                                  "  ringmain tier status orders --json\n"};
-    int code = cli_parse(&cli, argc, argv);
-    if (code >= 0)
-        return code;
-    if (!cli_connect(&cli))
-        return CLI_FAILED;
     struct tier_status status = {
-        .cli = &cli, .partitions = cli_json_array(), .problems = cli_json_array(), .bad_records = cli_json_array()};
-    return cli_finish(&cli, status_run(&status));
+        .cli = cli, .partitions = cli_json_array(), .problems = cli_json_array(), .bad_records = cli_json_array()};
+    return status_run(&status);
 }

@@ -38,15 +38,11 @@ struct tier_store {
     "If the objects of those offsets are still in the bucket, put the lost ones back from a noncurrent version or a "  \
     "copy of the bucket, and restore again. A .log object is a segment file, which `ringmain dump` can read."
 
-/* clang-format off */
-#define TIER_STORE_OPTIONS(store)                                                                                      \
-    {"-c, --config", "FILE", "Take the bucket and its credentials from a broker's configuration file.",                \
-     .texts = &(store)->config_file},                                                                                  \
-    LOCAL_NODE_ENV_OPTION(&(store)->reads_variables),                                                                  \
-    {"--override", "KEY=VALUE", "Set a key of that configuration. May be repeated.",                                   \
-     .texts = (store)->overrides, .count = &(store)->override_count}
-#define TIER_JSON_OPTION(is_given) {"--json", NULL, "Print the result as one JSON document.", .flag = (is_given)}
-/* clang-format on */
+struct tier_options {
+    struct tier_store store; /* not open yet */
+    bool executes, rehearses, is_forced, reads_contents, deletes_orphans;
+    int64_t min_age_s;
+};
 
 struct tier_transfer {
     enum tier_method { TIER_GET, TIER_PUT, TIER_DELETE } method;
@@ -59,9 +55,10 @@ struct tier_transfer {
 };
 
 int tier_command(int argc, char **argv);
-int tier_status_command(int argc, char **argv);
-int tier_verify_command(int argc, char **argv);
-int tier_restore_command(int argc, char **argv);
+/* After cli_connect. */
+bool tier_status(struct cli *cli, const struct tier_options *options);
+bool tier_verify(struct cli *cli, const struct tier_options *options);
+bool tier_restore(struct cli *cli, const struct tier_options *options);
 
 bool tier_store_open(struct tier_store *store, struct cli *cli) MUST_CHECK;              /* after cli_connect */
 void tier_store_close(struct tier_store *store);                                         /* also after a failed open */

@@ -39,7 +39,7 @@ struct verify_finding {
 };
 
 struct verify {
-    struct cli cli;
+    struct cli *cli;
     struct tier_store store;
     struct inspect inspect;
     struct gaps gaps;
@@ -65,7 +65,7 @@ struct verify {
 
 static bool verify_find_catalog(struct verify *verify)
 {
-    struct cli *cli = &verify->cli;
+    struct cli *cli = verify->cli;
     struct metadata_response metadata;
     if (client_metadata(&cli->client, &SLICE_LITERAL(CATALOG_TOPIC), 1, false, &metadata, &cli->arena) != ERR_OK)
         return tier_problem(&verify->store, "%s", cli->client.why);
@@ -86,7 +86,7 @@ static bool verify_find_catalog(struct verify *verify)
 /* The cluster-wide value. Without one, or without the right to see it, that of the configuration file applies. */
 static bool verify_find_ignored_records(struct verify *verify)
 {
-    struct cli *cli = &verify->cli;
+    struct cli *cli = verify->cli;
     struct configs_query configs;
     configs_query_init(&configs, CONFIG_RESOURCE_BROKER, SLICE_LITERAL(""), IGNORED_RECORDS_KEY);
     struct describe_configs_response response;
@@ -106,7 +106,7 @@ static bool verify_find_read_only(struct verify *verify)
     struct configs_query configs;
     configs_query_init(&configs, CONFIG_RESOURCE_TOPIC, SLICE_LITERAL(CATALOG_TOPIC), "remote.log.copy.disable");
     struct describe_configs_response response;
-    if (!cli_call(&verify->cli, CLIENT_ANY_BROKER, API_DESCRIBE_CONFIGS, &configs.request, &response))
+    if (!cli_call(verify->cli, CLIENT_ANY_BROKER, API_DESCRIBE_CONFIGS, &configs.request, &response))
         return false;
     verify->store.settings.is_read_only |= response.results.count == 1 &&
                                            response.results.items[0].configs.count == 1 &&
@@ -122,7 +122,7 @@ static bool verify_fold(struct verify *verify, struct reader *reader, struct are
         if (result == READER_FAILED)
             return tier_problem(&verify->store, "%s", reader->failure.why);
         if (result == READER_WAIT) {
-            verify->cli.client.turn(&verify->cli.client);
+            verify->cli->client.turn(&verify->cli->client);
             continue;
         }
         arena_reset(scratch);
@@ -141,7 +141,7 @@ static bool verify_fold(struct verify *verify, struct reader *reader, struct are
 /* Always from the start, because the records that follow the previous reading may have been trimmed meanwhile. */
 static bool verify_read_catalog(struct verify *verify)
 {
-    struct client *client = &verify->cli.client;
+    struct client *client = &verify->cli->client;
     catalog_fini(&verify->catalog);
     catalog_init(&verify->catalog, client->mem);
     verify->bad_record_count = verify->unnamed_count;
@@ -171,7 +171,7 @@ static bool verify_read_catalog(struct verify *verify)
 
 static void verify_add(struct verify *verify, struct verify_finding finding, const char *key)
 {
-    struct arena *arena = &verify->cli.arena;
+    struct arena *arena = &verify->cli->arena;
     struct slice topic = finding.name.topic, custom = finding.name.custom_metadata;
     finding.key = arena_string(arena, key, strlen(key));
     finding.name.topic.data = (const uint8_t *)arena_string(arena, topic.data, topic.length);
@@ -212,7 +212,7 @@ static bool verify_compare(struct verify *verify)
 {
     const struct tier_store *store = &verify->store;
     const char *prefix = store->settings.prefix;
-    verify->is_used = ARENA_ARRAY(&verify->cli.arena, bool, (size_t)store->entry_count + 1);
+    verify->is_used = ARENA_ARRAY(&verify->cli->arena, bool, (size_t)store->entry_count + 1);
     if (verify->is_used == NULL)
         return cli_out_of_memory();
     MAP_EACH (index, &verify->catalog.logs) {
@@ -231,7 +231,7 @@ static bool verify_compare(struct verify *verify)
         } else if (!verify->is_used[i])
             verify->other_count += strncmp(key + strlen(prefix), BACKUP_FOLDER, strlen(BACKUP_FOLDER)) != 0;
     }
-    return !verify->cli.arena.failed || cli_out_of_memory();
+    return !verify->cli->arena.failed || cli_out_of_memory();
 }
 
 /* A refusal does not contradict the listing. */
@@ -249,7 +249,7 @@ static bool verify_confirm(struct verify *verify)
 {
     struct tier_transfer requests[512];
     struct arena scratch;
-    arena_init(&scratch, verify->cli.client.mem, SIZE_MAX);
+    arena_init(&scratch, verify->cli->client.mem, SIZE_MAX);
     bool is_transferred = true;
     for (int first = 0; is_transferred && first < verify->finding_count; first += COUNT_OF(requests)) {
         struct verify_finding *findings = verify->findings + first;
@@ -284,7 +284,7 @@ static bool verify_inspect(struct verify *verify)
 {
     verify->inspect.store = &verify->store;
     verify->inspect.found = verify_take_finding;
-    return inspect_catalog(&verify->inspect, &verify->catalog) && (!verify->cli.arena.failed || cli_out_of_memory());
+    return inspect_catalog(&verify->inspect, &verify->catalog) && (!verify->cli->arena.failed || cli_out_of_memory());
 }
 
 static void verify_count_findings(struct verify *verify)
@@ -391,7 +391,7 @@ static const char *verify_find_neighbor(const struct tier_store *store)
  * modification time, by which a copy looks younger. Returns the time of each finding, or NULL. */
 static int64_t *verify_read_times(struct verify *verify)
 {
-    struct arena *arena = &verify->cli.arena;
+    struct arena *arena = &verify->cli->arena;
     size_t capacity = (size_t)verify->finding_count + 1;
     const struct s3_entry **manifests = ARENA_ARRAY(arena, const struct s3_entry *, capacity);
     int64_t *read_ms = ARENA_ARRAY(arena, int64_t, capacity), *times_ms = ARENA_ARRAY(arena, int64_t, capacity);
@@ -420,7 +420,7 @@ static int64_t *verify_read_times(struct verify *verify)
 
 static bool verify_delete(struct verify *verify, const struct backup_owner *owner)
 {
-    struct arena *arena = &verify->cli.arena;
+    struct arena *arena = &verify->cli->arena;
     if (verify->store.settings.is_read_only)
         return tier_problem(&verify->store, "Nothing was deleted, because this cluster only reads the bucket.");
     if (!uuid_equal(owner->id, verify->catalog_id))
@@ -438,7 +438,7 @@ static bool verify_delete(struct verify *verify, const struct backup_owner *owne
     if (verify->bad_record_count > 0)
         return tier_problem(&verify->store,
                             "Nothing was deleted, because the records that cannot be decoded may name those objects.");
-    int64_t latest_ms = io_wall_ms(verify->cli.client.io) - verify->min_age_ms;
+    int64_t latest_ms = io_wall_ms(verify->cli->client.io) - verify->min_age_ms;
     const int64_t *times_ms = verify_read_times(verify);
     if (times_ms == NULL)
         return false;
@@ -466,7 +466,7 @@ static bool verify_try_deletion(struct verify *verify)
     char key[OBJECT_KEY_SIZE];
     snprintf(key, sizeof key, "%s" BACKUP_FOLDER "test-deletion", verify->store.settings.prefix);
     struct tier_transfer deletion = {.method = TIER_DELETE, .key = key};
-    return tier_store_transfer(&verify->store, &deletion, 1, &verify->cli.arena);
+    return tier_store_transfer(&verify->store, &deletion, 1, &verify->cli->arena);
 }
 
 static void verify_print_json(const struct verify *verify, bool is_ok)
@@ -554,7 +554,7 @@ static void verify_print(const struct verify *verify)
 static bool verify_open(struct verify *verify, struct backup_owner *owner)
 {
     struct tier_store *store = &verify->store;
-    return tier_store_open(store, &verify->cli) && verify_find_catalog(verify) && verify_find_ignored_records(verify) &&
+    return tier_store_open(store, verify->cli) && verify_find_catalog(verify) && verify_find_ignored_records(verify) &&
            verify_find_read_only(verify) && tier_store_list(store, store->settings.prefix) &&
            tier_store_read_owner(store, owner);
 }
@@ -572,7 +572,7 @@ static bool verify_run(struct verify *verify)
     struct tier_store *store = &verify->store;
     struct backup_owner owner;
     if (!verify_open(verify, &owner) || !verify_collect_findings(verify)) {
-        if (verify->cli.json)
+        if (verify->cli->json)
             tier_print_json(store, false, cli_json_object());
         return false;
     }
@@ -600,49 +600,25 @@ static bool verify_run(struct verify *verify)
     if (verify->deletes && verify->deleted_count == 0 && store->problem_count == 0 &&
         uuid_equal(owner.id, verify->catalog_id))
         is_sound &= verify_try_deletion(verify);
-    if (verify->cli.json)
+    if (verify->cli->json)
         verify_print_json(verify, is_sound);
     else
         verify_print(verify);
     return is_sound;
 }
 
-int tier_verify_command(int argc, char **argv)
+bool tier_verify(struct cli *cli, const struct tier_options *options)
 {
-    struct verify verify = {0};
-    const char *min_age = "3600";
-    int64_t min_age_s;
-    const struct cli_option options[] = {
-        TIER_STORE_OPTIONS(&verify.store),
-        {"--contents", NULL, "Also download all segments, and check their indexes and the CRC of every batch.",
-         .flag = &verify.inspect.reads_contents},
-        {"--delete-orphans", NULL, "Delete the objects of segments that the cluster does not know.",
-         .flag = &verify.deletes},
-        {"--force", NULL, "With --delete-orphans: also delete whole segments, and what a restore may have left out.",
-         .flag = &verify.is_forced},
-        {"--min-age", "SECONDS", "Delete only objects that are at least this old (default 3600).", .texts = &min_age},
-    };
-    verify.cli =
-        (struct cli){.usage = "ringmain tier verify [OPTION]...\n\n"
-                              "Compares the bucket with the cluster's list of remote segments. It reads every\n"
-                              "manifest and checks the sizes of the other objects. Exits with 1 if an object\n"
-                              "is missing, damaged, archived or unreadable, or if offsets are in no segment.",
-                     .examples = "  ringmain tier verify --config server.properties\n"
-                                 "  ringmain tier verify --config server.properties --contents\n"
-                                 "  ringmain tier verify --config server.properties --delete-orphans\n",
-                     CLI_OPTIONS(options)};
-    int code = cli_parse(&verify.cli, argc, argv);
-    if (code >= 0)
-        return code;
-    if (verify.cli.word_count != 0 || !cli_number_in("--min-age", min_age, 0, INT32_MAX, &min_age_s))
-        return cli_misused(&verify.cli);
-    if (!cli_connect(&verify.cli))
-        return CLI_FAILED;
-    verify.gaps.cli = &verify.cli;
-    verify.min_age_ms = min_age_s * 1000;
-    catalog_init(&verify.catalog, verify.cli.client.mem);
-    code = verify_run(&verify) ? CLI_OK : CLI_FAILED;
+    struct verify verify = {.cli = cli,
+                            .store = options->store,
+                            .inspect.reads_contents = options->reads_contents,
+                            .gaps.cli = cli,
+                            .deletes = options->deletes_orphans,
+                            .is_forced = options->is_forced,
+                            .min_age_ms = options->min_age_s * 1000};
+    catalog_init(&verify.catalog, cli->client.mem);
+    bool is_ok = verify_run(&verify);
     catalog_fini(&verify.catalog);
     tier_store_close(&verify.store);
-    return cli_finish_with(&verify.cli, code);
+    return is_ok;
 }

@@ -326,8 +326,6 @@ static bool clients_disconnect(struct clients_command *command)
 static bool clients_check_list(struct clients_command *command)
 {
     command->most = 20;
-    if (command->user != NULL || command->client_id != NULL || command->address != NULL)
-        return cli_error("--user, --client-id and --ip are options of `client disconnect`.");
     if (command->sort != NULL &&
         !client_column_parse(slice_from_string(command->sort), &command->clients.summary.order))
         return cli_error("There is no column '%s'.", command->sort);
@@ -339,10 +337,6 @@ static bool clients_check_disconnect(struct clients_command *command)
 {
     const char *const values[] = {command->user, command->client_id, command->address};
     struct io_address address;
-    if (command->sort != NULL || command->count != NULL || command->shows_nodes)
-        return cli_error("--sort, --count and --nodes are options of `client list`.");
-    if (command->user == NULL && command->client_id == NULL && command->address == NULL)
-        return cli_error("Select the clients with --user, --client-id or --ip.");
     for (size_t i = 0; i < COUNT_OF(values); i++)
         if (values[i] != NULL && (values[i][0] == '\0' || strchr(values[i], '\n') != NULL))
             return cli_error("The values of --user, --client-id and --ip cannot be empty or have several lines.");
@@ -353,6 +347,23 @@ static bool clients_check_disconnect(struct clients_command *command)
     io_address_format(&address, command->canonical_address);
     return true;
 }
+
+static const struct {
+    struct cli_subcommand row;
+    bool (*check)(struct clients_command *command);
+    bool (*run)(struct clients_command *command);
+} clients_subcommands[] = {
+    {{"list", "", "List the clients of all brokers.", "--sort --count --nodes", .synonyms = "ls",
+      .description = "The first row is the client that burdens the cluster most. CONN, MEMORY and UNSENT (bytes\n"
+                     "of responses) are current. NEWCONN, ERRORS, PIDS (new producer ids) and CREATED (topics,\n"
+                     "partitions and groups) count the last minute. A client id with * stands for many."},
+     clients_check_list,
+     clients_list},
+    {{"disconnect", "", "Close the connections that match all selections.", "--user --client-id --ip",
+      .rules = {{RULE_AT_LEAST_ONE, "--user --client-id --ip"}}, .changes = true},
+     clients_check_disconnect,
+     clients_disconnect},
+};
 
 int clients_command(int argc, char **argv)
 {
@@ -371,25 +382,18 @@ int clients_command(int argc, char **argv)
          .texts = &command.client_id},
         {"--ip", "ADDRESS", "disconnect: select this IP address.", .texts = &command.address},
     };
-    *cli = (struct cli){
-        .usage = "ringmain client list|disconnect [OPTION]...\n\n"
-                 "Lists the clients of all brokers, or closes the connections that match all selections.\n"
-                 "The first row is the client that burdens the cluster most. CONN, MEMORY and UNSENT (bytes\n"
-                 "of responses) are current. NEWCONN, ERRORS, PIDS (new producer ids) and CREATED (topics,\n"
-                 "partitions and groups) count the last minute. A client id with * stands for many.",
-        .timeout_help = "Wait at most MS milliseconds for each broker (default 10000).",
-        .examples = "  ringmain client list\n"
-                    "  ringmain client list --sort producer-ids --count 5 --json\n"
-                    "  ringmain client disconnect --user alice --ip 10.1.2.3\n",
-        CLI_OPTIONS(options)};
+    *cli = (struct cli){.usage = "ringmain client SUBCOMMAND [OPTION]...",
+                        .timeout_help = "Wait at most MS milliseconds for each broker (default 10000).",
+                        .examples = "  ringmain client list\n"
+                                    "  ringmain client list --sort producer-ids --count 5 --json\n"
+                                    "  ringmain client disconnect --user alice --ip 10.1.2.3\n",
+                        CLI_OPTIONS(options),
+                        CLI_SUBCOMMANDS(clients_subcommands)};
     int code = cli_parse(cli, argc, argv);
     if (code >= 0)
         return code;
-    const char *what = cli->word_count == 1 ? cli->words[0] : "";
-    bool is_list = strcmp(what, "list") == 0;
-    if (is_list ? !clients_check_list(&command)
-                : strcmp(what, "disconnect") != 0 || !clients_check_disconnect(&command))
-        return cli_misused(cli);
+    if (!clients_subcommands[cli->subcommand].check(&command))
+        return CLI_USAGE;
     cli->timeout = cli->timeout != NULL ? cli->timeout : "10000";
     if (!cli_connect(cli))
         return CLI_FAILED;
@@ -397,5 +401,5 @@ int clients_command(int argc, char **argv)
     command.clients.arena = &cli->arena;
     if (!clients_open(&command.clients))
         return cli_finish(cli, cli_error("%s", cli->client.why));
-    return cli_finish(cli, is_list ? clients_list(&command) : clients_disconnect(&command));
+    return cli_finish(cli, clients_subcommands[cli->subcommand].run(&command));
 }

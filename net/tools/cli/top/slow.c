@@ -121,7 +121,7 @@ int slow_command(int argc, char **argv)
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if (cli.word_count != 0 || !cli_number_in("--count", count_text, 1, SHOWN_MAX, &count) ||
+    if (!cli_number_in("--count", count_text, 1, SHOWN_MAX, &count) ||
         !cli_number_in("--broker", broker_text, 0, INT32_MAX, &broker))
         return cli_misused(&cli);
     if (!cli_connect(&cli))

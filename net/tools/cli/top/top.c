@@ -438,7 +438,7 @@ int top_command(int argc, char **argv)
     if (code >= 0)
         return code;
     top.cli = &cli;
-    if (cli.word_count != 0 || !options_are_good(&top, interval, count, hottest) ||
+    if (!options_are_good(&top, interval, count, hottest) ||
         !cli_number_in("--clients", client_rows, 0, HOTTEST_MAX, &top.client_rows))
         return cli_misused(&cli);
     if (!cli_connect(&cli))

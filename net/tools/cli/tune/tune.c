@@ -10,25 +10,6 @@
 enum { TUNE_MEMORY_BYTES = 256 << 20 };
 enum { TUNE_EXIT_CHECK_USAGE = 64 }; /* for `check`, 2 means that the broker cannot run */
 
-static const char tune_usage[] =
-    "ringmain tune list|layout|check|apply|drift|undo|print|measure|report [OPTION]...\n"
-    "\n"
-    "Tunes the kernel of this machine for a broker, by profile.\n"
-    "\n"
-    "  list     List the profiles, or the settings of the one given with --profile.\n"
-    "  layout   Show the role of each CPU, and the NUMA nodes of the drives and NICs.\n"
-    "  check    Report what should be changed, and whether threads and interrupts follow the layout.\n"
-    "  apply    Apply a profile until the next boot, and record the old values.\n"
-    "  drift    List the applied settings that have changed since.\n"
-    "  undo     Restore the recorded values, except those that have changed since.\n"
-    "  print    Print a profile for sysctl.d, udev, TuneD or the shell.\n"
-    "  measure  Run a benchmark with and without the setting KEY, and keep the result.\n"
-    "  report   Measure the drives, and a broker from one shard up to all. It takes about ten minutes.\n"
-    "\n"
-    "check exits with 0 if nothing needs to change, 1 if performance suffers or something could not be\n"
-    "checked, 2 if the broker cannot run safely, and 64 for wrong usage. drift exits with 1 if it finds any.\n"
-    "apply exits with 3 if the kernel refused some settings.";
-
 static const char tune_examples[] = "  ringmain tune check --data /nvme0 --data /nvme1\n"
                                     "  sudo ringmain tune apply --profile latency\n"
                                     "  sudo ringmain tune measure wbt_lat_usec --data /nvme0/scratch\n"
@@ -161,34 +142,66 @@ static bool tune_check_arguments(struct tune_call *call, const struct tune_argum
            tune_is_limit("--open-files", options->open_files) && tune_is_limit("--locked-memory", options->locked_kib);
 }
 
+#define TUNE_BROKERS " --config --env --data --shards "
+#define TUNE_LIMITS  " --open-files --locked-memory "
+#define TUNE_RUNS    " --rounds --seconds "
+
+static const struct tune_subcommand {
+    struct cli_subcommand row;
+    int (*run)(struct tune_call *call);
+    enum { NO_BROKERS, PRIVATE_BROKER, ANY_BROKERS } needs;
+} tune_subcommands[] = {
+    {{"list", "", "List the profiles, or the settings of the one given with --profile.", "--profile --root",
+      .ignored = "--quiet --as" TUNE_BROKERS TUNE_LIMITS TUNE_RUNS},
+     tune_list_action,
+     NO_BROKERS},
+    {{"layout", "", "Show the role of each CPU, and the NUMA nodes of the drives and NICs.",
+      "--profile --root" TUNE_BROKERS, .ignored = "--quiet --as" TUNE_LIMITS TUNE_RUNS},
+     tune_layout_action,
+     ANY_BROKERS},
+    {{"check", "", "Report what should be changed, and whether threads and interrupts follow the layout.",
+      "--profile --root --quiet" TUNE_BROKERS TUNE_LIMITS, .ignored = "--as" TUNE_RUNS,
+      .description = "It exits with 0 if nothing needs to change, 1 if performance suffers or something could not\n"
+                     "be checked, 2 if the broker cannot run safely, and 64 for wrong usage."},
+     tune_check_action,
+     ANY_BROKERS},
+    {{"apply", "", "Apply a profile until the next boot, and record the old values.",
+      "--profile --root --dry-run" TUNE_BROKERS, .ignored = "--quiet --as" TUNE_LIMITS TUNE_RUNS,
+      .description = "It exits with 3 if the kernel refused some settings."},
+     tune_apply_action,
+     ANY_BROKERS},
+    {{"drift", "", "List the applied settings that have changed since, and exit with 1 if there are any.", "--root",
+      .ignored = "--profile --quiet --as" TUNE_BROKERS TUNE_LIMITS TUNE_RUNS},
+     tune_drift_action,
+     NO_BROKERS},
+    {{"undo", "", "Restore the recorded values, except those that drift lists.", "--root",
+      .ignored = "--profile --quiet --as" TUNE_BROKERS TUNE_LIMITS TUNE_RUNS},
+     tune_undo_action,
+     NO_BROKERS},
+    {{"print", "", "Print a profile for sysctl.d, udev, TuneD or the shell.", "--profile --root --as" TUNE_BROKERS,
+      .ignored = "--quiet" TUNE_LIMITS TUNE_RUNS},
+     tune_print_action,
+     ANY_BROKERS},
+    {{"measure", "KEY", "Run a benchmark with and without the setting KEY, and keep the result.",
+      "--profile --root" TUNE_BROKERS TUNE_RUNS, .ignored = "--quiet --as" TUNE_LIMITS},
+     tune_measure_action,
+     PRIVATE_BROKER},
+    {{"report", "", "Measure the drives, and a broker from one shard up to all. It takes about ten minutes.",
+      "--profile --root" TUNE_BROKERS TUNE_LIMITS TUNE_RUNS, .ignored = "--quiet --as"},
+     tune_report_action,
+     PRIVATE_BROKER},
+};
+
 static int tune_run(struct tune_call *call, struct tune_arguments *arguments)
 {
-    static const struct {
-        const char *name;
-        int (*run)(struct tune_call *call);
-        int words;
-        enum { NO_BROKERS, PRIVATE_BROKER, ANY_BROKERS } needs;
-    } actions[] = {
-        {"list", tune_list_action, 1, NO_BROKERS},        {"layout", tune_layout_action, 1, ANY_BROKERS},
-        {"check", tune_check_action, 1, ANY_BROKERS},     {"apply", tune_apply_action, 1, ANY_BROKERS},
-        {"drift", tune_drift_action, 1, NO_BROKERS},      {"undo", tune_undo_action, 1, NO_BROKERS},
-        {"print", tune_print_action, 1, ANY_BROKERS},     {"measure", tune_measure_action, 2, PRIVATE_BROKER},
-        {"report", tune_report_action, 1, PRIVATE_BROKER}};
+    const struct tune_subcommand *subcommand = &tune_subcommands[call->cli.subcommand];
     int64_t shards = 0;
-    for (size_t i = 0; i < COUNT_OF(actions); i++) {
-        if (call->cli.word_count != actions[i].words || strcmp(call->cli.words[0], actions[i].name) != 0)
-            continue;
-        if (call->is_dry_run && actions[i].run != tune_apply_action)
-            return cli_exit_with(CLI_USAGE,
-                                 "Only apply has --dry-run. `ringmain tune drift` shows what undo would leave alone.");
-        call->has_directories = arguments->directory_count > 0;
-        arguments->starts_private_broker = actions[i].needs == PRIVATE_BROKER;
-        if (!tune_check_arguments(call, arguments, &shards) ||
-            (actions[i].needs != NO_BROKERS && !tune_find_brokers(call, arguments, (int)shards)))
-            return CLI_USAGE;
-        return actions[i].run(call);
-    }
-    return cli_misused(&call->cli);
+    call->has_directories = arguments->directory_count > 0;
+    arguments->starts_private_broker = subcommand->needs == PRIVATE_BROKER;
+    if (!tune_check_arguments(call, arguments, &shards) ||
+        (subcommand->needs != NO_BROKERS && !tune_find_brokers(call, arguments, (int)shards)))
+        return CLI_USAGE;
+    return subcommand->run(call);
 }
 
 int tune_command(int argc, char **argv)
@@ -204,11 +217,13 @@ int tune_command(int argc, char **argv)
         {"--data", "DIRECTORY", "Use the drives of this directory instead of those of log.dirs. May be repeated.",
          .texts = arguments.directories, .count = &arguments.directory_count},
         {"--shards", "N", "Assume N data shards.", .texts = &arguments.shards},
-        {"--open-files", "N", "check: assume this limit instead of this process's.", .texts = &call.options.open_files},
-        {"--locked-memory", "KIB", "check: likewise, a number or unlimited.", .texts = &call.options.locked_kib},
+        {"--open-files", "N", "Assume this limit of open files instead of this process's.",
+         .texts = &call.options.open_files},
+        {"--locked-memory", "KIB", "Assume this limit of locked memory, a number or unlimited.",
+         .texts = &call.options.locked_kib},
         {"--quiet", NULL, "check: print only what should be changed.", .flag = &call.is_quiet},
         {"--dry-run", NULL, "apply: print the plan and change nothing.", .flag = &call.is_dry_run},
-        {"--as", "FORMAT", "print: sysctl, udev, tuned or sh.", .texts = &call.format},
+        {"--as", "FORMAT", "print: use the format sysctl, udev, tuned or sh.", .texts = &call.format},
         {"--rounds", "N", "measure, report: repeat each run N times (default 6 and 3).", .texts = &call.rounds},
         {"--seconds", "S", "measure, report: let each run take S seconds (default 3 for measure).",
          .texts = &call.seconds},
@@ -216,8 +231,13 @@ int tune_command(int argc, char **argv)
          .texts = &call.options.root},
         {"--json", NULL, "Print the result as one JSON document.", .flag = &call.is_json},
     };
-    call.cli = (struct cli){
-        .usage = tune_usage, .examples = tune_examples, CLI_OPTIONS(options), .local = true, .catch_signals = true};
+    call.cli = (struct cli){.usage = "ringmain tune SUBCOMMAND [OPTION]...\n\n"
+                                     "Tunes the kernel of this machine for a broker, by profile.",
+                            .examples = tune_examples,
+                            CLI_OPTIONS(options),
+                            CLI_SUBCOMMANDS(tune_subcommands),
+                            .local = true,
+                            .catch_signals = true};
     int code = cli_parse(&call.cli, argc, argv);
     struct mem *mem = code >= 0 ? NULL : mem_real_open(TUNE_MEMORY_BYTES);
     if (mem != NULL) {
