@@ -1,10 +1,15 @@
 #include "net/tools/cli/topic_describe.h"
 
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "net/client/configs.h"
 #include "net/client/leaders.h"
 #include "net/tools/cli/cluster/cluster_health.h"
 #include "net/tools/cli/table.h"
+#include "net/tools/cli/topic_offsets.h"
+
+typedef struct metadata_response_metadata_response_topic describe_topic;
+typedef struct metadata_response_metadata_response_partition describe_partition;
 
 bool topic_fetch_metadata(struct cli *cli, struct metadata_response *response)
 {
@@ -41,57 +46,113 @@ static struct json *describe_settings(struct cli *cli, struct slice name)
     return settings;
 }
 
+/* Such as "1,2,3". Returns "?" if the arena is full. */
+static const char *describe_ids(struct arena *arena, struct cluster_ids ids)
+{
+    struct page text = {.capacity = (size_t)ids.count * sizeof "-2147483648,"};
+    if (ids.count == 0)
+        return "-";
+    if ((text.text = arena_alloc(arena, text.capacity)) == NULL)
+        return "?";
+    for (int32_t i = 0; i < ids.count; i++)
+        page_add(&text, "%s%d", i == 0 ? "" : ",", ids.items[i]);
+    return text.text;
+}
+
+static const char *describe_replicas(struct arena *arena, const describe_partition *partition)
+{
+    return describe_ids(arena, (struct cluster_ids){partition->replica_nodes.items, partition->replica_nodes.count});
+}
+
+static const char *describe_isr(struct arena *arena, const describe_partition *partition)
+{
+    return describe_ids(arena, (struct cluster_ids){partition->isr_nodes.items, partition->isr_nodes.count});
+}
+
+static void describe_print_partitions(struct arena *arena, const describe_topic *topic,
+                                      const struct topic_bounds *bounds)
+{
+    size_t replicas_width = strlen("replicas"), isr_width = strlen("ISR");
+    for (int32_t i = 0; i < topic->partitions.count; i++) {
+        size_t replicas_length = strlen(describe_replicas(arena, &topic->partitions.items[i]));
+        size_t isr_length = strlen(describe_isr(arena, &topic->partitions.items[i]));
+        replicas_width = MAX(replicas_width, replicas_length);
+        isr_width = MAX(isr_width, isr_length);
+    }
+    const struct cli_table table = {
+        .indent = 2, .gap = 2, .widths = {9, 6, 5, -(int)replicas_width, -(int)isr_width, 16, 14}};
+    CLI_ROW(&table, "partition", "leader", "epoch", "replicas", "ISR", "log-start-offset", "high-watermark");
+    for (int32_t i = 0; i < topic->partitions.count; i++) {
+        const describe_partition *p = &topic->partitions.items[i];
+        CLI_ROW(&table, CLI_INTEGER(p->partition_index), CLI_INTEGER(p->leader_id), CLI_INTEGER(p->leader_epoch),
+                describe_replicas(arena, p), describe_isr(arena, p),
+                bounds[i].start_offset < 0 ? "-" : CLI_INTEGER(bounds[i].start_offset),
+                bounds[i].end_offset < 0 ? "-" : CLI_INTEGER(bounds[i].end_offset));
+    }
+}
+
+static struct json *describe_partitions_json(const describe_topic *topic, const struct topic_bounds *bounds)
+{
+    struct json *partitions = cli_json_array();
+    for (int32_t i = 0; i < topic->partitions.count; i++) {
+        const describe_partition *p = &topic->partitions.items[i];
+        struct cluster_ids replicas = {p->replica_nodes.items, p->replica_nodes.count};
+        struct cluster_ids isr = {p->isr_nodes.items, p->isr_nodes.count};
+        json_push(partitions, CLI_JSON_OBJECT({"partition", cli_json_int(p->partition_index)},
+                                              {"leader", cli_json_int(p->leader_id)},
+                                              {"leader_epoch", cli_json_int(p->leader_epoch)},
+                                              {"replicas", cluster_json_ids(replicas)}, {"isr", cluster_json_ids(isr)},
+                                              {"start_offset", cli_json_known(bounds[i].start_offset)},
+                                              {"end_offset", cli_json_known(bounds[i].end_offset)}));
+    }
+    return partitions;
+}
+
 /* *ok becomes false when something could not be told. */
-static struct json *describe_one(struct cli *cli, const struct metadata_response_metadata_response_topic *topic,
+static struct json *describe_one(struct cli *cli, const describe_topic *topic, const struct topic_bounds *bounds,
                                  bool *ok)
 {
     char id[UUID_TEXT_SIZE];
     uuid_format(topic->topic_id, id);
-    struct json *partitions = cli_json_array();
     if (!cli->json)
         printf("%.*s  id %s, %d partition%s%s\n", SLICE_ARG(topic->name), id, topic->partitions.count,
                topic->partitions.count == 1 ? "" : "s", topic->is_internal ? ", internal" : "");
     struct json *settings = describe_settings(cli, topic->name);
     *ok &= settings != NULL;
     if (!cli->json)
-        printf("  partition  leader  epoch  replicas  ISR\n");
-    for (int32_t i = 0; i < topic->partitions.count; i++) {
-        const struct metadata_response_metadata_response_partition *p = &topic->partitions.items[i];
-        struct cluster_ids replicas = {p->replica_nodes.items, p->replica_nodes.count};
-        struct cluster_ids isr = {p->isr_nodes.items, p->isr_nodes.count};
-        if (!cli->json) {
-            printf("  %9d  %6d  %5d", p->partition_index, p->leader_id, p->leader_epoch);
-            cluster_print_ids("  ", replicas);
-            cluster_print_ids("         ", isr);
-            printf("\n");
-        }
-        json_push(partitions,
-                  CLI_JSON_OBJECT({"partition", cli_json_int(p->partition_index)},
-                                  {"leader", cli_json_int(p->leader_id)},
-                                  {"leader_epoch", cli_json_int(p->leader_epoch)},
-                                  {"replicas", cluster_json_ids(replicas)}, {"isr", cluster_json_ids(isr)}));
-    }
+        describe_print_partitions(&cli->arena, topic, bounds);
     return CLI_JSON_OBJECT({"name", cli_json_text(topic->name)}, {"id", cli_json_word(id)},
                            {"internal", json_new_bool(topic->is_internal)},
-                           {"settings", settings == NULL ? json_new_null() : settings}, {"partitions", partitions});
+                           {"settings", settings == NULL ? json_new_null() : settings},
+                           {"partitions", describe_partitions_json(topic, bounds)});
 }
 
 int topic_describe(struct cli *cli)
 {
     struct metadata_response response;
+    struct topic_offsets offsets;
+    int64_t began_ns = io_now_ns(cli->client.io);
     if (!topic_fetch_metadata(cli, &response))
         return CLI_FAILED;
     leaders_sort_topics(&response);
+    if (!topic_offsets_read(&offsets, cli, &response, (io_now_ns(cli->client.io) - began_ns) / NS_PER_MS))
+        return CLI_FAILED;
     bool ok = true;
     struct json *topics = cli_json_array();
+    const struct topic_bounds *bounds = offsets.bounds;
     for (int32_t i = 0; i < response.topics.count; i++) {
-        const struct metadata_response_metadata_response_topic *topic = &response.topics.items[i];
-        if (topic->error_code != KAFKA_ERROR_NONE)
+        const describe_topic *topic = &response.topics.items[i];
+        if (topic->error_code != KAFKA_ERROR_NONE) {
             ok = cli_refused("Cannot describe topic", topic->name, topic->error_code, SLICE_NULL);
-        else
-            json_push(topics, describe_one(cli, topic, &ok));
+            continue;
+        }
+        json_push(topics, describe_one(cli, topic, bounds, &ok));
+        bounds += topic->partitions.count;
     }
+    if (ok && cli->arena.failed)
+        ok = cli_out_of_memory();
     cli_print_json_if(cli->json, topics);
+    topic_offsets_warn(&offsets);
     cluster_warn_without_quorum(cli);
     return ok ? CLI_OK : CLI_FAILED;
 }
