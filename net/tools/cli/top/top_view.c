@@ -1,0 +1,281 @@
+#include "net/tools/cli/top/top_view.h"
+
+#include "net/tools/cli/table.h"
+#include "net/tools/cli/top/top_drives.h"
+#include "net/tools/cli/top/top_health.h"
+
+enum { APIS_SHOWN = 10 };
+
+static const struct cli_table shard_table = {.gap = 1, .widths = {-7, 5, 6, 8, 8, 5, 7, 7, 6, 4, 6}};
+static const struct cli_table request_table = {.gap = 1, .widths = {-21, 7, 6, 6, 6, 6, 6, 6, 6}};
+static const struct cli_table partition_table = {.gap = 1, .widths = {-30, 8, 7, 8, 6, 14}};
+
+/* ---- how numbers look -------------------------------------------------------------------------------------------- */
+
+struct shown {
+    char text[24];
+};
+
+static struct shown amount(double value, const char *unit)
+{
+    char number[CLI_CELL_SIZE];
+    struct shown shown;
+    snprintf(shown.text, sizeof shown.text, "%s%s", cli_table_amount(number, value, " "), unit);
+    return shown;
+}
+
+static struct shown duration(double seconds)
+{
+    struct shown shown;
+    if (seconds <= 0)
+        snprintf(shown.text, sizeof shown.text, "-");
+    else if (seconds < 0.000999)
+        snprintf(shown.text, sizeof shown.text, "%.0f us", seconds * 1e6);
+    else if (seconds < 0.999)
+        snprintf(shown.text, sizeof shown.text, seconds < 0.00995 ? "%.1f ms" : "%.0f ms", seconds * 1e3);
+    else
+        snprintf(shown.text, sizeof shown.text, seconds < 9.95 ? "%.1f s" : "%.0f s", seconds);
+    return shown;
+}
+
+static double rate(const struct top_pair *pair, double growth)
+{
+    return pair->seconds > 0 ? growth / pair->seconds : 0;
+}
+
+/* ---- the picture ------------------------------------------------------------------------------------------------- */
+
+/* The sum of all shards. */
+static double sum_growth(const struct top_pair *pair, const char *name)
+{
+    double sum = 0;
+    for (size_t i = 0; i < pair->now->count; i++)
+        if (top_is_named(pair->now->lines[i].key, name))
+            sum += top_line_growth(pair, &pair->now->lines[i]);
+    return sum;
+}
+
+static double sum_value(const struct top_sample *sample, const char *name)
+{
+    double sum = 0;
+    for (size_t i = 0; i < sample->count; i++)
+        if (top_is_named(sample->lines[i].key, name))
+            sum += sample->lines[i].value;
+    return sum;
+}
+
+static void show_head(const struct top_pair *pair)
+{
+    const struct top_sample *now = pair->now;
+    struct slice info = top_build_info(now);
+    int64_t up = (int64_t)top_value(now, "ringmain_uptime_seconds");
+    printf("ringmain %.*s  node %.*s  cluster %.*s  up %lldh %02lldm %02llds\n", SLICE_ARG(top_label(info, "version")),
+           SLICE_ARG(top_label(info, "node")), SLICE_ARG(top_label(info, "cluster")), (long long)(up / 3600),
+           (long long)(up / 60 % 60), (long long)(up % 60));
+    printf("topics %.0f  partitions %.0f, offline %.0f, corrupt %.0f  groups %.0f, rebalancing %.0f\n",
+           top_value(now, "ringmain_topics"), sum_value(now, "ringmain_partitions"),
+           sum_value(now, "ringmain_offline_partitions"), sum_value(now, "ringmain_damaged_partitions"),
+           top_value(now, "ringmain_groups_known"),
+           top_value(now, "ringmain_groups{state=\"PreparingRebalance\"}") +
+               top_value(now, "ringmain_groups{state=\"CompletingRebalance\"}"));
+    printf("connections %.0f  waiting: fetches %.0f, produces %.0f  transactions open %.0f\n",
+           sum_value(now, "ringmain_connections"), sum_value(now, "ringmain_waiting_fetches"),
+           sum_value(now, "ringmain_waiting_produces"),
+           top_value(now, "ringmain_transactional_ids{state=\"Ongoing\"}"));
+    printf("in %s, %s  out %s  idle %.1f %%\n\n",
+           amount(rate(pair, sum_growth(pair, "ringmain_produced_bytes_total")), "B/s").text,
+           amount(rate(pair, sum_growth(pair, "ringmain_produced_records_total")), "records/s").text,
+           amount(rate(pair, sum_growth(pair, "ringmain_fetched_bytes_total")), "B/s").text,
+           100 * top_value(now, "ringmain_loop_idle_fraction"));
+}
+
+/* Of the partitions that this node leads or follows. A cluster of one has none of it. */
+static void show_replication(const struct top_pair *pair)
+{
+    const struct top_sample *now = pair->now;
+    double up = top_value(now, "ringmain_active_brokers"), fenced = top_value(now, "ringmain_fenced_brokers");
+    double lag = 0;
+    if (up + fenced < 2)
+        return;
+    for (size_t i = 0; i < now->count; i++)
+        if (top_is_named(now->lines[i].key, "ringmain_replica_lag_records") && now->lines[i].value > lag)
+            lag = now->lines[i].value;
+    char controller[16] = "none";
+    if (top_quorum_leader(now) >= 0)
+        snprintf(controller, sizeof controller, "%d", top_quorum_leader(now));
+    printf("brokers %.0f, fenced %.0f  active controller %s, epoch %.0f  leaderless %.0f\n", up, fenced, controller,
+           top_value(now, "ringmain_quorum_epoch"), top_value(now, "ringmain_leaderless_partitions"));
+    printf("leaders %.0f, under-replicated %.0f, under min ISR %.0f  ISR changes -%.0f +%.0f\n",
+           sum_value(now, "ringmain_leader_partitions"), sum_value(now, "ringmain_under_replicated_partitions"),
+           sum_value(now, "ringmain_under_min_isr_partitions"), sum_growth(pair, "ringmain_isr_shrinks_total"),
+           sum_growth(pair, "ringmain_isr_expands_total"));
+    printf("replication in %s, out %s  max lag %s\n\n",
+           amount(rate(pair, sum_growth(pair, "ringmain_replication_received_bytes_total")), "B/s").text,
+           amount(rate(pair, sum_growth(pair, "ringmain_replication_sent_bytes_total")), "B/s").text,
+           amount(lag, "records").text);
+}
+
+static void show_shard(const struct top_pair *pair, struct slice shard)
+{
+    char labels[64];
+    snprintf(labels, sizeof labels, "shard=\"%.*s\"", SLICE_ARG(shard));
+    CLI_ROW(&shard_table, CLI_CELL("%.*s", SLICE_ARG(shard)),
+            CLI_CELL("%.1f", 100 * rate(pair, top_growth(pair, "ringmain_loop_busy_seconds_total{%s}", labels))),
+            duration(top_quantile(pair, "ringmain_loop_turn_seconds", labels, 0.99)).text,
+            amount(rate(pair, top_growth(pair, "ringmain_produced_bytes_total{%s}", labels)), "B/s").text,
+            amount(rate(pair, top_growth(pair, "ringmain_fetched_bytes_total{%s}", labels)), "B/s").text,
+            CLI_CELL("%.0f", top_value(pair->now, "ringmain_connections{%s}", labels)),
+            amount(rate(pair, top_growth(pair, "ringmain_ring_submissions_total{%s}", labels)), "/s").text,
+            amount(rate(pair, top_growth(pair, "ringmain_shard_messages_received_total{%s}", labels)), "/s").text,
+            amount(top_value(pair->now, "ringmain_dirty_bytes{%s}", labels), "B").text,
+            CLI_CELL("%.0f", top_value(pair->now, "ringmain_slow_lane_queue{%s}", labels)),
+            amount(top_value(pair->now, "ringmain_memory_used_bytes{%s}", labels), "B").text);
+}
+
+static void show_shards(const struct top_pair *pair)
+{
+    CLI_ROW(&shard_table, "SHARD", "BUSY%", "LOOP99", "IN", "OUT", "CONN", "SQE", "X-SHARD", "DIRTY", "JOBS", "MEMORY");
+    for (size_t i = 0; i < pair->now->count; i++)
+        if (top_is_named(pair->now->lines[i].key, "ringmain_loop_turns_total"))
+            show_shard(pair, top_label(pair->now->lines[i].key, "shard"));
+    printf("\n");
+}
+
+struct ranked {
+    struct slice key;
+    double by;
+};
+
+static int compare_ranked(const void *a, const void *b)
+{
+    const struct ranked *left = a, *right = b;
+    if (left->by != right->by)
+        return left->by < right->by ? 1 : -1;
+    return slice_compare(left->key, right->key);
+}
+
+/* The first `most` of what has grown; puts in where it belongs. */
+static size_t rank(struct ranked *list, size_t count, size_t most, struct ranked entry)
+{
+    size_t at = count;
+    while (at > 0 && compare_ranked(&entry, &list[at - 1]) < 0)
+        at--;
+    if (at == most)
+        return count;
+    count = count < most ? count + 1 : most;
+    memmove(&list[at + 1], &list[at], (count - at - 1) * sizeof *list);
+    list[at] = entry;
+    return count;
+}
+
+static void show_requests(const struct top_pair *pair)
+{
+    struct ranked list[APIS_SHOWN];
+    size_t count = 0;
+    for (size_t i = 0; i < pair->now->count; i++) {
+        const struct top_line *line = &pair->now->lines[i];
+        double by;
+        if (top_is_named(line->key, "ringmain_request_seconds_count") &&
+            slice_equal_string(top_label(line->key, "stage"), "total") && (by = top_line_growth(pair, line)) > 0)
+            count = rank(list, count, APIS_SHOWN, (struct ranked){top_label(line->key, "api"), by});
+    }
+    CLI_ROW(&request_table, "REQUEST", "RATE", "p50", "p99", "p99.9", "queue", "local", "wait", "send");
+    for (size_t i = 0; i < count; i++) {
+        static const char *const stages[] = {"queue", "local", "wait", "send"};
+        char labels[96];
+        struct shown means[COUNT_OF(stages)];
+        for (size_t k = 0; k < COUNT_OF(stages); k++) {
+            snprintf(labels, sizeof labels, "api=\"%.*s\",stage=\"%s\"", SLICE_ARG(list[i].key), stages[k]);
+            means[k] = duration(top_growth(pair, "ringmain_request_seconds_sum{%s}", labels) / list[i].by);
+        }
+        snprintf(labels, sizeof labels, "api=\"%.*s\",stage=\"total\"", SLICE_ARG(list[i].key));
+        CLI_ROW(&request_table, CLI_CELL("%.*s", (int)MIN(list[i].key.length, 21), (const char *)list[i].key.data),
+                amount(rate(pair, list[i].by), "/s").text,
+                duration(top_quantile(pair, "ringmain_request_seconds", labels, 0.5)).text,
+                duration(top_quantile(pair, "ringmain_request_seconds", labels, 0.99)).text,
+                duration(top_quantile(pair, "ringmain_request_seconds", labels, 0.999)).text, means[0].text,
+                means[1].text, means[2].text, means[3].text);
+    }
+    printf("\n");
+}
+
+/* A long topic's name is cut, its partition is not. */
+static void show_partition(const struct top_pair *pair, struct slice labels)
+{
+    enum { NAME_COLUMNS = 30 };
+    struct slice topic = top_label(labels, "topic"), partition = top_label(labels, "partition");
+    int room = NAME_COLUMNS - 1 - (int)MIN(partition.length, 12);
+    bool cut = (int)topic.length > room;
+    char name[64];
+    snprintf(name, sizeof name, "%.*s%s-%.*s", cut ? room - 2 : (int)topic.length, (const char *)topic.data,
+             cut ? ".." : "", (int)MIN(partition.length, 12), (const char *)partition.data);
+    double in = top_growth(pair, "ringmain_partition_produced_bytes_total%.*s", SLICE_ARG(labels));
+    double records = top_growth(pair, "ringmain_partition_produced_records_total%.*s", SLICE_ARG(labels));
+    double out = top_growth(pair, "ringmain_partition_fetched_bytes_total%.*s", SLICE_ARG(labels));
+    CLI_ROW(&partition_table, name, amount(rate(pair, in), "B/s").text, amount(rate(pair, records), "/s").text,
+            amount(rate(pair, out), "B/s").text,
+            amount(top_value(pair->now, "ringmain_partition_size_bytes%.*s", SLICE_ARG(labels)), "B").text,
+            CLI_CELL("%.0f", top_value(pair->now, "ringmain_partition_end_offset%.*s", SLICE_ARG(labels))));
+}
+
+static void show_partitions(const struct top_pair *pair, size_t most)
+{
+    struct ranked list[HOTTEST_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < pair->now->count; i++) {
+        const struct top_line *line = &pair->now->lines[i];
+        if (!top_is_named(line->key, "ringmain_partition_produced_bytes_total") ||
+            slice_is_null(top_label(line->key, "topic"))) /* not a broker of ours, whatever it is */
+            continue;
+        struct slice labels = slice_of(memchr(line->key.data, '{', line->key.length), 0);
+        labels.length = (size_t)(line->key.data + line->key.length - labels.data);
+        double by = top_line_growth(pair, line) +
+                    top_growth(pair, "ringmain_partition_fetched_bytes_total%.*s", SLICE_ARG(labels));
+        if (by > 0)
+            count = rank(list, count, most, (struct ranked){labels, by});
+    }
+    CLI_ROW(&partition_table, "BUSIEST PARTITION", "IN", "RECORDS", "OUT", "SIZE", "END OFFSET");
+    for (size_t i = 0; i < count; i++)
+        show_partition(pair, list[i].key);
+}
+
+void top_view_print(const struct top_view *view)
+{
+    if (view->problem != NULL)
+        printf("WARNING: %s\n\n", view->problem);
+    show_head(view->pair);
+    show_replication(view->pair);
+    show_shards(view->pair);
+    top_drives_print(view->pair->now);
+    show_requests(view->pair);
+    if (view->clients != NULL)
+        clients_print_narrow(view->clients, view->client_rows);
+    else if (view->client_rows > 0)
+        printf("The clients cannot be read here; try `ringmain client list`.\n");
+    if (view->client_rows > 0)
+        printf("\n");
+    if (view->partition_rows > 0)
+        show_partitions(view->pair, (size_t)view->partition_rows);
+}
+
+/* JSON has no word for what is not a number, or without an end. */
+static struct json *real_or_null(double value)
+{
+    return value - value == 0 ? cli_json_real(value) : json_new_null();
+}
+
+/* Every number, and how much the counters have grown a second. */
+struct json *top_view_json(const struct top_pair *pair, const char *problem)
+{
+    struct json *values = cli_json_object(), *rates = cli_json_object();
+    for (size_t i = 0; i < pair->now->count; i++) {
+        const struct top_line *line = &pair->now->lines[i];
+        const char *key = (const char *)line->key.data;
+        size_t length = line->key.length;
+        json_add(values, line->key, real_or_null(line->value));
+        if (memmem(key, length, "_total", 6) != NULL || memmem(key, length, "_count", 6) != NULL)
+            json_add(rates, line->key, real_or_null(rate(pair, top_line_growth(pair, line))));
+    }
+    return CLI_JSON_OBJECT({"seconds", cli_json_real(pair->seconds)}, {"values", values}, {"rates", rates},
+                           {"problem", cli_json_word(problem)});
+}
