@@ -171,6 +171,11 @@ bool console_input_is_terminal(void)
     return isatty(STDIN_FILENO) == 1;
 }
 
+bool console_output_is_terminal(void)
+{
+    return console_calls == &kernel_calls && isatty(STDOUT_FILENO) == 1;
+}
+
 bool console_terminal_has_closed(void)
 {
     return isatty(STDERR_FILENO) == 0 && errno == EIO; /* ENOTTY for what never was a terminal */

@@ -41,6 +41,7 @@ bool console_has_input(FILE *file, int wait_ms);      /* true also at the end an
 void console_print(const void *bytes, size_t length); /* to standard output, as they are */
 bool console_is_terminal(void);                       /* standard error */
 bool console_input_is_terminal(void);
+bool console_output_is_terminal(void);                /* never while a test's calls take the output */
 bool console_terminal_has_closed(void);               /* standard error was a terminal, and it has hung up */
 
 #endif

@@ -1,11 +1,10 @@
-/* ringmain top: what a broker does now, once a second: shards, requests, partitions. Every line fits into 80 columns.
- */
+/* ringmain top: the options, and the loop that samples a broker once a second. top_view.h says what is shown. */
 #include "io/real/console.h"
 #include "net/tools/cli/cli.h"
 #include "net/tools/cli/top/clients.h"
 #include "net/tools/cli/top/top_health.h"
 #include "net/tools/cli/top/top_node.h"
-#include "net/tools/cli/top/top_view.h"
+#include "net/tools/cli/top/top_screen.h"
 
 #include <stdio.h>
 
@@ -22,6 +21,7 @@ struct top {
     struct top_node node; /* of --bootstrap */
     struct top_health health;
     struct arena clients_arena;
+    struct top_screen *screen; /* NULL: the output is printed in full */
 };
 
 /* Those of the whole cluster. A broker that hangs must not hold up the screen for long. False: see client->why. */
@@ -89,6 +89,8 @@ static bool show(struct top *top, bool live)
                                   .clients = has_clients ? &clients : NULL,
                                   .client_rows = (int)top->client_rows,
                                   .partition_rows = (int)top->hottest};
+    if (top->screen != NULL)
+        return top_screen_show(top->screen, &view);
     if (live)
         printf("\033[H\033[2J"); /* home, clear */
     top_view_print(&view);
@@ -105,19 +107,27 @@ static bool take_next(struct top *top, int which)
         client_pause(&top->cli->client, doubt_ms);
         err = take(top, which);
     }
-    while (err == ERR_TIMEOUT && top->count == 0)
+    while (err == ERR_TIMEOUT && top->count == 0) {
+        if (top->screen != NULL && !top_screen_show_timeout(top->screen))
+            return false;
         err = take(top, which);
+    }
     return err == ERR_OK;
 }
 
 static int watch(struct top *top)
 {
     bool live = console_is_terminal() && top->count != 1;
-    if (take(top, 0) != ERR_OK)
+    top->place = top_node_find(&top->node, top->cli, top->place);
+    if (top->place == NULL || take(top, 0) != ERR_OK)
         return CLI_FAILED;
     const char *problem = top_health_problem(&top->health, &top->samples[0]);
-    if (problem != NULL && top->interval_ms > TOP_STALL_MS) /* the first screen is too far away */
-        cli_error("%s", problem);
+    if (problem != NULL && top->interval_ms > TOP_STALL_MS) { /* the first screen is too far away */
+        if (top->screen == NULL)
+            cli_error("%s", problem);
+        else if (!top_screen_show_waiting(top->screen, problem))
+            return CLI_FAILED;
+    }
     for (int64_t i = 0; top->count == 0 || i < top->count; i++) {
         int now = (int)((i + 1) % 2);
         client_pause(&top->cli->client, (int)top->interval_ms);
@@ -129,6 +139,17 @@ static int watch(struct top *top)
             return CLI_FAILED;
     }
     return CLI_OK;
+}
+
+static int watch_on_screen(struct top *top)
+{
+    struct top_screen screen;
+    if (!top_screen_open(&screen, top->cli->client.mem, top->count > 0))
+        return CLI_FAILED;
+    top->screen = &screen;
+    int code = top_screen_show_waiting(&screen, NULL) ? watch(top) : CLI_FAILED;
+    top->screen = NULL;
+    return top_screen_close(&screen) ? code : CLI_FAILED;
 }
 
 static bool options_are_good(struct top *top, const char *interval, const char *count, const char *hottest)
@@ -162,7 +183,8 @@ int top_command(int argc, char **argv)
                  "For the drive of each log directory, WRITTEN/BYTE is the bytes that it has written for each byte\n"
                  "of log, and SATURATED says whether requests queue in it. Both change every five seconds.\n"
                  "JOURNAL says whether small appends use the journal, or bypass it because the drive is the limit.\n"
-                 "The clients are those of the whole cluster.",
+                 "The clients are those of the whole cluster.\n"
+                 "On a terminal, q quits, and the last line says what does not fit. A pipe gets everything.",
         .timeout_help = "Wait at most MS milliseconds for each response (default 2500).",
         .examples = "  ringmain top\n"
                     "  ringmain top --metrics broker1:9404 --interval 5000\n"
@@ -184,8 +206,7 @@ int top_command(int argc, char **argv)
     cli.client.timeout_ms = cli_status_timeout_ms(&cli);
     cli.client.on_slow = NULL;
     client_keep_to_bootstrap(&cli.client); /* the node that it shows */
-    top.place = top_node_find(&top.node, &cli, top.place);
-    code = top.place == NULL ? CLI_FAILED : watch(&top);
+    code = !cli.json && screen_is_available() ? watch_on_screen(&top) : watch(&top);
     for (int i = 0; i < 2; i++) {
         top_sample_fini(&top.samples[i]);
         arena_fini(&top.text[i]);

@@ -10,6 +10,12 @@ enum { PATH_COLUMNS = 42 };
 static const char busy_name[] = "ringmain_directory_busy_fraction";
 static const char bypass_name[] = "ringmain_directory_journal_bypass";
 static const struct cli_table drive_table = {.gap = 1, .widths = {-PATH_COLUMNS, 5, 12, 9, 8}};
+static const struct top_table drive_columns = {
+    .noun = "drive",
+    .priority = 3,
+    .headings = {"DRIVE OF", "BUSY%", "WRITTEN/BYTE", "SATURATED", "JOURNAL"},
+    .widths = {-16, 5, 12, 9, 8},
+    .ranks = {0, 1, 4, 2, 3}};
 
 /* A long path keeps its end, in which the directories of a broker differ. */
 static const char *top_drives_path(char text[CLI_CELL_SIZE], struct slice path)
@@ -42,16 +48,23 @@ static const char *top_drives_journal(const struct top_line *bypass)
     return bypass->value == JOURNAL_BYPASS_TRIAL ? "trial" : "bypassed";
 }
 
-static void top_drives_print_row(const struct top_sample *sample, struct slice path)
+/* layout: NULL prints the row. */
+static void top_drives_add_row(const struct top_sample *sample, struct slice path, struct top_layout *layout)
 {
     char text[CLI_CELL_SIZE];
     const struct top_line *busy = top_drives_find(sample, busy_name, path);
     const struct top_line *amplification = top_drives_find(sample, "ringmain_directory_write_amplification", path);
     const struct top_line *saturated = top_drives_find(sample, "ringmain_directory_saturated", path);
     const char *saturation = saturated != NULL && saturated->value > 0 ? "yes" : "no";
-    CLI_ROW(&drive_table, top_drives_path(text, path), busy != NULL ? CLI_CELL("%.1f", 100 * busy->value) : "-",
-            amplification != NULL ? CLI_CELL("%.2f", amplification->value) : "-", busy != NULL ? saturation : "-",
-            top_drives_journal(top_drives_find(sample, bypass_name, path)));
+    const char *const cells[CLI_TABLE_COLUMNS_MAX] = {
+        layout != NULL ? cli_table_text(layout->arena, path) : top_drives_path(text, path),
+        busy != NULL ? CLI_CELL("%.1f", 100 * busy->value) : "-",
+        amplification != NULL ? CLI_CELL("%.2f", amplification->value) : "-", busy != NULL ? saturation : "-",
+        top_drives_journal(top_drives_find(sample, bypass_name, path))};
+    if (layout != NULL)
+        top_layout_add_row(layout, busy != NULL ? busy->value : 0, cells);
+    else
+        cli_table_row(&drive_table, cells);
 }
 
 /* A directory may lack a journal, or a block device of its own. */
@@ -64,16 +77,29 @@ static bool top_drives_begins_row(const struct top_sample *sample, struct slice 
            (top_is_named(key, bypass_name) && top_drives_find(sample, busy_name, path) == NULL);
 }
 
-void top_drives_print(const struct top_sample *sample)
+static int top_drives_add_table(const struct top_sample *sample, struct top_layout *layout)
 {
     int count = 0;
     for (const struct top_line *line = sample->lines; line < sample->lines + sample->count; line++) {
         if (!top_drives_begins_row(sample, line->key))
             continue;
-        if (count++ == 0)
-            CLI_ROW(&drive_table, "DRIVE OF", "BUSY%", "WRITTEN/BYTE", "SATURATED", "JOURNAL");
-        top_drives_print_row(sample, top_label(line->key, "directory"));
+        if (count == 0 && layout != NULL)
+            top_layout_add_table(layout, &drive_columns);
+        else if (count == 0)
+            cli_table_row(&drive_table, drive_columns.headings);
+        top_drives_add_row(sample, top_label(line->key, "directory"), layout);
+        count++;
     }
-    if (count > 0)
+    return count;
+}
+
+void top_drives_print(const struct top_sample *sample)
+{
+    if (top_drives_add_table(sample, NULL) > 0)
         printf("\n");
+}
+
+void top_drives_lay_out(const struct top_sample *sample, struct top_layout *layout)
+{
+    top_drives_add_table(sample, layout);
 }
