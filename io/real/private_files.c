@@ -29,6 +29,12 @@ bool private_files_is_exposed(const char *path)
     return stat(path, &status) == 0 && S_ISREG(status.st_mode) && (status.st_mode & S_IROTH) != 0;
 }
 
+bool private_files_is_shared(const char *path)
+{
+    struct stat status;
+    return stat(path, &status) == 0 && (status.st_mode & (S_IRWXG | S_IRWXO)) != 0;
+}
+
 bool private_files_restrict(const char *path)
 {
     struct stat status;

@@ -23,7 +23,7 @@ struct librdkafka_keys {
 
 /* ---- escapes ---- */
 
-static bool librdkafka_line_is_literal(struct slice line)
+bool librdkafka_keys_is_literal(struct slice line)
 {
     const struct slice prefixes[] = {SLICE_LITERAL("source."), SLICE_LITERAL("destination.")}; /* of a mirror's file */
     line = slice_trim(text_file_skip_mark(line));
@@ -42,7 +42,7 @@ struct slice librdkafka_keys_escape(struct slice text, struct arena *arena)
     for (size_t i = 0; escaped != NULL && i < text.length; i++) {
         if (text.data[i] == '\n' || text.data[i] == '\r')
             line_at = i + 1;
-        else if (text.data[i] == '\\' && librdkafka_line_is_literal(slice_of(text.data + line_at, i - line_at)))
+        else if (text.data[i] == '\\' && librdkafka_keys_is_literal(slice_of(text.data + line_at, i - line_at)))
             escaped[length++] = '\\';
         escaped[length++] = text.data[i];
     }

@@ -15,6 +15,7 @@
 /* Prepares a file for config_parse_properties. kcat knows no escapes, so the backslashes in librdkafka's credentials
  * are doubled. Null: out of memory. */
 struct slice librdkafka_keys_escape(struct slice text, struct arena *arena);
+bool librdkafka_keys_is_literal(struct slice line); /* it begins with the key of such a credential */
 /* Fills in the Java keys. Another call reads the certificate files again. ERR_INVALID: see problems. */
 enum err librdkafka_keys_translate(struct fs *fs, struct arena *arena, struct config_settings *properties,
                                    struct config_problems *problems) MUST_CHECK;

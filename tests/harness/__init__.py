@@ -41,3 +41,7 @@
   scenario        the decorator that declares a scenario in tests/cluster
 
 A script that is run directly puts the root of the repository on sys.path before it imports `tests.harness`."""
+
+import os
+
+os.environ["RINGMAIN_PROFILE"] = "none"  # a developer's selected profile would redirect commands; tests/support/totals.sh does the same

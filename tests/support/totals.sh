@@ -7,6 +7,7 @@
 #   finish NAME                     adds up, prints the totals, and fails if anything failed or nothing was counted
 # A suite has failed if it exits with an error, prints no totals or counts nothing. With RINGMAIN_REQUIRE_ALL=1, which CI sets,
 # a skip is counted as a failure. RINGMAIN_SUITE_SECONDS replaces the time limits, for suites that run at a low priority.
+export RINGMAIN_PROFILE=none # as in tests/harness/__init__.py
 passed=0 failed=0 skipped=0
 logs=$(mktemp -d)
 # timeout has a process group of its own, which would outlive an interrupted script.

@@ -8,6 +8,7 @@
 #include "net/tools/cli/local_node.h"
 #include "net/tools/cli/options/parser.h"
 #include "net/tools/cli/options/values.h"
+#include "net/tools/cli/profile/choice.h"
 #include "net/handlers/api.h"
 #include "net/client/configs.h"
 
@@ -168,6 +169,19 @@ bool cli_use_local_node(struct cli *cli)
     return client_set_bootstrap(client, address) == ERR_OK || cli_error("%s", client->why);
 }
 
+/* A test's simulated machine has no profiles. */
+static bool cli_choose_cluster(struct cli *cli)
+{
+    if (!cli->local && cli_ground == NULL && !profile_choose(cli))
+        return false;
+    if (cli->command_config != NULL && !cli->applies_config_itself) {
+        if (!command_config_apply(cli, cli->command_config))
+            return false;
+        cli->has_bootstrap |= environment_bootstrap() != NULL; /* the variable counts if the file has no address */
+    }
+    return cli_use_local_node(cli);
+}
+
 bool cli_connect(struct cli *cli)
 {
     int64_t timeout = 30000;
@@ -180,13 +194,7 @@ bool cli_connect(struct cli *cli)
                                         : client_open(&cli->client, cli->bootstrap, (int)timeout);
     if (err != ERR_OK)
         cli_error("%s", cli->client.why);
-    if (err != ERR_OK || (cli->command_config != NULL && !command_config_apply(cli, cli->command_config))) {
-        client_close(&cli->client);
-        return false;
-    }
-    if (cli->command_config != NULL && environment_bootstrap() != NULL)
-        cli->has_bootstrap = true; /* the variable counts if the file has no address */
-    if (!cli_use_local_node(cli)) {
+    if (err != ERR_OK || !cli_choose_cluster(cli)) {
         client_close(&cli->client);
         return false;
     }

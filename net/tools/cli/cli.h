@@ -65,6 +65,10 @@ struct cli {
     struct {
         const char *group_id, *isolation_level, *auto_offset_reset;
     } file; /* from --command-config, after cli_connect; NULL: not set */
+    bool applies_config_itself;                     /* cli_connect only chooses command_config */
+    bool (*ignores_profile)(const struct cli *cli); /* if true, --profile is refused; NULL: false */
+    const struct profile *used_profile;             /* after cli_connect; NULL: none */
+    const struct config_settings *parsed_config;    /* of command_config, if profile_choose has read it */
     struct client client;
     struct arena arena;
 };

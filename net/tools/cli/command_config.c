@@ -72,6 +72,10 @@ bool command_config_resolve(struct cli *cli, const char *path, struct arena *are
 bool command_config_parse(struct cli *cli, const char *path, struct arena *arena, struct config_settings *properties)
 {
     struct slice text = SLICE_NULL;
+    if (cli->parsed_config != NULL && path == cli->command_config) {
+        *properties = *cli->parsed_config;
+        return true;
+    }
     return command_config_load(path, arena, &text, properties) && command_config_resolve(cli, path, arena, properties);
 }
 

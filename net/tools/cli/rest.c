@@ -159,13 +159,13 @@ static int rest_serve(struct cli *cli, struct rest_tls *tls, const char *listen,
 
 static int rest_run(struct cli *cli, struct rest_arguments *arguments, struct rest_options *options)
 {
-    const char *config = cli->command_config;
     const char *default_address = options->dialect == REST_STRIMZI ? "127.0.0.1:8080" : "127.0.0.1:8082";
     const char *listen = arguments->listen != NULL ? arguments->listen : default_address;
-    cli->command_config = NULL;
+    cli->applies_config_itself = true;
     cli->is_server = true;
     if (!cli_connect(cli))
         return CLI_FAILED;
+    const char *config = cli->command_config;
     options->client = &cli->client;
     arguments->tls.io = cli->client.io;
     arguments->tls.properties = &arguments->properties;
@@ -174,6 +174,7 @@ static int rest_run(struct cli *cli, struct rest_arguments *arguments, struct re
         bool is_ready =
             (config == NULL || rest_use_config(cli, config, &arguments->properties, options)) &&
             (arguments->tls.certificate == NULL || rest_open_tls(&arguments->tls, options)) &&
+            cli_registry_use_profile(&arguments->registry, cli) &&
             (cli_registry_url(&arguments->registry) == NULL || cli_registry_open(&arguments->registry, cli));
         options->registry_url = cli_registry_url(&arguments->registry);
         options->registry_pem = arguments->registry.options.trusted_pem;

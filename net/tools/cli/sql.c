@@ -62,10 +62,17 @@ static bool sql_choose_schemas(struct sql_arguments *given)
     bool is_wanted = given->decodes || options->encodes || registry_encoder_is_named(&options->encoders[FRAME_KEY]) ||
                      registry_encoder_is_named(&options->encoders[FRAME_VALUE]);
     options->registry_use = is_wanted ? SQL_REGISTRY_CLUSTER : SQL_REGISTRY_IF_ENABLED;
-    if (cli_registry_url(&given->registry) != NULL)
-        options->registry_use = SQL_REGISTRY_URL;
-    given->registry.options.skips_json_check = options->registry_use != SQL_REGISTRY_IF_ENABLED;
     return !given->is_raw || !is_wanted || cli_error("--raw excludes the options that decode or encode.");
+}
+
+static bool sql_open_registry(struct cli *cli, struct sql_arguments *given)
+{
+    if (!given->is_raw && !cli_registry_use_profile(&given->registry, cli))
+        return false;
+    if (cli_registry_url(&given->registry) != NULL)
+        given->options.registry_use = SQL_REGISTRY_URL;
+    given->registry.options.skips_json_check = given->options.registry_use != SQL_REGISTRY_IF_ENABLED;
+    return given->is_raw || cli_registry_open(&given->registry, cli);
 }
 
 static bool sql_run_input(struct cli *cli, struct sql_console *console)
@@ -101,7 +108,7 @@ static int sql_run(struct cli *cli, struct sql_arguments *given, struct sql_cons
     console->shows_totals |= cli_is_terminal() && terminal_is_output();
     if (!cli_connect(cli))
         return CLI_FAILED;
-    bool is_done = given->is_raw || cli_registry_open(&given->registry, cli);
+    bool is_done = sql_open_registry(cli, given);
     given->options.registry = given->registry.client;
     is_done = is_done && sql_console_open(console, &cli->client, &given->options);
     if (is_done) {

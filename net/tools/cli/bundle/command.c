@@ -4,6 +4,7 @@
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/bundle/bundle.h"
 #include "net/tools/cli/local_node.h"
+#include "net/tools/cli/profile/store.h"
 #include "net/client/http.h"
 
 #include <sys/stat.h>
@@ -90,8 +91,8 @@ static void bundle_add_cluster(struct bundle *bundle)
     for (size_t i = 0; i < COUNT_OF(commands); i++) {
         bundle_run(bundle,
                    BUNDLE_WORDS(CAPTURE_THIS_PROGRAM, commands[i][1], commands[i][2], "--json", "--timeout", timeout,
-                                "--bootstrap", cli->bootstrap, cli->command_config == NULL ? NULL : "--command-config",
-                                cli->command_config),
+                                "--profile", PROFILE_NONE, "--bootstrap", cli->bootstrap,
+                                cli->command_config == NULL ? NULL : "--command-config", cli->command_config),
                    BUNDLE_RUN_TIMEOUT_MS);
         bool is_unreachable = i == 0 && bundle->note[0] != '\0';
         if (is_unreachable)

@@ -47,7 +47,7 @@ static const struct {
 /* A valid name stays a name if it comes with the destination's address or login, unless it ends like a file. */
 static bool mirror_command_has_file(const struct cli *cli)
 {
-    bool has_destination = cli->has_bootstrap_option || cli->has_command_config_option;
+    bool has_destination = cli->has_bootstrap_option || cli->has_command_config_option || cli->profile != NULL;
     const char *word = cli->words[1];
     struct fs_info info;
     if (cli->subcommand != MIRROR_DO_FAILOVER || !mirror_name_is_valid(slice_from_string(word)))
@@ -118,6 +118,7 @@ int mirror_command(int argc, char **argv)
                     "  ringmain mirror failover site-a --gap --bootstrap standby1:9092\n",
         .timeout_help = "Wait MS milliseconds for a response (default 30000 for run, otherwise 10000).",
         .catch_signals = true,
+        .ignores_profile = mirror_command_has_file,
         CLI_OPTIONS(options),
         CLI_SUBCOMMANDS(mirror_subcommands)};
     struct mirror mirror;

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-static const char *environment_variable(const char *name)
+const char *environment_variable(const char *name)
 {
     const char *value = getenv(name);
     return value == NULL || *value == '\0' ? NULL : value;

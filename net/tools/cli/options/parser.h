@@ -71,7 +71,8 @@ bool parser_has_any(const struct parser *parser, const char *names);        /* o
 bool parser_set(struct parser *parser, const char *name, const char *text); /* a flag ignores the text */
 
 bool environment_apply(struct parser *parser);
-const char *environment_bootstrap(void); /* NULL: the variable is not set */
+const char *environment_variable(const char *name); /* NULL: it is not set, or empty */
+const char *environment_bootstrap(void);            /* NULL: the variable is not set */
 
 const struct cli_subcommand *syntax_row(const struct cli *cli, int index);
 bool syntax_select(struct parser *parser, const char *word); /* false, silently: no subcommand has this name */

@@ -1,6 +1,7 @@
 #include "net/tools/cli/schema/options.h"
 
 #include "io/base/text_file.h"
+#include "net/tools/cli/profile/choice.h"
 
 #include <stdlib.h>
 
@@ -8,20 +9,38 @@ enum { CLI_PEM_MAX_BYTES = 8 << 20, CLI_READ_BYTES = 64 << 10 };
 
 const char *cli_registry_url(const struct cli_registry *registry)
 {
-    const char *url = registry->options.url != NULL ? registry->options.url : getenv("SCHEMA_REGISTRY_URL");
+    bool has_url = registry->options.url != NULL || registry->_is_chosen;
+    const char *url = has_url ? registry->options.url : getenv("SCHEMA_REGISTRY_URL");
     return url == NULL || url[0] == '\0' ? NULL : url;
+}
+
+bool cli_registry_use_profile(struct cli_registry *registry, struct cli *cli)
+{
+    struct profile_registry chosen;
+    if (cli->used_profile == NULL || registry->options.url != NULL || registry->_is_chosen)
+        return true;
+    if (!profile_choose_registry(cli, &chosen))
+        return false;
+    registry->_is_chosen = true;
+    registry->options.url = chosen.url;
+    registry->options.trusted_pem = chosen.trusted_pem;
+    registry->ca_file = registry->ca_file != NULL ? registry->ca_file : chosen.ca_file;
+    return true;
 }
 
 bool cli_registry_open(struct cli_registry *registry, struct cli *cli)
 {
     struct registry_options *options = &registry->options;
     const char *why;
+    if (!cli_registry_use_profile(registry, cli))
+        return false;
     options->url = cli_registry_url(registry);
     options->client = &cli->client;
     buffer_init(&registry->_pem, cli->client.mem, CLI_PEM_MAX_BYTES);
     if (options->url != NULL && registry->ca_file != NULL && !cli_read_text(registry->ca_file, &registry->_pem))
         return false;
-    options->trusted_pem = (const char *)registry->_pem.data;
+    if (registry->_pem.data != NULL)
+        options->trusted_pem = (const char *)registry->_pem.data;
     registry->client = registry_client_open(cli->client.mem, options, &why);
     if (registry->client != NULL)
         return true;

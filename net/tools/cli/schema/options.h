@@ -12,6 +12,7 @@ struct cli_registry {
     const char *ca_file;
     struct registry_client *client; /* after cli_registry_open */
     struct buffer _pem;
+    bool _is_chosen; /* $SCHEMA_REGISTRY_URL has been considered */
 };
 
 struct cli_encoding {
@@ -41,6 +42,8 @@ struct cli_encoding {
 /* clang-format on */
 
 const char *cli_registry_url(const struct cli_registry *registry); /* NULL: it is the cluster's own */
+/* After cli_connect, lets the profile fill in the URL. cli_registry_open does that too. False: as there. */
+bool cli_registry_use_profile(struct cli_registry *registry, struct cli *cli);
 /* After cli_connect. False: the error has been printed. Close it in any case, before cli_disconnect. */
 bool cli_registry_open(struct cli_registry *registry, struct cli *cli);
 void cli_registry_close(struct cli_registry *registry);

@@ -1,0 +1,158 @@
+#include "net/tools/cli/profile/choice.h"
+
+#include "io/base/words.h"
+#include "net/tools/cli/command_config.h"
+#include "net/tools/cli/options/parser.h"
+#include "net/tools/cli/options/values.h"
+#include "net/tools/cli/profile/keys.h"
+
+struct profile_choice {
+    struct cli *cli;
+    struct profile *profile;
+    enum profile_origin origin;
+    const char *own_brokers;
+    const char *file;                   /* client properties that replace the profile's login, or NULL */
+    const char *brokers, *brokers_from; /* that an option or a variable names, or NULL */
+    enum profile_origin brokers_origin;
+};
+
+static bool profile_has_broker(const char *brokers, struct slice address)
+{
+    struct slice item;
+    for (const char *rest = brokers; words_next_item(&rest, &item);)
+        if (item.length == address.length &&
+            strncasecmp((const char *)item.data, (const char *)address.data, item.length) == 0)
+            return true;
+    return false;
+}
+
+static bool profile_has_brokers(const char *own, const char *others)
+{
+    struct slice item;
+    for (const char *rest = others; words_next_item(&rest, &item);)
+        if (!profile_has_broker(own, item))
+            return false;
+    return others[0] != '\0';
+}
+
+/* The file may be a pipe, so the result is kept for command_config_parse. */
+static bool profile_read_file(struct profile_choice *choice, const char **servers)
+{
+    struct config_settings *properties = ARENA_NEW(cli_value_arena(), struct config_settings);
+    if (properties == NULL)
+        return cli_out_of_memory();
+    if (!command_config_parse(choice->cli, choice->file, cli_value_arena(), properties))
+        return false;
+    choice->cli->parsed_config = properties;
+    const char *written = config_setting(properties, "bootstrap.servers");
+    *servers = written == NULL ? NULL : cli_value_brokers(written);
+    return written == NULL || *servers != NULL || cli_out_of_memory();
+}
+
+/* The order is the one that holds without a profile. */
+static bool profile_find_other_brokers(struct profile_choice *choice)
+{
+    struct cli *cli = choice->cli;
+    bool uses_variables = choice->origin != PROFILE_FROM_OPTION;
+    const char *servers = NULL;
+    choice->file = uses_variables || cli->has_command_config_option ? cli->command_config : NULL;
+    if (choice->file != NULL && !profile_read_file(choice, &servers))
+        return false;
+    bool is_option = cli->has_bootstrap_option || (cli->has_command_config_option && servers != NULL);
+    bool is_address = cli->has_bootstrap_option || (!is_option && uses_variables && environment_bootstrap() != NULL);
+    choice->brokers = is_address ? cli->bootstrap : servers;
+    choice->brokers_origin = is_option ? PROFILE_FROM_OPTION : PROFILE_FROM_VARIABLE;
+    choice->brokers_from = is_address ? (is_option ? "--bootstrap" : "$RINGMAIN_BOOTSTRAP")
+                                      : (is_option ? "the file of --command-config" : "$RINGMAIN_COMMAND_CONFIG");
+    return true;
+}
+
+static bool profile_leave_unused(const struct profile_choice *choice)
+{
+    const char *name = choice->profile->name, *brokers = profile_key_show("bootstrap.servers", choice->brokers);
+    if (choice->cli->changes && choice->origin == choice->brokers_origin)
+        return cli_error("%s names profile %s (%s), but %s names other brokers (%s). Remove one of the two. Nothing "
+                         "was changed.",
+                         choice->origin == PROFILE_FROM_OPTION ? "--profile" : "$RINGMAIN_PROFILE", name,
+                         choice->own_brokers, choice->brokers_from, brokers);
+    cli_error("Profile %s is not used, because %s names other brokers (%s).", name, choice->brokers_from, brokers);
+    return true;
+}
+
+static void profile_report_ignored(const char *variable)
+{
+    cli_error("$%s is ignored, because --profile is given.", variable);
+}
+
+static void profile_report_use(const struct profile_choice *choice)
+{
+    const struct cli *cli = choice->cli;
+    if (choice->origin == PROFILE_FROM_OPTION && !cli->has_bootstrap_option && environment_bootstrap() != NULL)
+        profile_report_ignored("RINGMAIN_BOOTSTRAP");
+    if (choice->file == NULL && environment_variable("RINGMAIN_COMMAND_CONFIG") != NULL)
+        profile_report_ignored("RINGMAIN_COMMAND_CONFIG");
+    if (choice->file != NULL)
+        cli_error("Using profile %s (%s) with the login of %s.", choice->profile->name, cli->bootstrap, choice->file);
+    else if (cli->changes || cli->is_server)
+        cli_error("Using profile %s (%s).", choice->profile->name, cli->bootstrap);
+}
+
+static bool profile_use(const struct profile_choice *choice)
+{
+    struct cli *cli = choice->cli;
+    if (choice->file != NULL && choice->brokers == NULL && !cli->has_command_config_option)
+        return cli_error("The file of $RINGMAIN_COMMAND_CONFIG names no brokers, so its login may not be meant for "
+                         "profile %s. Unset the variable, or add --profile %s or --profile " PROFILE_NONE ".",
+                         choice->profile->name, choice->profile->name);
+    cli->used_profile = choice->profile;
+    cli->bootstrap = choice->brokers != NULL ? choice->brokers : choice->own_brokers;
+    cli->has_bootstrap = true;
+    cli->command_config = choice->file != NULL ? choice->file : choice->profile->path;
+    if (client_set_bootstrap(&cli->client, cli->bootstrap) != ERR_OK)
+        return cli_error("%s", cli->client.why);
+    profile_report_use(choice);
+    if (choice->file != NULL)
+        return true;
+    cli->parsed_config = profile_resolve(cli, choice->profile);
+    return cli->parsed_config != NULL;
+}
+
+bool profile_choose(struct cli *cli)
+{
+    struct profile_selection selection;
+    if (cli->ignores_profile != NULL && cli->ignores_profile(cli))
+        return cli->profile == NULL || strcmp(cli->profile, PROFILE_NONE) == 0 ||
+               cli_error("--profile cannot be used here, because the file names the clusters.");
+    if (!profile_find_selected(cli, &selection))
+        return false;
+    if (selection.name == NULL)
+        return true;
+    struct profile_choice choice = {cli, ARENA_NEW(cli_value_arena(), struct profile), .origin = selection.origin};
+    if (choice.profile == NULL)
+        return cli_out_of_memory();
+    if (!profile_load(cli, selection.name, choice.profile) ||
+        !profile_brokers(cli, choice.profile, &choice.own_brokers) || !profile_find_other_brokers(&choice))
+        return false;
+    bool is_other_cluster = choice.brokers != NULL && !profile_has_brokers(choice.own_brokers, choice.brokers);
+    return is_other_cluster ? profile_leave_unused(&choice) : profile_use(&choice);
+}
+
+bool profile_choose_registry(struct cli *cli, struct profile_registry *registry)
+{
+    const struct profile *profile = cli->used_profile;
+    const char *url = environment_variable("SCHEMA_REGISTRY_URL");
+    const char *own = config_setting(&profile->settings, "schema.registry.url");
+    bool is_other = url != NULL && (own == NULL || strcmp(url, own) != 0);
+    if (is_other && cli->profile != NULL)
+        profile_report_ignored("SCHEMA_REGISTRY_URL");
+    if (!is_other || cli->profile != NULL)
+        return profile_registry(cli, profile, registry);
+    const char *shown = profile_key_show("schema.registry.url", url);
+    if (cli->changes || cli->is_server)
+        return cli_error("$SCHEMA_REGISTRY_URL (%s) is not the registry of profile %s. Unset the variable, or add "
+                         "--profile %s or --schema-registry URL. Nothing was changed.",
+                         shown, profile->name, profile->name);
+    cli_error("Using the registry of $SCHEMA_REGISTRY_URL (%s), not that of profile %s.", shown, profile->name);
+    *registry = (struct profile_registry){.url = url};
+    return true;
+}

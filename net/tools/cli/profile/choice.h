@@ -1,0 +1,21 @@
+/* net/tools/cli/profile/choice.h -- decides whether a command uses the selected profile. docs/profiles.md has the
+ * rules.
+ *
+ * A profile's login and registry are used only with the profile's own brokers. Options come before variables, and
+ * variables before the profile that `ringmain profile use` has selected. Where two of the same rank name different
+ * clusters, a command that changes something is refused.
+ *
+ * Blocks. Memory: cli_value_arena. Errors: false, after printing the reason.
+ */
+#ifndef RINGMAIN_NET_TOOLS_CLI_PROFILE_CHOICE_H
+#define RINGMAIN_NET_TOOLS_CLI_PROFILE_CHOICE_H
+
+#include "net/tools/cli/profile/endpoints.h"
+
+/* For cli_connect, before --command-config is applied. If the profile is used, it sets cli->used_profile and the
+ * client's address, and the profile becomes cli->command_config unless there is one. */
+bool profile_choose(struct cli *cli) MUST_CHECK;
+/* For a command that uses a profile and has no --schema-registry. A URL of NULL stands for the cluster's registry. */
+bool profile_choose_registry(struct cli *cli, struct profile_registry *registry) MUST_CHECK;
+
+#endif
