@@ -10,6 +10,7 @@
 #include "net/tools/cli/mirror/command.h"
 #include "net/tools/cli/options/spellings.h"
 #include "net/tools/cli/options/values.h"
+#include "net/tools/cli/profile/command.h"
 #include "net/tools/cli/top/clients.h"
 #include "net/tools/cli/top/slow.h"
 #include "net/tools/cli/rest.h"
@@ -66,6 +67,7 @@ static const struct command {
     {"demo", demo_command, "Run a three-node demo cluster on this machine."},
     {"secure", secure_command, "Create the certificates, the admin user and the settings of a secured cluster."},
     {"format", format_command, "Format the log directories of a cluster node."},
+    {"profile", profile_command, "Save the address, login and registry of each cluster, and switch between them."},
     {"topic", topic_command, "Create, list, describe, alter and delete topics, and delete records."},
     {"config", config_command, "Describe and alter the configuration of topics, brokers and groups."},
     {"apply", apply_command, "Make topics, users, ACLs and quotas match a YAML file."},

@@ -30,6 +30,7 @@ CLOSING_SECTIONS = {
     "ENVIRONMENT": {
         "RINGMAIN_BOOTSTRAP": "The brokers to connect to, unless --bootstrap or the file of --command-config names them.",
         "RINGMAIN_COMMAND_CONFIG": "The default of --command-config.",
+        "RINGMAIN_PROFILE": "The default of --profile. The value none turns the selected profile off.",
     },
     "SIGNALS": {
         "SIGTERM, SIGINT": "The broker hands over its partitions, flushes its logs and exits. A second signal ends it at once.",
@@ -38,6 +39,7 @@ CLOSING_SECTIONS = {
     "FILES": {
         "/etc/ringmain/ringmain.properties": "The configuration of ringmain.service.",
         "/etc/ringmain/mirrors/NAME.properties": "The configuration of ringmain-mirror@NAME.service.",
+        "~/.config/ringmain/NAME.properties": "A profile. XDG_CONFIG_HOME replaces ~/.config.",
         "/var/lib/ringmain": "The default log directory of ringmain.service.",
     },
 }
