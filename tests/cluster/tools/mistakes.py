@@ -126,12 +126,13 @@ def every_mistake_gets_one_line_with_its_reason(cluster: Cluster) -> list[str]:
 
 
 def command_lines(program: Program, syntax: Syntax, command: Syntax) -> Iterator[list[str]]:
-    """Up to three arguments with one option, and a valid command line with two more options."""
-    options = [words for name, words in command.options.items() if name not in COMMON]
-    for count, option in itertools.product(range(4), [(), *options]):
+    """Up to three arguments with one of its options, and a valid command line with any option, or with two of its own."""
+    own = [words for name, words in syntax.options.items() if name not in COMMON]
+    for count, option in itertools.product(range(4), [(), *own]):
         yield [*(*syntax.arguments, "1", "1", "1")[:count], *option]
     valid = program.valid_arguments(syntax)
-    yield from ([*valid, *first, *second] for first, second in itertools.combinations_with_replacement(options, 2))
+    yield from ([*valid, *option] for name, option in command.options.items() if name not in COMMON)
+    yield from ([*valid, *first, *second] for first, second in itertools.combinations(own, 2))
 
 
 @scenario(Tier.ALL, nodes="", needs=[Need.NAMESPACES, Need.PREVIOUS_RELEASE], prepare=lambda: build_release(RELEASE_0_7), seconds=900)

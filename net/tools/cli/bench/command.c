@@ -284,7 +284,7 @@ static const struct {
     {{"fetch", "", "Read a topic from its start, again and again.", BENCH_COMMON BENCH_TOPIC "--read-bytes",
       .ignored = BENCH_PRODUCER BENCH_PAYLOAD BENCH_TAIL "--rate"}},
     {{"tail", "", "Write to a topic while consumers follow it, and measure the time from end to end.",
-      BENCH_COMMON BENCH_TOPIC BENCH_PRODUCER BENCH_TAIL "--rate --read-bytes", .ignored = BENCH_PAYLOAD,
+      BENCH_COMMON BENCH_TOPIC BENCH_PRODUCER BENCH_PAYLOAD BENCH_TAIL "--rate --read-bytes",
       .changes = true}},
     {{"ping", "", "Send the smallest requests.", BENCH_COMMON "--rate",
       .ignored = BENCH_TOPIC BENCH_PRODUCER BENCH_PAYLOAD BENCH_TAIL "--read-bytes"}},
@@ -296,7 +296,8 @@ int bench_command(int argc, char **argv)
 {
     struct settings settings = {0};
     const struct cli_option options[] = {
-        {"--topic", "NAME", "Use this topic, and create it if needed (default ringmain-bench).",
+        {"--topic", "NAME", "Use this topic, and create it if needed (default ringmain-bench).\n"
+         "fetch: read this topic (default ringmain-bench).",
          .texts = &settings.topic},
         {"--partitions", "N", "Use N partitions (default 1).", .texts = &settings.partitions},
         {"--replication-factor", "N", "Create the topic with N replicas (default 1).", .texts = &settings.replicas},
@@ -312,14 +313,15 @@ int bench_command(int argc, char **argv)
         {"--acks", "ACKS", "Produce with acks 0, 1 (default) or all.", .texts = &settings.acks},
         {"--record-bytes", "BYTES", "Give each record a value of this size (default 100).",
          .texts = &settings.record_bytes},
-        {"--schema-id", "N", "Begin each value with this schema id, for a validated topic.",
+        {"--schema-id", "N", "Begin each value with this schema id, for a validated topic. Not for tail.",
          .texts = &settings.schema_id},
         {"--records", "N", "Put N records into each batch (default 1000).", .texts = &settings.records},
         {"--batch-bytes", "BYTES", "Fill each batch to this uncompressed size instead of using --records.",
          .texts = &settings.batch_bytes},
         {"--keyed", NULL, "Put a batch for each partition of the broker into every request, as keyed producers do.",
          .flag = &settings.keyed},
-        {"--compression", "CODEC", "Compress batches with none (default), gzip, snappy, lz4 or zstd.",
+        {"--compression", "CODEC", "Compress batches with none (default), gzip, snappy, lz4 or zstd.\n"
+         "tail: only none is possible.",
          .texts = &settings.codec},
         {"--read-bytes", "BYTES", "Fetch at most this much per request (default 1048576).",
          .texts = &settings.read_bytes},

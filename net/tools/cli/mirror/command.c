@@ -25,19 +25,21 @@ enum mirror_action {
     MIRROR_DO_FAILOVER
 };
 
+#define MIRROR_FILE_HELP "FILE has the addresses and logins of both clusters. The options for those have no effect."
+
 static const struct {
     struct cli_subcommand row;
 } mirror_subcommands[] = {
     [MIRROR_DO_CHECK] = {{"check", "FILE", "Check the file and both clusters, and show what would be copied.",
-                          .options = NULL}},
+                          .description = MIRROR_FILE_HELP}},
     [MIRROR_DO_RUN] = {{"run", "FILE", "Copy records, settings and committed offsets until it is stopped.",
-                        .options = NULL}},
+                        .description = MIRROR_FILE_HELP}},
     [MIRROR_DO_DESCRIBE] = {{"describe", "FILE [TOPIC]...", "Show the state and the lag of the copies.",
-                             .options = NULL}},
+                             .description = MIRROR_FILE_HELP}},
     [MIRROR_DO_VERIFY] = {{"verify", "FILE [TOPIC]...", "Compare the records of the copies with those of the source.",
-                           .options = NULL}},
+                           .description = MIRROR_FILE_HELP}},
     [MIRROR_DO_PROMOTE] = {{"promote", "FILE [TOPIC]...", "Make the copies writable once nothing is missing.",
-                            .options = "--reverse --wait"}},
+                            "--reverse --wait", .description = MIRROR_FILE_HELP}},
     [MIRROR_DO_FAILOVER] = {{"failover", "FILE|NAME [TOPIC]...",
                              "Make the copies writable at once, without the source.", "--gap --gap-offsets",
                              .description = "--bootstrap and --command-config replace the file's destination.",

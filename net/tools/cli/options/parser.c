@@ -180,7 +180,7 @@ static bool parser_use_alias(struct parser *parser, const struct alias *alias, s
 {
     if (alias->kind == ALIAS_REFUSED)
         return cli_error("'%.*s' is not supported%s. %s", SLICE_ARG(name),
-                         alias->pattern == NULL ? "" : " with this value", alias->ours);
+                         parser_takes_value(alias) ? " with this value" : "", alias->ours);
     if (parser->use_count == PARSER_ALIASES_MAX)
         return cli_error("'%.*s' is one argument too many.", SLICE_ARG(name));
     if (alias->value != NULL)

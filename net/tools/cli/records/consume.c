@@ -444,6 +444,8 @@ static bool consume(struct consumer *consumer, const char *group, const char *in
 static bool consume_choose_range(struct consumer *consumer, const char *text)
 {
     const char *colon = text == NULL ? NULL : strchr(text, ':');
+    if (text != NULL && text[0] == '+')
+        cli_error("Warning: The offset %s is not counted from the start of the partition, as it is in rpk.", text);
     if (colon == NULL)
         return cli_number_in("--offset", text, 0, INT64_MAX, &consumer->offset);
     const char *first = arena_string(cli_value_arena(), text, (size_t)(colon - text)), *end = colon + 1;

@@ -28,10 +28,10 @@ static struct slice status_text(const struct json *object, const char *name)
 
 static bool status_is_selected(const struct cli *cli, struct slice topic)
 {
-    for (int i = 0; i < cli->word_count; i++)
+    for (int i = 1; i < cli->word_count; i++)
         if (slice_equal_string(topic, cli->words[i]))
             return true;
-    return cli->word_count == 0;
+    return cli->word_count == 1;
 }
 
 static bool status_is_before(const struct json *a, const struct json *b)
@@ -111,7 +111,7 @@ static bool status_check_complete(const struct tier_status *status, const struct
                                     "is incomplete.",
                                     text_quotable(metadata->topics.items[t].name, name, sizeof name), offline_count);
     }
-    for (int i = 0; is_complete && i < status->cli->word_count; i++) {
+    for (int i = 1; is_complete && i < status->cli->word_count; i++) {
         bool is_found = false;
         for (size_t k = 0; !is_found && k < json_length(status->partitions); k++)
             is_found = slice_equal_string(status_text(json_at(status->partitions, k), "topic"), status->cli->words[i]);
