@@ -13,7 +13,6 @@ struct profile_choice {
     const char *own_brokers;
     const char *file;                   /* client properties that replace the profile's login, or NULL */
     const char *brokers, *brokers_from; /* that an option or a variable names, or NULL */
-    enum profile_origin brokers_origin;
 };
 
 static bool profile_has_broker(const char *brokers, struct slice address)
@@ -61,21 +60,8 @@ static bool profile_find_other_brokers(struct profile_choice *choice)
     bool is_option = cli->has_bootstrap_option || (cli->has_command_config_option && servers != NULL);
     bool is_address = cli->has_bootstrap_option || (!is_option && uses_variables && environment_bootstrap() != NULL);
     choice->brokers = is_address ? cli->bootstrap : servers;
-    choice->brokers_origin = is_option ? PROFILE_FROM_OPTION : PROFILE_FROM_VARIABLE;
     choice->brokers_from = is_address ? (is_option ? "--bootstrap" : "$RINGMAIN_BOOTSTRAP")
                                       : (is_option ? "the file of --command-config" : "$RINGMAIN_COMMAND_CONFIG");
-    return true;
-}
-
-static bool profile_leave_unused(const struct profile_choice *choice)
-{
-    const char *name = choice->profile->name, *brokers = profile_key_show("bootstrap.servers", choice->brokers);
-    if (choice->cli->changes && choice->origin == choice->brokers_origin)
-        return cli_error("%s names profile %s (%s), but %s names other brokers (%s). Remove one of the two. Nothing "
-                         "was changed.",
-                         choice->origin == PROFILE_FROM_OPTION ? "--profile" : "$RINGMAIN_PROFILE", name,
-                         choice->own_brokers, choice->brokers_from, brokers);
-    cli_error("Profile %s is not used, because %s names other brokers (%s).", name, choice->brokers_from, brokers);
     return true;
 }
 
@@ -100,10 +86,6 @@ static void profile_report_use(const struct profile_choice *choice)
 static bool profile_use(const struct profile_choice *choice)
 {
     struct cli *cli = choice->cli;
-    if (choice->file != NULL && choice->brokers == NULL && !cli->has_command_config_option)
-        return cli_error("The file of $RINGMAIN_COMMAND_CONFIG names no brokers, so its login may not be meant for "
-                         "profile %s. Unset the variable, or add --profile %s or --profile " PROFILE_NONE ".",
-                         choice->profile->name, choice->profile->name);
     cli->used_profile = choice->profile;
     cli->bootstrap = choice->brokers != NULL ? choice->brokers : choice->own_brokers;
     cli->has_bootstrap = true;
@@ -133,8 +115,11 @@ bool profile_choose(struct cli *cli)
     if (!profile_load(cli, selection.name, choice.profile) ||
         !profile_brokers(cli, choice.profile, &choice.own_brokers) || !profile_find_other_brokers(&choice))
         return false;
-    bool is_other_cluster = choice.brokers != NULL && !profile_has_brokers(choice.own_brokers, choice.brokers);
-    return is_other_cluster ? profile_leave_unused(&choice) : profile_use(&choice);
+    if (choice.brokers == NULL || profile_has_brokers(choice.own_brokers, choice.brokers))
+        return profile_use(&choice);
+    cli_error("Profile %s is not used, because %s names other brokers (%s).", choice.profile->name, choice.brokers_from,
+              profile_key_show("bootstrap.servers", choice.brokers));
+    return true;
 }
 
 bool profile_choose_registry(struct cli *cli, struct profile_registry *registry)
@@ -147,12 +132,8 @@ bool profile_choose_registry(struct cli *cli, struct profile_registry *registry)
         profile_report_ignored("SCHEMA_REGISTRY_URL");
     if (!is_other || cli->profile != NULL)
         return profile_registry(cli, profile, registry);
-    const char *shown = profile_key_show("schema.registry.url", url);
-    if (cli->changes || cli->is_server)
-        return cli_error("$SCHEMA_REGISTRY_URL (%s) is not the registry of profile %s. Unset the variable, or add "
-                         "--profile %s or --schema-registry URL. Nothing was changed.",
-                         shown, profile->name, profile->name);
-    cli_error("Using the registry of $SCHEMA_REGISTRY_URL (%s), not that of profile %s.", shown, profile->name);
+    cli_error("Using the registry of $SCHEMA_REGISTRY_URL (%s), not that of profile %s.",
+              profile_key_show("schema.registry.url", url), profile->name);
     *registry = (struct profile_registry){.url = url};
     return true;
 }

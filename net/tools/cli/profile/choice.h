@@ -1,9 +1,8 @@
 /* net/tools/cli/profile/choice.h -- decides whether a command uses the selected profile. docs/profiles.md has the
  * rules.
  *
- * A profile's login and registry are used only with the profile's own brokers. Options come before variables, and
- * variables before the profile that `ringmain profile use` has selected. Where two of the same rank name different
- * clusters, a command that changes something is refused.
+ * A profile's login and registry are used only with the profile's own brokers. Options and variables win over a
+ * profile, except that --profile, being an option, wins over the variables.
  *
  * Blocks. Memory: cli_value_arena. Errors: false, after printing the reason.
  */
