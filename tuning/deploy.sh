@@ -58,7 +58,7 @@ node_id() {
 
 # DURATION SUBCOMMAND...: logs in with the node's certificate, so no password leaves the operator's machine.
 ask_cluster() {
-    "$STATE/ringmain" cluster "${@:2}" --max-wait "$1" --bootstrap "$(internal_address)" \
+    RINGMAIN_PROFILE=none "$STATE/ringmain" cluster "${@:2}" --max-wait "$1" --bootstrap "$(internal_address)" \
         --command-config <(cat "$CONFIG" && printf '\n\nsecurity.protocol=SSL\n')
 }
 

@@ -172,7 +172,7 @@ static bool trial_bench(struct trial *trial, const struct trial_load *load, cons
     const char *log = sysfs_format(files, "%s/bench.log", trial->scratch.items[0]);
     const char *command =
         sysfs_format(files,
-                     "bench produce --json --acks all --bootstrap %s --pid %d "
+                     "bench produce --json --profile none --acks all --bootstrap %s --pid %d "
                      "--command-config /dev/null " /* the private broker needs none from the environment */
                      "--batch-bytes %d --in-flight %d --partitions %d --connections %d --threads %d --rate %lld "
                      "--seconds %.2f --warm-up %.2f",

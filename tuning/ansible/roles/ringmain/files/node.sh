@@ -43,7 +43,7 @@ start_options() { unit Environment | sed -nE 's/.*RINGMAIN_OPTIONS=(--(cluster|j
 # FILE: the same with the paths of the staged stores.
 with_staged_files() { sed "s|$FILES/|$STAGE/files/|g" "$1"; }
 
-ask() { "$STAGE/client" "$@" --command-config <(with_staged_files client.properties); }
+ask() { RINGMAIN_PROFILE=none "$STAGE/client" "$@" --command-config <(with_staged_files client.properties); }
 
 # ---- reading settings ------------------------------------------------------------------------------------------------
 
