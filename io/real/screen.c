@@ -40,10 +40,17 @@ static struct {
     int error; /* errno of the first failure to draw */
 } screen = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
+/* Job control applies only to the controlling terminal; tcgetpgrp fails for any other. */
+static bool screen_is_in_background(void)
+{
+    pid_t output_group = tcgetpgrp(STDOUT_FILENO), input_group = tcgetpgrp(screen.modes_fd);
+    return (output_group > 0 && output_group != getpgrp()) || (input_group > 0 && input_group != getpgrp());
+}
+
 bool screen_is_available(void)
 {
     const char *type = getenv("TERM");
-    return console_output_is_terminal() && (type == NULL || strcmp(type, "dumb") != 0);
+    return console_output_is_terminal() && (type == NULL || strcmp(type, "dumb") != 0) && !screen_is_in_background();
 }
 
 bool screen_has_keys(void)
@@ -124,13 +131,6 @@ static void screen_draw(void)
 }
 
 /* ---- the terminal's modes ---------------------------------------------------------------------------------------- */
-
-/* Job control applies only to the controlling terminal; tcgetpgrp fails for any other. */
-static bool screen_is_in_background(void)
-{
-    pid_t output_group = tcgetpgrp(STDOUT_FILENO), input_group = tcgetpgrp(screen.modes_fd);
-    return (output_group > 0 && output_group != getpgrp()) || (input_group > 0 && input_group != getpgrp());
-}
 
 static void screen_apply_modes(const struct termios *modes)
 {

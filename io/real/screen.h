@@ -27,8 +27,10 @@ struct screen_content {
     bool stays; /* if it is the last content, it is printed after the terminal has been restored */
 };
 
-bool screen_is_available(void); /* standard output is a terminal that can move its cursor */
-bool screen_has_keys(void);     /* standard input is a terminal */
+/* Standard output is a terminal that can move its cursor, and the process is not in the background, where timeout(1)
+ * starts it for good. */
+bool screen_is_available(void);
+bool screen_has_keys(void); /* standard input is a terminal */
 bool screen_open(char why[WHY_SIZE]) MUST_CHECK;
 /* The content must not change until the next call or screen_close has returned. False: drawing has failed. */
 bool screen_show(const struct screen_content *content, char why[WHY_SIZE]) MUST_CHECK;

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
+from tests.cluster.tools.advice import CLIENTS
 from tests.harness.nodes import Cluster
 from tests.harness.programs import build_release
 from tests.harness.scenario import Need, Tier, scenario
@@ -96,6 +97,13 @@ def check_mistyped_option(program: Program, syntax: Syntax) -> list[str]:
     return check_refusal(program.run(*syntax.words, mistyped(name), "--help"), f"Did you mean {name}?")
 
 
+def check_numbers(program: Program, syntax: Syntax) -> list[str]:
+    """Only of clients, which end when they cannot connect. Any refusal has a reason."""
+    numbers = [name for name, words in syntax.options.items() if words[1:] == ("1",) and name not in COMMON]
+    tried = [program.try_out(syntax, *syntax.arguments, name, "-7") for name in numbers if syntax.words[0] in CLIENTS]
+    return [f"`{' '.join(done.args[1:])}` gives no reason" for done in tried if done.returncode and not done.stderr.startswith("ringmain")]
+
+
 def check_subcommand(program: Program, syntax: Syntax, command: Syntax) -> list[str]:
     name, title = syntax.words[1], " ".join(syntax.words)
     problems = check_refusal(program.run(command.words[0], mistyped(name), *syntax.arguments), f"Did you mean {name}?")
@@ -117,7 +125,9 @@ def every_mistake_gets_one_line_with_its_reason(cluster: Cluster) -> list[str]:
     problems = [] if len(commands) > 30 and len(subcommands) > 80 else [f"the help lists only {commands} and {len(subcommands)} subcommands"]
     for name in commands:
         problems += check_refusal(program.run(mistyped(name)), f"Did you mean {name}?")
-        problems += [] if program.listed(name) else check_mistyped_option(program, program.syntax(name))
+        if not program.listed(name):
+            syntax = program.syntax(name)
+            problems += check_mistyped_option(program, syntax) + check_numbers(program, syntax)
     offered = {(syntax.words[0], option) for syntax, _ in subcommands for option in syntax.options}
     problems += {f"no subcommand of {command.words[0]} has {option}" for _, command in subcommands for option in command.options
                  if (command.words[0], option) not in offered}
@@ -143,7 +153,9 @@ def command_lines_of_release_0_7_keep_their_exit_codes(cluster: Cluster) -> list
         problems = []
         for words in command_lines(new, syntax, command):
             before, now = old.try_out(syntax, *words), new.try_out(syntax, *words)
-            if before.returncode != now.returncode:
+            # With --if-exists, 0.7 refused these mistakes only after it had connected and found the topics.
+            is_refused_earlier = syntax.words == ("topic", "alter") and set(words) == {"1", "--if-exists"}
+            if before.returncode != now.returncode and "is an unknown option" not in before.stderr and not is_refused_earlier:
                 problems.append(f"`{' '.join(now.args[1:])}` exited with {before.returncode}, and now with {now.returncode}: {now.stderr[:200]}")
         return problems
 

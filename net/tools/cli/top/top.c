@@ -154,9 +154,9 @@ static int watch_on_screen(struct top *top)
 
 static bool options_are_good(struct top *top, const char *interval, const char *count, const char *hottest)
 {
-    return cli_number("--interval", interval, &top->interval_ms) && cli_number("--count", count, &top->count) &&
-           cli_number("--partitions", hottest, &top->hottest) && top->interval_ms >= 1 && top->interval_ms <= 3600000 &&
-           top->count >= 0 && top->hottest >= 0 && top->hottest <= HOTTEST_MAX;
+    return cli_number_in("--interval", interval, 1, 3600000, &top->interval_ms) &&
+           cli_number_in("--count", count, 0, INT64_MAX, &top->count) &&
+           cli_number_in("--partitions", hottest, 0, HOTTEST_MAX, &top->hottest);
 }
 
 int top_command(int argc, char **argv)
