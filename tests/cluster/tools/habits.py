@@ -24,7 +24,7 @@ RPK = (
     ("topic consume chat --offset 0:2", "", "a\nb\n"),
     ("topic consume chat -p 0 -o 1:3 -f '%o %v %h\\n'", "", "1 b trace=1\n2 c trace=1\n"),
     ("topic consume chat -n 1 -f json", "", '"offset"'),
-    ("topic consume chat -o :1", "", "a\n"),
+    ("topic --timeout 9000 consume chat -o :1", "", "a\n"),
     ("topic consume chat --partitions 0 -o 3:99", "", "d\n"),
     ("topic consume chat -o :end --read-committed", "", "a\nb\nc\nd\n"),
     ("topic consume chat -o start -n 2", "", "a\nb\n"),

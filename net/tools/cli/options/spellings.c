@@ -44,36 +44,43 @@ static const struct {
     {"cluster", "config", "Use `ringmain config describe broker ''`, or alter instead of describe."},
 };
 
-/* The options that select a cluster may precede the command, as with rpk and kubectl. */
-static int spellings_skip_options(int argc, char **argv)
+/* The options that select a cluster may precede each word of the command, as with rpk and kubectl. */
+static int spellings_skip_options(int argc, char **argv, int at)
 {
-    int at = 1;
     while (at < argc) {
         struct slice name = slice_of(argv[at], strcspn(argv[at], "="));
-        if (!parser_is_listed("--profile -b --bootstrap --bootstrap-server --brokers --command-config -X", name))
+        if (!parser_is_listed("--profile -b --bootstrap --bootstrap-server --brokers --command-config --timeout -X",
+                              name))
             break;
         at += argv[at][name.length] == '=' ? 1 : 2;
     }
     return MIN(at, argc);
 }
 
+/* Removes argv[at] by moving the arguments from `first` on to the right. Returns the new index of that first one. */
+static int spellings_remove(char **argv, int first, int at)
+{
+    memmove(&argv[first + 1], &argv[first], (size_t)(at - first) * sizeof *argv);
+    return first + 1;
+}
+
 int spellings_find_command(int argc, char **argv)
 {
-    int at = spellings_skip_options(argc, argv), word_count = 1;
+    int at = spellings_skip_options(argc, argv, 1);
     if (at == argc)
         return argc;
     const char *name = argv[at];
+    int second = spellings_skip_options(argc, argv, at + 1), first = spellings_remove(argv, 1, at);
     for (const struct spelling *each = spellings; each < spellings + COUNT_OF(spellings); each++) {
-        if (parser_is_listed(each->first, slice_from_string(argv[at])) &&
-            (each->second == NULL || (at + 1 < argc && strcmp(argv[at + 1], each->second) == 0))) {
+        if (parser_is_listed(each->first, slice_from_string(name)) &&
+            (each->second == NULL || (second < argc && strcmp(argv[second], each->second) == 0))) {
             name = each->command;
-            word_count += each->second != NULL;
+            first = each->second == NULL ? first : spellings_remove(argv, first, second);
             break;
         }
     }
-    memmove(&argv[1 + word_count], &argv[1], (size_t)(at - 1) * sizeof *argv);
-    argv[word_count] = (char *)name;
-    return word_count;
+    argv[first - 1] = (char *)name;
+    return first - 1;
 }
 
 const char *spellings_advice(const char *command, const char *subcommand)
