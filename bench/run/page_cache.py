@@ -16,6 +16,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+TOP = Path("/sys/fs/cgroup")
 MIB = 1 << 20
 FULL = 0.9  # reclaim frees pages in batches, so a full cache stays a little below its size
 
@@ -89,7 +90,7 @@ class CgroupCache(Cache):
 
 
 class Caches:
-    """The cgroups of one benchmark, below the cgroup of this process. Close it after the brokers have ended."""
+    """The cgroups of one benchmark, if possible below the cgroup of this process. Close it after the brokers have ended."""
 
     def __init__(self, size_mib: int, directory: str) -> None:
         self.size_mib, self.directory = size_mib, Path(directory)
@@ -113,12 +114,17 @@ class Caches:
         return path
 
     def _enable_controller(self) -> None:
-        """In version 2 only a cgroup without processes can limit its children, so this process and its ancestors move to a child."""
+        """In version 2 only a cgroup without processes can limit its children, so this process and its ancestors move to a child.
+
+        Other processes, such as those of a login session, are left alone. Root then uses the top of the hierarchy."""
         control = self.parent / "cgroup.subtree_control"
         if not control.exists() or "memory" in control.read_text().split():
             return
         if not members(self.parent) <= ancestors():
-            raise OSError(f"{self.parent} has other processes; start the benchmark with `systemd-run --scope -p Delegate=yes`")
+            if not os.access(TOP, os.W_OK) or "memory" not in (TOP / control.name).read_text().split():
+                raise OSError(f"{self.parent} has other processes; start the benchmark with `systemd-run --scope -p Delegate=yes`")
+            self.parent = TOP
+            return
         leaf = self._create("load")
         self.cleanup.callback(move_members, leaf, self.parent)
         move_members(self.parent, leaf)

@@ -10,7 +10,7 @@ import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
-from tests.harness import cpu_limits
+from tests.harness import cgroups
 from tests.harness.nodes import TOP
 from tests.harness.programs import PREVIOUS_RELEASE
 
@@ -70,7 +70,7 @@ def is_met(need: Need) -> bool:
         case Need.NAMESPACES:
             return succeeds("unshare", "-n", "ip", "link", "add", "probe", "type", "bridge")
         case Need.CPU_LIMITS:
-            return cpu_limits.are_available()
+            return cgroups.are_available("cpu")
         case Need.PREVIOUS_RELEASE:
             return "RINGMAIN_PREVIOUS" in os.environ or succeeds("git", "cat-file", "-e", PREVIOUS_RELEASE + "^{commit}")
         case Need.CARGO:

@@ -12,6 +12,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
+from tests.harness import cgroups
 from tests.harness.broker import Broker
 from tests.harness.nodes import wait_for
 from tests.harness.ports import free_port
@@ -118,22 +119,6 @@ def too_many_shards(checks: Results, binary: str, work: Path) -> None:
         broker.kill()
 
 
-def make_group() -> Path | None:
-    """A control group with little memory; None: this machine gives none."""
-    for root, limit in (("/sys/fs/cgroup/memory", "memory.limit_in_bytes"), ("/sys/fs/cgroup", "memory.max")):
-        group = Path(root) / f"ringmain-test-{os.getpid()}"
-        try:
-            group.mkdir()
-            if (group / limit).exists():
-                (group / limit).write_text(str(CONTAINER_BYTES))
-                return group
-            group.rmdir()
-        except OSError:
-            if group.exists():
-                group.rmdir()
-    return None
-
-
 class Contained(Broker):
     group = Path()
 
@@ -141,11 +126,7 @@ class Contained(Broker):
         (self.group / "cgroup.procs").write_text(str(os.getpid()))
 
 
-def container(checks: Results, binary: str, work: Path) -> None:
-    group = make_group()
-    if group is None:
-        checks.skip("a container's memory limit", "cannot create a control group")
-        return
+def start_in_group(checks: Results, binary: str, work: Path, group: Path) -> None:
     broker = Contained(binary, work / "contained", f"log.dirs={work}/contained/data", "ringmain.metrics.enable=true",
                        "ringmain.metrics.port=0", "ringmain.shards=2")
     broker.group = group
@@ -162,8 +143,14 @@ def container(checks: Results, binary: str, work: Path) -> None:
         broker.stop()
     finally:
         broker.kill()
-        wait_for(lambda: not (group / "cgroup.procs").read_text().strip(), 60)
-        group.rmdir()
+
+
+def container(checks: Results, binary: str, work: Path) -> None:
+    if not cgroups.are_available("memory"):
+        checks.skip("a container's memory limit", "cannot create a control group")
+        return
+    with cgroups.with_memory(CONTAINER_BYTES) as group:
+        start_in_group(checks, binary, work, group)
 
 
 def main() -> None:

@@ -3,15 +3,13 @@ Also certificates that are renewed in a running container."""
 
 from __future__ import annotations
 
-import contextlib
 import json
-import os
 import re
 import ssl
 import tarfile
-from collections.abc import Iterator
 from pathlib import Path
 
+from tests.harness import cgroups
 from tests.harness.certificates import Identity, issue
 from tests.harness.nodes import wait_for
 from tests.harness.results import Results, Skip
@@ -76,22 +74,6 @@ def commands_read_the_variables_without_a_broker(checks: Results, engine: Engine
     checks.check("tier", tier.exit_code() == 1 and tier.logged("the URL must have the form"), tier.log())
 
 
-@contextlib.contextmanager
-def memory_group() -> Iterator[Path]:
-    is_v1 = Path("/sys/fs/cgroup/memory").exists()
-    group = Path("/sys/fs/cgroup", "memory" if is_v1 else "", f"ringmain-test-{os.getpid()}")
-    try:
-        group.mkdir()
-    except OSError as error:
-        raise Skip("needs a memory cgroup") from error
-    try:
-        (group / ("memory.limit_in_bytes" if is_v1 else "memory.max")).write_text(str(MEMORY_BYTES))
-        yield group
-    finally:
-        wait_for(lambda: not (group / "cgroup.procs").read_text(), WAIT_SECONDS)
-        group.rmdir()
-
-
 @test(Tier.ALL)
 def commands_fit_beside_a_broker_in_256_mib(checks: Results, binary: str, work: Path) -> None:
     """The topic's one segment is larger than the memory."""
@@ -109,8 +91,10 @@ def commands_fit_beside_a_broker_in_256_mib(checks: Results, binary: str, work: 
                                             "top --count 1 --interval 100", "txn list", "user list", "quota describe", "features describe",
                                             "config describe broker 7", "start --env --check")),
     ]
+    if not cgroups.are_available("memory"):
+        raise Skip("needs a memory cgroup")
     pod = create_pod(Engine(Image(binary, work), work))
-    with memory_group() as pod.cgroup, pod:
+    with cgroups.with_memory(MEMORY_BYTES) as pod.cgroup, pod:
         for command in commands:
             done = pod.execute("bash", "-o", "pipefail", "-c", f"{command} >/dev/null")
             checks.check(command, done.returncode == 0 and pod.is_running(), f"{done.returncode} {done.stderr}")
