@@ -1,7 +1,8 @@
 """A host for a container engine: its own mounts, network, process ids, host name, IPC and cgroups, and no route out.
 
 Its /usr is this machine's, read-only, below the engines' programs. The rest of its root is a temporary folder. It changes none of the
-machine's sysctls, addresses, firewall rules, mounts or cgroups beyond its lifetime, which keeper.py ends with the test's."""
+machine's sysctls, addresses, firewall rules, mounts or cgroups beyond its lifetime, which keeper.py ends with the test's.
+Only the kernel's modules stay loaded, and with cgroup v2 the controllers stay enabled (tests/harness/cgroups.py)."""
 
 from __future__ import annotations
 
@@ -16,25 +17,27 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
 from tests.engines import keeper, programs
-from tests.harness import network
+from tests.harness import cgroups, network
 from tests.harness.nodes import wait_for
+from tests.harness.requirements import succeeds
 from tests.harness.results import Skip
 from tests.packaging.support import enter_private_mounts, mount, require
 
 PATH = "/usr/sbin:/usr/bin:/opt/kubernetes/bin"
 START_SECONDS = 600
-CONTROLLERS = {"cpu", "cpuacct", "cpuset", "devices", "freezer", "memory", "pids"}
+V2_CONTROLLERS = ("cpu", "cpuset", "memory", "pids")
+CONTROLLERS = V2_CONTROLLERS if cgroups.is_v2() else (*V2_CONTROLLERS, "cpuacct", "devices", "freezer")
+# A host cannot load modules itself. Each has a file that shows that the kernel has it.
+MODULES = {"overlay": "/sys/module/overlay", "br_netfilter": "/proc/sys/net/bridge", "nf_conntrack": "/proc/sys/net/netfilter/nf_conntrack_max"}
 
 
 def require_support() -> None:
     require("ip", "nsenter")
-    cgroups = keeper.cgroups_of("self")
-    if not CONTROLLERS <= {controller for name in cgroups for controller in name.split(",")}:
-        raise Skip("needs the controllers of cgroup v1; the engines' hosts do not support cgroup v2")
-    if os.geteuid() != 0 or not all(os.access(cgroup, os.W_OK) for cgroup in cgroups.values()):
-        raise Skip("needs root and writable cgroups")
-    if "overlay" not in Path("/proc/filesystems").read_text().split():
-        raise Skip("needs overlayfs")
+    if os.geteuid() != 0 or not cgroups.are_available(*CONTROLLERS):
+        raise Skip(f"needs root and writable cgroups with the controllers {', '.join(CONTROLLERS)}")
+    for module, sign in MODULES.items():
+        if not Path(sign).exists() and not succeeds("modprobe", module):
+            raise Skip(f"needs the kernel module {module}")
 
 
 class Host:
@@ -122,6 +125,8 @@ def running(name: str, owner: int = 0, folders: Mapping[Path, str] | None = None
     require_support()
     engines, pairs = programs.engines(), [str(word) for pair in (folders or {}).items() for word in pair]
     folder = Path(tempfile.mkdtemp(prefix=f"ringmain-{name}-"))
+    if cgroups.is_v2():
+        cgroups.enable_at_top(*CONTROLLERS)
     command = [sys.executable, "-I", keeper.__file__, str(folder), str(owner), name, str(engines), *pairs]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True) as process:
         assert process.stdin is not None and process.stdout is not None

@@ -61,7 +61,7 @@ def kill_a_test(use: Use, binary: str) -> list[str]:
     sender.close()
     host = Host(receiver.recv())
     during, routes = settings(), host.run("ip", "route", "show", "table", "all", "default")
-    traces = [Path(f"/proc/{host.init}"), *keeper.cgroups_of(host.init).values(), host.folder]
+    traces = [Path(f"/proc/{host.init}"), *keeper.cgroups_of(host.init).values(), *keeper.cgroups_for(host.folder.name).values(), host.folder]
     require(all(path.exists() for path in traces), "the host runs")
     assert test.pid is not None
     os.killpg(test.pid, signal.SIGKILL)

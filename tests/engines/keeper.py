@@ -26,6 +26,9 @@ CLONE_NEWUSER, CLONE_NEWPID, CLONE_NEWNET = 0x10000000, 0x20000000, 0x40000000
 MS_RDONLY, MS_REMOUNT, MS_BIND, MS_REC, MS_PRIVATE, MS_SHARED = 1, 1 << 5, 1 << 12, 1 << 14, 1 << 18, 1 << 20
 MNT_DETACH = 2
 CPU_SHARES = 6144  # A new cgroup has the weight of one process, 1024, with which a control plane starves on a busy machine.
+CPU_WEIGHT = 600  # the same in version 2, where a process has 100
+CGROUPS, UNIFIED = Path("/sys/fs/cgroup"), ""  # The hierarchy of version 2 has no name.
+IS_V2 = (CGROUPS / "cgroup.controllers").exists()
 ROOT = Path("root")  # relative, because the host's user may not search the folders above it
 LIBC = ctypes.CDLL(None, use_errno=True)
 
@@ -40,9 +43,14 @@ def mount(source: str | Path, target: str | Path, kind: str = "", options: str =
 
 
 def cgroups_of(process: int | str) -> dict[str, Path]:
-    """Its cgroup in each v1 hierarchy, by the mount option that selects the hierarchy."""
+    """Its cgroup in the hierarchy of version 2, or in each of version 1 by the mount option that selects the hierarchy."""
     lines = (line.split(":", 2) for line in Path(f"/proc/{process}/cgroup").read_text().splitlines())
-    return {name: Path(f"/sys/fs/cgroup/{name.removeprefix('name=')}{path}") for _, name, path in lines if name}
+    return {name: Path(f"{CGROUPS}/{name.removeprefix('name=')}{path}") for _, name, path in lines if (name == UNIFIED) == IS_V2}
+
+
+def cgroups_for(name: str) -> dict[str, Path]:
+    """In version 2, the keeper's own cgroup cannot pass controllers on, because it has processes."""
+    return {hierarchy: parent / name for hierarchy, parent in ({UNIFIED: CGROUPS} if IS_V2 else cgroups_of("self")).items()}
 
 
 def chown_tree(top: Path, owner: int) -> None:
@@ -58,7 +66,16 @@ def create_cgroups(cgroups: dict[str, Path], owner: int) -> None:
                 (cgroup / file).write_text((cgroup.parent / file).read_text())
         if "cpu" in name.split(","):
             (cgroup / "cpu.shares").write_text(str(CPU_SHARES))
+        if name == UNIFIED:
+            (cgroup / "cpu.weight").write_text(str(CPU_WEIGHT))
         chown_tree(cgroup, owner)
+
+
+def pass_controllers_on(top: Path) -> None:
+    """For version 2. The caller has made `top` the root of its cgroup namespace, and leaves it so that it has no processes."""
+    (top / "init").mkdir()
+    (top / "init/cgroup.procs").write_text("0")
+    (top / "cgroup.subtree_control").write_text(" ".join(f"+{name}" for name in (top / "cgroup.controllers").read_text().split()))
 
 
 def remove_cgroups(cgroups: dict[str, Path]) -> None:
@@ -118,6 +135,9 @@ def mount_devices() -> None:
 def mount_cgroups() -> None:
     """In the cgroup namespace, the top of each hierarchy is the host's own cgroup."""
     top = ROOT / "sys/fs/cgroup"
+    if IS_V2:
+        mount("cgroup2", top, "cgroup2")
+        return
     mount("tmpfs", top, "tmpfs", "mode=755")
     for name in cgroups_of("self"):
         place = top / name.removeprefix("name=")
@@ -187,6 +207,8 @@ def run_host(cgroups: dict[str, Path], owner: int, name: str, programs: str, fol
             enter_user_namespace(far)
         far.close()
         call("unshare", CLONE_NEWNS | CLONE_NEWCGROUP | CLONE_NEWUTS | CLONE_NEWIPC | CLONE_NEWPID | CLONE_NEWNET)
+        if IS_V2:
+            pass_controllers_on(cgroups[UNIFIED])
         os.waitpid(fork(lambda: become_init(name, owner)), 0)
 
     child = fork(outer_process)
@@ -202,7 +224,7 @@ def main(folder: str, owner: str, name: str, programs: str, *folders: str) -> No
     for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.SIG_IGN)
     os.umask(0o022)
-    cgroups = {hierarchy: own / Path(folder).name for hierarchy, own in cgroups_of("self").items()}
+    cgroups = cgroups_for(Path(folder).name)
     try:
         Path(folder, "host").mkdir()
         os.chdir(Path(folder, "host"))

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The image under real Docker and on a real Kubernetes node. Each engine has namespaces of its own, without a route out.
 
-They need root and cgroup v1. To work on a scenario or the chart, start a cluster with --cluster."""
+They need root. To work on a scenario or the chart, start a cluster with --cluster."""
 
 from __future__ import annotations
 
