@@ -156,8 +156,12 @@ def run_once(bench: Any, jvm: Jvm, name: str, binary: str | None, key: str) -> d
 
 def chosen(bench: Any) -> list[str]:
     keys = [key for key in WORKLOADS if key in bench.options.only or not (bench.options.only or bench.options.smoke)]
+    kernel = "" if drive_model.can_limit_dirty_pages() else "Linux 6.2"
+    if keys and kernel and bench.options.smoke:
+        bench.note(f"The drives' dirty pages were NOT limited, because that needs {kernel}.")
+        kernel = ""
     for key in keys.copy():
-        if lacking := drive_model.missing(WORKLOADS[key].file_system) or ("" if shutil.which("java") else "Java"):
+        if lacking := drive_model.missing(WORKLOADS[key].file_system) or kernel or ("" if shutil.which("java") else "Java"):
             keys.remove(key)
             (bench.failures.append if bench.options.only else bench.note)(f"The workload {key} was left out: it needs {lacking}.")
     return keys

@@ -65,10 +65,14 @@ class Counters(NamedTuple):
 
 def missing(file_system: str) -> str:
     """What this machine lacks for a drive, or an empty string."""
-    needs = {"root": os.geteuid() == 0, MKFS[file_system][0]: shutil.which(MKFS[file_system][0]), "losetup": shutil.which("losetup"),
-             "Linux 6.2": any(Path("/sys/class/bdi").glob("*/max_bytes"))}
+    needs = {"root": os.geteuid() == 0, MKFS[file_system][0]: shutil.which(MKFS[file_system][0]), "losetup": shutil.which("losetup")}
     needs |= {path: Path(path).exists() for path in ("/dev/fuse", "/dev/loop-control", PROGRAM)}
     return ", ".join(name for name, is_there in needs.items() if not is_there)
+
+
+def can_limit_dirty_pages() -> bool:
+    """Without that, a model that is slowed down works, but its figures mean nothing."""
+    return any(Path("/sys/class/bdi").glob("*/max_bytes"))
 
 
 def _run(*words: object) -> None:
@@ -129,7 +133,7 @@ class Drive:
         device = _add_loop_device(stack)
         _run("losetup", "--direct-io=on", "--sector-size", 4096, f"/dev/{device}", image)
         stack.callback(_run, "losetup", "--detach", f"/dev/{device}")
-        for name, value in (DEVICE_SETTINGS if has_real_speed else DEVICE_SETTINGS | DIRTY_LIMIT).items():
+        for name, value in (DEVICE_SETTINGS if has_real_speed or not can_limit_dirty_pages() else DEVICE_SETTINGS | DIRTY_LIMIT).items():
             Path("/sys/block", device, name).write_text(str(value))
         _run(*MKFS[file_system], *(REAL_SPEED_MKFS[file_system] if has_real_speed else []), f"/dev/{device}")
         path.mkdir()
