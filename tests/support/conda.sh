@@ -15,6 +15,7 @@ python3 -m venv "$venv"
 "$venv/bin/pip" install -q --disable-pip-version-check --only-binary :all: py-rattler==0.30.2
 "$venv/bin/python" - "$prefix" "$@" <<'END'
 import asyncio
+import os
 import sys
 
 import rattler
@@ -29,4 +30,5 @@ async def main(prefix, *words):
 
 
 asyncio.run(main(*sys.argv[1:]))
+os._exit(0)  # The library's threads sometimes abort the process while Python shuts down.
 END
