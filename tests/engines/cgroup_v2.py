@@ -2,7 +2,7 @@
 """Runs the tests that use cgroups on version 2, for a developer whose machine has version 1. It needs root and x86-64.
 
 Debian 12's kernel and this machine's systemd boot under QEMU's software emulation, without a network. The guest reads this machine's
-files through 9p, and its writes are discarded. usage: cgroup_v2.py BINARY [SCENARIO of run.py]..."""
+files through 9p, and its writes are discarded. usage: cgroup_v2.py BINARY [pod | SCENARIO of run.py]..."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from pathlib import Path
 if __name__ == "__main__":
     sys.path[0] = str(Path(__file__).resolve().parents[2])
 
-from tests.engines import docker, host, kubernetes
+from tests.engines import kubernetes
 from tests.engines.programs import output
 from tests.harness.cache import CACHE, cached
 from tests.harness.nodes import TOP, end_with_parent, wait_for
@@ -28,7 +28,9 @@ from tests.harness.results import Results, Skip
 from tests.packaging.support import require
 from tests.tuning.guest import AGENT, Guest, run
 
-SCENARIOS = ("budget_fits_into_the_memory_limit_of_docker", "killed_test_of_docker_leaves_nothing", "killed_test_of_kubernetes_leaves_nothing")
+POD = "pod"  # As a scenario of run.py it would build the image beside the control plane, which is too slow here.
+SCENARIOS = ("budget_fits_into_the_memory_limit_of_docker", "killed_test_of_docker_leaves_nothing", POD)
+RUN_POD = "import pathlib, sys; from tests.engines import limits; limits.run_limited_pod(sys.argv[1], pathlib.Path(sys.argv[2]))"
 PACKAGES = ("linux-image-amd64", "busybox-static")
 MODULES = ("virtio_pci", "virtio_blk", "9pnet_virtio", "9p", "crc32c_generic", "ext4", "overlay")
 COMMAND_SECONDS = 3600
@@ -105,14 +107,12 @@ def boot(folder: Path) -> Iterator[Guest]:
             process.kill()
 
 
-def prepare(binary: str) -> None:
-    """The guest cannot download, and would be slow to build the package."""
+def prepare() -> None:
+    """The guest cannot download."""
     require("qemu-system-x86_64", "mke2fs", "cpio", "depmod", "/lib/systemd/systemd")
     if os.uname().machine != "x86_64":
         raise Skip("needs x86-64")
     kubernetes.prepare()
-    with host.running("package") as machine:
-        docker.package_of(Path(binary), machine, TOP)
 
 
 def python(*words: str) -> str:
@@ -123,14 +123,18 @@ def python(*words: str) -> str:
 def main(binary: str, *scenarios: str) -> int:
     results, binary = Results("cgroup v2"), os.path.realpath(binary)
     try:
-        prepare(binary)
+        prepare()
     except Skip as reason:
         results.skip("the emulated machine", reason)
         return results.finish()
     own_cgroups = python("tests/support/cgroups_test.py")
     commands = {"the tests' cgroups, from a service": own_cgroups, "the tests' cgroups, from a container": IN_CONTAINER + own_cgroups}
-    commands |= {name: python("tests/engines/run.py", binary, name) for name in scenarios or SCENARIOS}
-    with tempfile.TemporaryDirectory(prefix="ringmain-v2-") as folder, boot(Path(folder)) as machine:
+    with tempfile.TemporaryDirectory(prefix="ringmain-v2-") as folder, contextlib.ExitStack() as stack:
+        images = Path(folder, "images.tar")
+        kubernetes.save_images(images, binary)  # This also leaves the package in the cache.
+        for name in scenarios or SCENARIOS:
+            commands[name] = python("-c", RUN_POD, binary, str(images)) if name == POD else python("tests/engines/run.py", binary, name)
+        machine = stack.enter_context(boot(Path(folder)))
         for name, command in commands.items():
             code, text = machine.attempt(command)
             print("".join(f"    {line}\n" for line in text.splitlines()), end="", flush=True)

@@ -18,6 +18,7 @@ import contextlib
 import http.client
 import json
 import os
+import shutil
 import ssl
 import subprocess
 from collections.abc import Callable, Iterator
@@ -45,6 +46,14 @@ def prepare() -> None:
         raise Skip("needs user namespaces")
     programs.kubernetes()
     programs.helm()
+
+
+def save_images(archive: Path, binary: str, name: str = "ringmain", source: Path = TOP) -> None:
+    """The image around this binary, and that of a pod's first container."""
+    with docker.running(binary, source) as builder:
+        builder.docker("tag", "ringmain", name)
+        builder.docker("build", "-t", kubernetes_node.SANDBOX, "-", text=f'FROM {docker.BASE}\nENTRYPOINT ["sleep", "infinity"]\n')
+        builder.docker("save", "--output", archive, name, kubernetes_node.SANDBOX)
 
 
 class Clients(Cluster):
@@ -177,11 +186,11 @@ class Kubernetes:
 
     def load_image(self, binary: str, name: str = "ringmain", source: Path = TOP) -> None:
         """Builds the image around this binary. Containers that start afterwards get it."""
+        self._import_images(lambda archive: save_images(archive, binary, name, source))
+
+    def _import_images(self, write: Callable[[Path], object]) -> None:
         archive = self.host.root / "tmp/images.tar"
-        with docker.running(binary, source) as builder:
-            builder.docker("tag", "ringmain", name)
-            builder.docker("build", "-t", kubernetes_node.SANDBOX, "-", text=f'FROM {docker.BASE}\nENTRYPOINT ["sleep", "infinity"]\n')
-            builder.docker("save", "--output", archive, name, kubernetes_node.SANDBOX)
+        write(archive)
         archive.chmod(0o644)
         self._ctr("import", "/tmp/images.tar")
         archive.unlink()
@@ -200,10 +209,13 @@ class Kubernetes:
             return self.request("GET", "/readyz")[0] == 200
         return False
 
-    def _start(self) -> None:
+    def _start(self, images: Path | None) -> None:
         kubernetes_node.start_api_server(self.host)
-        self.load_image(self.binary)  # meanwhile
+        if images is None:
+            self.load_image(self.binary)  # meanwhile
         self.wait_until(self._is_serving, "the API server is ready", host.START_SECONDS)
+        if images is not None:
+            self._import_images(lambda archive: shutil.copy(images, archive))
         kubernetes_node.start_api_clients(self.host)
         metadata = {"name": "local", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}
         self.create("/apis/storage.k8s.io/v1/storageclasses",
@@ -223,15 +235,15 @@ def _is_ready(found: Any) -> bool:
 
 
 @contextlib.contextmanager
-def running(binary: str) -> Iterator[Kubernetes]:
-    """After an exception, the logs of the components and the pods are kept."""
+def running(binary: str, images: Path | None = None) -> Iterator[Kubernetes]:
+    """After an exception, the logs of the components and the pods are kept. `images` is an archive of `save_images`."""
     prepare()
     with host.running(NODE, FIRST_ID, {programs.kubernetes(): "/opt/kubernetes"}) as machine:
         kubernetes_node.configure(machine)
         (machine.folder / "binary").write_text(str(Path(binary).resolve()))
         cluster = Kubernetes(machine, binary)
         cluster.enter()
-        cluster._start()
+        cluster._start(images)
         try:
             yield cluster
         except Exception:
