@@ -635,7 +635,8 @@ static const struct {
       .rules = {{RULE_AT_LEAST_ONE, "GROUP --pattern --state --older-than"}}, .changes = true},
      delete_groups},
     {{"delete-offsets", "GROUP", "Delete a group's committed offsets of some topics.",
-      "--topic --partition --dry-run", .ignored = "--yes", .rules = {{RULE_AT_LEAST_ONE, "--topic"}}, .synonyms = "offset-delete",
+      "--topic --partition --dry-run", .ignored = "--yes", .rules = {{RULE_AT_LEAST_ONE, "--topic"}},
+      .synonyms = "offset-delete",
       .changes = true},
      delete_offsets},
 };
