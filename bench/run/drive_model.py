@@ -130,6 +130,7 @@ class Drive:
         if has_real_speed:
             with contextlib.suppress(PermissionError):  # A real drive does not wait for a CPU.
                 os.sched_setscheduler(server.pid, os.SCHED_FIFO, os.sched_param(2))
+        image.stat()  # The loop driver of Linux 6.1 takes the size that the kernel has cached, and does not ask the server.
         device = _add_loop_device(stack)
         _run("losetup", "--direct-io=on", "--sector-size", 4096, f"/dev/{device}", image)
         stack.callback(_run, "losetup", "--detach", f"/dev/{device}")
