@@ -121,6 +121,7 @@ def every_run(build: str) -> Iterator[Case]:
 
     part = Part("harness", Tier.CI)
     yield part.suite("accounting", 200, f"python3 tests/support/accounting_test.py {build}")
+    yield part.suite("cgroups", 100, "python3 tests/support/cgroups_test.py")
     yield part.suite("ports", 100, "python3 tests/support/ports_test.py")
     yield part.suite("scheduler", 100, "python3 tests/ci/scheduler_test.py")
     yield part.suite("rules of the rotation", 300, "python3 tests/ci/rotation_test.py")
@@ -183,6 +184,7 @@ def on_request(build: str) -> Iterator[Case]:
     for part, name, seconds, command in (
         ("more_conformance", "differential test of compaction", 600, f"tests/conformance/compaction.sh {binary}"),
         ("podman", "the image under Podman", 5400, "python3 tests/packaging/podman.py"),
+        ("cgroup_v2", "the engines with cgroup v2", 7200, f"python3 tests/engines/cgroup_v2.py {binary}"),
         ("more_cross", "the other architecture, the rest", 3600, f"tests/cross/run.sh {binary} slow"),
         ("aged", "aged log directories", 3600, f"python3 tests/limits/aged.py {binary}"),
         ("more_balancer", "the balancer over two virtual days", 1800, f"{build}/tests/sim/sim --scenario all --hours 48"),
