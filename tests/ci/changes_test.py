@@ -87,7 +87,8 @@ def changes_are_found(catalog: Catalog, folder: str) -> None:
     rotation.record_passes(base, [CI])
     commit(rotation)
     required = selection_of(catalog, rotation, "changed").required
-    results.check("changes count from CI's last pass", {case.name for case in required} == {case.name for case in affected([MIRROR], catalog.in_rotation)})
+    wanted = affected([MIRROR], [*catalog.every_run, *catalog.in_rotation])
+    results.check("changes count from CI's last pass, also for the tests of every run", {case.name for case in required} == {case.name for case in wanted})
     git(rotation, "clone", "--depth=1", f"file://{rotation.top}", "shallow")
     shallow = Rotation(rotation.top / "shallow", ["year"])
     for words in (("changed",), ("ci", "--since", base)):

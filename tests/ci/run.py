@@ -1,7 +1,7 @@
 """Runs the tests that `make check FULL_CHECK=1` leaves out, from one queue. Each NAME selects tests:
 
   ci        those of every run of CI, and as much of `changed` and `due` as fits into --seconds
-  changed   the tests of the rotation whose folders have changed since CI's last recorded pass, or since --since
+  changed   the tests whose folders have changed since CI's last recorded pass, or since --since
   due       the share of the rotation that has waited longest
   rotation  all shares
   rest      what neither CI nor the rotation has
@@ -66,6 +66,7 @@ class Catalog:
 
 class Selection(NamedTuple):
     required: list[Case]
+    reserved: list[Case]  # required, unless they must first download or build something
     optional: list[Case]  # in the order in which they get the time that is left
     seconds: float
     wanted: dict[str, list[Case]]  # by the name that runs all of them
@@ -149,7 +150,8 @@ def run(catalog: Catalog, rotation: Rotation, selection: Selection, arguments: a
         if not left:
             sys.exit("Nothing is left to resume.")
     results, outcomes = Results("queue"), {}
-    for case, outcome in run_queue(required, arguments.jobs, [case for case in optional if case not in required], selection.seconds):
+    limits = {case.name: float(budget.RESERVE_SECONDS) for case in selection.reserved}
+    for case, outcome in run_queue(required, arguments.jobs, [case for case in optional if case not in required], selection.seconds, limits):
         outcomes[case.name] = outcome
         results.add(outcome.totals)
         progress.add(case, outcome)
@@ -175,8 +177,9 @@ def select_changed(catalog: Catalog, rotation: Rotation, arguments: argparse.Nam
             sys.exit(message)
         print(f"### {message} This run takes no changed scenarios.", file=sys.stderr)
         return []
-    cases = changes.affected(paths, budget.shuffled(catalog.in_rotation, rotation.resolve("HEAD") or ""))
-    print(f"Since {since}, {len(paths)} files have changed, which affect {len(cases)} tests of the rotation.", file=sys.stderr)
+    candidates = catalog.in_rotation if "ci" in arguments.names else [*catalog.every_run, *catalog.in_rotation]
+    cases = changes.affected(paths, budget.shuffled(candidates, rotation.resolve("HEAD") or ""))
+    print(f"Since {since}, {len(paths)} files have changed, which affect {len(cases)} further tests.", file=sys.stderr)
     return cases
 
 
@@ -189,15 +192,17 @@ def select(catalog: Catalog, rotation: Rotation, arguments: argparse.Namespace) 
     if {"ci", "due"} & set(names):
         wanted["due"] = budget.shuffled(catalog.select("due", due), rotation.resolve("HEAD") or "")
         print(f"Due in the rotation: {', '.join(due)}", file=sys.stderr)
-    required = budget.reserved(wanted.get("changed", []), costs.read())
+    required: list[Case] = []
     for name in names:
         if name not in wanted:
             required += catalog.select(name, due) or sys.exit(f"No part, share or test is named {name!r}; --list prints them.")
         elif arguments.seconds is None:
             required += wanted[name]
+    reserved = [case for case in budget.reserved(wanted.get("changed", []), costs.read()) if case not in required]
+    required += reserved
     optional = [case for case in budget.in_turns(wanted.get("changed", []), wanted.get("due", [])) if case not in required]
     seconds = arguments.seconds if arguments.seconds is not None else budget.QUEUE_SECONDS if "ci" in names else math.inf
-    return Selection(required, optional, seconds, wanted)
+    return Selection(required, reserved, optional, seconds, wanted)
 
 
 def refusal_to_record(rotation: Rotation, arguments: argparse.Namespace) -> str:

@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import contextlib
+import dataclasses
+import io
 import math
 import random
 import sys
+import time
 from pathlib import Path
 
 sys.path[0] = str(Path(__file__).resolve().parents[2])
 
 from tests.harness.results import Results
+from tests.harness.runner import Case, Tier, run_queue
 from tests.harness.scheduler import BACKGROUND_JOBS, LOAD_PER_CORE, SLOWDOWN, Job, Mode, Scheduler
 
 CORES, MAX_JOBS = 2, 6
@@ -81,10 +86,20 @@ def check_optional_jobs(results: Results) -> None:
     short, long = (Job(name, Mode.SHARED, seconds, 0.5, is_optional=True) for name, seconds in (("short", 10), ("long", 90)))
     results.check("they keep their order", started(999, short, long) == ["short", "long"])
     results.check("one that is too long holds back no other", started(50, long, short) == ["short"])
+    apart, later = short._replace(name="apart", mode=Mode.APART), short._replace(name="later")
+    results.check("one that runs apart is not overtaken", started(999, short, apart, later) == ["short", "apart", "later"])
     build = Job("build", Mode.BACKGROUND, 100, 2)
     results.check("they leave background work the time that it needs", started(110, build, short) == ["build"])
     results.check("and run beside it if there is more", simulate([build, short], 200)[1] == (short, [build]))
     results.check("a job is left out with its build", not started(50, build._replace(is_optional=True), short._replace(after="build")))
+
+
+def check_slow_preparation(results: Results) -> None:
+    quick = Case("quick", Tier.ALL, (), 2, list, "part")
+    slow, reserved = (dataclasses.replace(quick, name=name, prepare=lambda: time.sleep(60)) for name in ("slow", "reserved"))
+    with contextlib.redirect_stdout(io.StringIO()):
+        ended = [case.name for case, _ in run_queue([reserved], MAX_JOBS, [quick, slow], 2, {"reserved": 1})]
+    results.check("a test whose preparation does not fit is left out, and does not fail", ended == ["quick"], ended)
 
 
 def main() -> int:
@@ -99,6 +114,7 @@ def main() -> int:
     starts = simulate([Job("apart", Mode.APART, 9, 0.1), Job("build", Mode.BACKGROUND, 9, 2)])
     results.check("background work runs beside a job that runs apart", starts[1][1])
     check_optional_jobs(results)
+    check_slow_preparation(results)
     return results.finish()
 
 

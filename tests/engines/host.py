@@ -2,7 +2,8 @@
 
 Its /usr is this machine's, read-only, below the engines' programs. The rest of its root is a temporary folder. It changes none of the
 machine's sysctls, addresses, firewall rules, mounts or cgroups beyond its lifetime, which keeper.py ends with the test's.
-Only the kernel's modules stay loaded, and with cgroup v2 the controllers stay enabled (tests/harness/cgroups.py)."""
+Only the kernel's modules stay loaded, and with cgroup v2 the controllers stay enabled and a container's own processes stay in the
+cgroup /init (tests/harness/cgroups.py)."""
 
 from __future__ import annotations
 

@@ -103,13 +103,27 @@ def _cpu_seconds() -> float:
     return sum(os.times()[:4])
 
 
-def _run_in_child(case: Case) -> Outcome:
+def _prepares_in_time(case: Case, seconds: float) -> bool:
+    """With a limit below the usual one, a download or a build that exceeds it is no failure."""
+    try:
+        signal.alarm(max(1, int(min(seconds, PREPARE_SECONDS))))
+        case.prepare()
+    except TimeLimit:
+        if seconds >= PREPARE_SECONDS:
+            raise
+        print(f"left out {case.name}: its downloads and builds take longer than the time that is left")
+        return False
+    return True
+
+
+def _run_in_child(case: Case, prepare_seconds: float) -> Outcome | None:
+    """None if it is left out."""
     end_with_parent()
     signal.signal(signal.SIGALRM, _raise_time_limit)
     began, cpu_before = time.monotonic(), 0.0
     try:
-        signal.alarm(PREPARE_SECONDS)
-        case.prepare()
+        if not _prepares_in_time(case, prepare_seconds):
+            return None
         began, cpu_before = time.monotonic(), _cpu_seconds()
         signal.alarm(case.seconds)
         result = case.run()
@@ -126,12 +140,12 @@ def _run_in_child(case: Case) -> Outcome:
     return Outcome(totals, cost)
 
 
-def _fork(case: Case, outcome: mmap.mmap) -> int:
+def _fork(case: Case, prepare_seconds: float, outcome: mmap.mmap) -> int:
     sys.stdout.flush()
     pid = os.fork()
     if pid == 0:
         try:
-            outcome.write(pickle.dumps(_run_in_child(case)))
+            outcome.write(pickle.dumps(_run_in_child(case, prepare_seconds)))
             sys.stdout.flush()
             os._exit(0)
         finally:
@@ -151,8 +165,10 @@ def optional_job_of(case: Case, measured: Mapping[str, Cost]) -> Job:
     return job_of(case, measured, 1 / 5 if case.mode == Mode.SHARED else 1 / 2)._replace(is_optional=True)
 
 
-def run_queue(cases: Sequence[Case], max_jobs: int, optional: Sequence[Case] = (), seconds: float = math.inf) -> Iterator[tuple[Case, Outcome]]:
-    """Yields each case when it has ended. Optional cases that would not end within `seconds` are neither started nor yielded."""
+def run_queue(cases: Sequence[Case], max_jobs: int, optional: Sequence[Case] = (), seconds: float = math.inf,
+              prepare_limits: Mapping[str, float] | None = None) -> Iterator[tuple[Case, Outcome]]:
+    """Yields each case when it has ended. It leaves out the optional cases that would not end within `seconds`, and any case that takes
+    longer to prepare than `prepare_limits` allows."""
     deadline, every = time.monotonic() + seconds, [*cases, *optional]
     by_name, measured = {case.name: case for case in every}, costs.read()
     assert len(by_name) == len(every), f"two tests are named {[case.name for case in every if by_name[case.name] is not case]}"
@@ -170,7 +186,8 @@ def run_queue(cases: Sequence[Case], max_jobs: int, optional: Sequence[Case] = (
                 outcome = (_failed if totals[case.after].failed else _skipped)(case, f'it needs "{case.after}"')
             else:
                 memory = mmap.mmap(-1, mmap.PAGESIZE)
-                running[_fork(case, memory)] = (job, memory)
+                spare = deadline - time.monotonic() - job.seconds if job.is_optional else (prepare_limits or {}).get(job.name, math.inf)
+                running[_fork(case, spare, memory)] = (job, memory)
                 continue
         elif not running:
             assert not scheduler.waiting_required(), "a required test waits for an optional one"
@@ -181,8 +198,9 @@ def run_queue(cases: Sequence[Case], max_jobs: int, optional: Sequence[Case] = (
             case, code = by_name[job.name], os.waitstatus_to_exitcode(status)
             outcome = pickle.loads(memory) if code == 0 and memory[0] else _failed(case, f"ended early with status {code}")
         scheduler.finish(job)
-        totals[job.name] = outcome.totals
-        yield case, outcome
+        if outcome is not None:
+            totals[job.name] = outcome.totals
+            yield case, outcome
 
 
 def run_cases(suite: str, cases: Sequence[Case], arguments: argparse.Namespace) -> int:

@@ -57,6 +57,10 @@ class Scheduler:
             return False
         return job.load + sum(other.load for other in others) <= LOAD_PER_CORE[job.mode] * cores
 
+    def _waits_for_its_mode(self, job: Job) -> bool:
+        modes = {other.mode for other in self.running} - {Mode.BACKGROUND}
+        return job.mode == Mode.APART or (job.mode in LOAD_PER_CORE and modes != {job.mode})
+
     def _has_time(self, job: Job, cores: float, seconds_left: float) -> bool:
         """A running job counts with all its work, because a background job's progress is unknown."""
         work = sum(other.seconds * other.load for other in (job, *self.running, *self.waiting_required()))
@@ -76,6 +80,8 @@ class Scheduler:
                 self.waiting.remove(job)
                 self.running.append(job)
                 return job
+            # Otherwise a steady flow of optional jobs of one mode would keep out those of the others.
+            is_busy |= job.is_optional and job.after not in unfinished and self._waits_for_its_mode(job)
         return None
 
     def finish(self, job: Job) -> None:

@@ -14,6 +14,7 @@ from typing import Any
 
 from tests.harness.frames import receive, send, varint
 from tests.harness.nodes import KAFKA
+from tests.harness.results import Skip
 
 Fields = dict[str, Any]
 NUMBERS = {"bool": "?", "int8": "b", "int16": "h", "uint16": "H", "int32": "i", "int64": "q", "float64": "d"}
@@ -59,7 +60,10 @@ class Code(enum.IntEnum):
 
 @functools.cache
 def schemas() -> dict[str, Fields]:
-    with zipfile.ZipFile(next(KAFKA.glob("kafka-clients-*.jar"))) as jar:
+    path = next(KAFKA.glob("kafka-clients-*.jar"), None)
+    if path is None:
+        raise Skip("needs the schemas in Apache Kafka's jars (tests/support/kafka_jars.sh)")
+    with zipfile.ZipFile(path) as jar:
         texts = [jar.read(name).decode() for name in jar.namelist() if name.endswith(".json")]
     return {schema["name"]: schema for schema in (json.loads(re.sub(r"(?m)^\s*//.*", "", text)) for text in texts)}
 
