@@ -154,6 +154,14 @@ def completion():
     check("completion: listed subcommands", offered("cluster", "ad") == {"add", "add-voter"}, offered("cluster", "ad"))
     check("completion: a subcommand's options", offered("cluster", "elect", "--un") == {"--unclean"}, offered("cluster", "elect", "--un"))
     check("completion: a file as a value", offered("format", "--config", "tod") == {"today.txt"}, offered("format", "--config", "tod"))
+    check("completion: no other subcommand's options", offered("topic", "create", "--d") == {"--dry-run"}, offered("topic", "create", "--d"))
+    after_options = offered("-b", "h", ":", "1", "--timeout", "=", "5", "topic", "--json", "cr")
+    check("completion: after options", after_options == {"create"}, after_options)
+    check("completion: a short option's file", offered("tier", "test", "-c", "tod") == {"today.txt"}, offered("tier", "test", "-c", "tod"))
+    os.environ["XDG_CONFIG_HOME"] = place
+    sh("%s profile create site-a -b 127.0.0.1:1" % ringmain)
+    for words in (("topic", "list", "--profile", "s"), ("profile", "use", "s")):
+        check("completion: a profile's name", offered(*words) == {"site-a"}, offered(*words))
     check("completion: files", "today.txt" in offered("produce", "to"), offered("produce", "to"))
 
 # ---- what the shell cannot show otherwise --------------------------------------------------------------------------------

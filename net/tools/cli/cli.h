@@ -53,6 +53,7 @@ struct cli {
     bool changes; /* the command can change something in the cluster; cli_parse sets it from a subcommand's row */
     bool has_bootstrap; /* --bootstrap was given, or after cli_connect, bootstrap.servers */
     bool has_bootstrap_option, has_command_config_option; /* on the command line, not in the environment */
+    const char *metrics_option; /* set before cli_connect: the login may also be sent to this HTTP address */
     const char *metrics; /* after cli_connect without an address: those of the container's node, or NULL */
     bool json;
     bool local;            /* talks to no broker: has no such options; prints no JSON */
@@ -65,6 +66,7 @@ struct cli {
     struct {
         const char *group_id, *isolation_level, *auto_offset_reset;
     } file; /* from --command-config, after cli_connect; NULL: not set */
+    bool names_profile; /* an operator acts on its verdict or advice, so it must be clear whose that is */
     bool applies_config_itself;                     /* cli_connect only chooses command_config */
     bool (*ignores_profile)(const struct cli *cli); /* if true, --profile is refused; NULL: false */
     const struct profile *used_profile;             /* after cli_connect; NULL: none */

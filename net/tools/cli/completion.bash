@@ -13,29 +13,46 @@ _ringmain_words() {
         /^  [a-z][a-z-]* / { print $1 }'
 }
 
-# The long options of a help text, each followed by the name of its value if it takes one.
+# The options of a help text, each followed by the name of its value if it takes one.
 _ringmain_options() {
-    sed -nE '/^options:/,/^examples:/s/^  (-[[:alnum:]], )?(--[[:alnum:]-]+)( [^ ]+)?( .*)?$/\2\3/p'
+    sed -nE -e '/^options:/,/^examples:/!d' \
+        -e 's/^  (-[[:alnum:]]), (--[[:alnum:]-]+)( [^ ]+)?( .*)?$/\1\3\n\2\3/p' \
+        -e 's/^  (--[[:alnum:]-]+)( [^ ]+)?( .*)?$/\1\2/p'
+}
+
+_ringmain_profiles() {
+    "$1" profile list --json 2>/dev/null </dev/null | sed -nE 's/^ *"name": "([^"]*)",?$/\1/p'
 }
 
 _ringmain() {
-    local program=${COMP_WORDS[0]/#\~\//$HOME/} word=${COMP_WORDS[COMP_CWORD]} help candidates
-    local -a command=("${COMP_WORDS[@]:1:COMP_CWORD > 2 ? 2 : COMP_CWORD - 1}")
+    local program=${COMP_WORDS[0]/#\~\//$HOME/} word=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]}
+    local help options value candidates
+    local -a typed=("${COMP_WORDS[@]:1:COMP_CWORD - 1}") command
     COMPREPLY=()
+    # Options may precede the command. Bash makes words of the = and : in their values.
+    while [[ ${typed[0]-} == -* || ${typed[0]-} == [=:] ]]; do
+        [[ ${typed[1]-} != = ]] || typed=("${typed[@]:1}")
+        typed=("${typed[@]:2}")
+    done
+    command=("${typed[@]:0:2}")
     [[ ${command[1]-} == [a-z]* ]] || command=("${command[@]:0:1}")
+    if [[ $previous == --profile && ${command[0]-} != tune ]] ||
+        [[ $word != -* && ${typed[*]} =~ ^profile\ (use|print|delete)$ ]]; then
+        mapfile -t COMPREPLY < <(compgen -W "$(_ringmain_profiles "$program")" -- "$word")
+        return
+    fi
     # Nothing after --help is executed, but a subcommand that follows options is still found there.
-    help=$("$program" "${command[@]}" --help "${COMP_WORDS[@]:${#command[@]}+1:COMP_CWORD-${#command[@]}-1}" 2>/dev/null </dev/null) || return 0
-    local options value
+    help=$("$program" "${command[@]}" --help "${typed[@]:${#command[@]}}" 2>/dev/null </dev/null) || return 0
     options=$(_ringmain_options <<<"$help")
-    value=$(awk -v option="${COMP_WORDS[COMP_CWORD - 1]}" '$1 == option { print $2 }' <<<"$options")
+    value=$(awk -v option="$previous" '$1 == option { print $2 }' <<<"$options")
     if [ -n "$value" ]; then
         [[ $value != *FILE* && $value != *DIR* ]] || mapfile -t COMPREPLY < <(compgen -f -- "$word")
     elif [[ $word == -* ]]; then
-        mapfile -t COMPREPLY < <(compgen -W "$(cut -d' ' -f1 <<<"$options") --help" -- "$word")
+        mapfile -t COMPREPLY < <(compgen -W "$(grep -oE '^--[^ ]+' <<<"$options") --help" -- "$word")
     else
-        candidates=$(_ringmain_words <<<"$help" | grep -vxFf <(printf '%s\n' "${COMP_WORDS[@]:1:COMP_CWORD - 1}"))
+        candidates=$(_ringmain_words <<<"$help" | grep -vxFf <(printf '%s\n' "${typed[@]}"))
         mapfile -t COMPREPLY < <(compgen -W "$candidates" -- "$word")
-        [[ ${help%%$'\n'*} != *FILE* && ${help%%$'\n'*} != *DIR* ]] ||
+        [[ ! ${help%%$'\n'*} =~ FILE|DIR|CONFIG ]] ||
             mapfile -t -O "${#COMPREPLY[@]}" COMPREPLY < <(compgen -f -- "$word")
     fi
 }

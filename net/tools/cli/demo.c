@@ -137,7 +137,7 @@ static void demo_print_examples(const struct demo *demo)
     char option[FS_PATH_MAX + 48] = "";
     if (demo->is_secure)
         snprintf(option, sizeof option, " --command-config %s/admin.properties", demo->security);
-    else if (demo->port != DEFAULT_PORT)
+    else /* also on the default port, because a profile or a variable may name another cluster */
         snprintf(option, sizeof option, " --bootstrap 127.0.0.1:%d", demo->port);
     printf("A cluster of %d nodes is running on %s, with its data in %s. Try this in another terminal:\n"
            "  ringmain topic create greetings --partitions 3%s\n"

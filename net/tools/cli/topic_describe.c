@@ -115,7 +115,7 @@ static struct json *describe_one(struct cli *cli, const describe_topic *topic, c
     char id[UUID_TEXT_SIZE];
     uuid_format(topic->topic_id, id);
     if (!cli->json)
-        printf("%.*s  id %s, %d partition%s%s\n", SLICE_ARG(topic->name), id, topic->partitions.count,
+        printf("%s  id %s, %d partition%s%s\n", cli_table_text(&cli->arena, topic->name), id, topic->partitions.count,
                topic->partitions.count == 1 ? "" : "s", topic->is_internal ? ", internal" : "");
     struct json *settings = describe_settings(cli, topic->name);
     *ok &= settings != NULL;

@@ -62,6 +62,7 @@ REFUSED = (
     ("group describe readers -t", "group lag"),
     ("cluster logdirs describe --topics a,b", "one topic"),
     ("group seek readers --to 1622505600", "--to-timestamp"),
+    ("security acl create --deny-principal User:a --operation read --group a,b", "repeat an option"),
     ("security acl delete --topic events", "--dry-run"),
     ("topic list -X pass=secret", "profile"),
 )

@@ -53,6 +53,8 @@ def check_precedence(shell: Shell, a: str, b: str) -> None:
     shell.check("topic create in-a --json", '"in-a"', rf"\Aringmain: Using profile a \({a}\)\.\n\Z")
     shell.check("topic create in-b --profile b", "created", rf"\Aringmain: Using profile b \({b}\)\.\n\Z")
     shell.check("topic list", "in-a")
+    shell.check("cluster wait", "in sync", rf"\Aringmain: Using profile a \({a}\)\.\n\Z")
+    shell.check("cluster remove 1 --profile b", "", "Profile a is selected, so add --profile b", 1)
     shell.check(f"topic list -b {a}", "in-a")
     shell.check("RINGMAIN_PROFILE=b topic list", "in-b")
     shell.check(f"topic list -b {b}", "in-b", "Profile a is not used, because --bootstrap")
@@ -65,6 +67,7 @@ def check_precedence(shell: Shell, a: str, b: str) -> None:
     shell.check(f"RINGMAIN_PROFILE=a RINGMAIN_BOOTSTRAP={b} topic alter in-b --partitions 3", "3 partitions", r"\A.*Profile a is not used.*\n\Z")
     shell.check("RINGMAIN_COMMAND_CONFIG=../alice.properties topic create denied", "", r"with the login of.*\n.*AUTHORIZATION_FAILED", 1)
     shell.check("topic create denied --command-config ../alice.properties", "", r"with the login of.*\n.*AUTHORIZATION_FAILED", 1)
+    shell.refuses("top --count 1 --metrics 127.0.0.2:1", "Profile a is not used, because --metrics")
     for home in ("", "/nonexistent", "/dev/null"):
         shell.check(f"HOME={home} topic list -b {b}", "in-b")
 
@@ -75,6 +78,8 @@ def check_registries(shell: Shell, b: str, url_b: str) -> None:
     shell.check(f"SCHEMA_REGISTRY_URL={url_b} schema list", r"\Aof-b\n\Z", "not that of profile a")
     shell.check(f"SCHEMA_REGISTRY_URL={url_b} schema list --profile a", r"\Aof-a\n\Z", "SCHEMA_REGISTRY_URL is ignored")
     shell.check(f"SCHEMA_REGISTRY_URL={url_b} schema compatibility of-b --set NONE", "NONE", f"{url_b}.*not that of profile a")
+    shell.check(f"SCHEMA_REGISTRY_URL=http://127.0.0.1:1 RINGMAIN_COMMAND_CONFIG=absent schema list --profile a -b {b}", r"\Aof-b\n\Z",
+                "(?s)Profile a is not used.*RINGMAIN_COMMAND_CONFIG is ignored.*SCHEMA_REGISTRY_URL is ignored")
     shell.check(f"profile set --schema-registry {url_b} --unset basic.auth.user.info", "Changed profile a")
     shell.check("schema list", r"\Aof-b\n\Z")
     shell.check("produce in-a --value-subject of-b", "", "Using profile a", text='{"b": 7}\n')
@@ -82,7 +87,7 @@ def check_registries(shell: Shell, b: str, url_b: str) -> None:
 
 
 def check_bundle(shell: Shell) -> None:
-    shell.check("bundle --interval 0 --metrics 127.0.0.1:1 --log /dev/null --output bundle.tar.gz", "Wrote")
+    shell.check("bundle --profile a --interval 0 --metrics 127.0.0.1:1 --log /dev/null --output bundle.tar.gz", "Wrote")
     with tarfile.open(shell.folder / "bundle.tar.gz") as bundle:
         entries = {entry.name: file.read().decode(errors="replace") for entry in bundle if (file := bundle.extractfile(entry))}
     topics = next(json.loads(text) for name, text in entries.items() if name.endswith("cluster/topics.json"))
@@ -145,6 +150,11 @@ def check_edited_files(shell: Shell) -> None:
     shell.refuses("topic list", "Profile edited does not exist")
     shell.refuses("mirror check absent.properties", r"\A.*absent\.properties.*\n\Z", 2)
     shell.refuses("mirror check absent.properties --profile a", "--profile")
+    (shell.folder / "site-a").write_text("no.such.key=1\n")
+    shell.refuses("mirror failover site-a --profile none", "site-a", 2)
+    shell.check("bundle -b 127.0.0.1:1 --interval 0 --metrics 127.0.0.1:1 --log /dev/null --output bundle.tar.gz", "Wrote")
+    (shell.folder / "loop").symlink_to("loop")
+    shell.refuses(f"XDG_CONFIG_HOME={shell.folder}/loop topic list -b 127.0.0.1:1", "Cannot read")
     shell.refuses("dump absent --profile a", "--profile", 2)
 
 

@@ -232,6 +232,12 @@ static void bundle_choose_source(struct bundle *bundle, struct bundle_options *o
     bundle->has_source = true;
 }
 
+/* The bundle is about this machine's node, which need not belong to the cluster of the selected profile. */
+static bool bundle_ignores_profile(const struct cli *cli)
+{
+    return cli->profile == NULL;
+}
+
 int bundle_command(int argc, char **argv)
 {
     struct bundle_options options = {.unit = "ringmain*", .interval = "10000"};
@@ -258,6 +264,7 @@ int bundle_command(int argc, char **argv)
                                   "  ringmain bundle server.properties --log broker.log --output report.tar.gz\n"
                                   "  kubectl exec ringmain-0 -- ringmain bundle --output - > report.tar.gz\n",
                       .timeout_help = "Wait at most MS milliseconds for each response (default 2500).",
+                      .ignores_profile = bundle_ignores_profile,
                       CLI_OPTIONS(list)};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)

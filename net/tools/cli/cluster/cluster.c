@@ -129,6 +129,7 @@ int cluster_command(int argc, char **argv)
                                   "  ringmain cluster voters\n",
                       CLI_OPTIONS(options),
                       CLI_SUBCOMMANDS(cluster_subcommands),
+                      .names_profile = true,
                       .timeout_help = "Wait at most MS milliseconds for each response (default 2500; changes 30000)."};
     int code = cli_parse(&cli, argc, argv);
     return code >= 0 ? code : cluster_run(&cli, &cluster_subcommands[cli.subcommand], &chosen);

@@ -249,7 +249,8 @@ int scrub_command(int argc, char **argv)
                         .examples = "  ringmain scrub\n"
                                     "  ringmain scrub --topic orders --broker 2 --json\n",
                         CLI_OPTIONS(options),
-                        .changes = true};
+                        .changes = true,
+                        .names_profile = true};
     int code = cli_parse(cli, argc, argv);
     if (code >= 0)
         return code;

@@ -2,6 +2,7 @@
 
 #include "io/base/prefix.h"
 #include "net/tools/cli/mirror/mirror.h"
+#include "net/tools/cli/profile/choice.h"
 
 enum {
     MIRROR_COMMAND_TIMEOUT_MS = 10000,
@@ -49,7 +50,7 @@ static const struct {
 /* A valid name stays a name if it comes with the destination's address or login, unless it ends like a file. */
 static bool mirror_command_has_file(const struct cli *cli)
 {
-    bool has_destination = cli->has_bootstrap_option || cli->has_command_config_option || cli->profile != NULL;
+    bool has_destination = cli->has_bootstrap_option || cli->has_command_config_option || profile_is_named(cli);
     const char *word = cli->words[1];
     struct fs_info info;
     if (cli->subcommand != MIRROR_DO_FAILOVER || !mirror_name_is_valid(slice_from_string(word)))

@@ -31,7 +31,7 @@ static const struct spelling {
     {"--version", NULL, "version"},
 };
 
-/* rpk would ask for confirmation, or fail if the user exists, or count differently. */
+/* rpk would ask for confirmation, split names at commas, fail if the user exists, or count differently. */
 static const struct {
     const char *command, *subcommands, *advice;
 } spellings_refused[] = {
@@ -39,6 +39,7 @@ static const struct {
     {"topic", "trim-prefix trim",
      "Use `ringmain topic delete-records NAME --before-offset N`, which does not ask first."},
     {"topic", "produce consume", "Put the options after it."},
+    {"acl", "create", "Use add, and repeat an option for each name. A comma would be part of the name."},
     {"acl", "delete", "Use remove, which does not ask first. Try it with --dry-run."},
     {"user", "create update", "Use `ringmain user set NAME --password-file FILE`."},
     {"cluster", "config", "Use `ringmain config describe broker ''`, or alter instead of describe."},

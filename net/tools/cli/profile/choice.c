@@ -1,5 +1,6 @@
 #include "net/tools/cli/profile/choice.h"
 
+#include "io/base/host_port.h"
 #include "io/base/words.h"
 #include "net/tools/cli/command_config.h"
 #include "net/tools/cli/options/parser.h"
@@ -70,17 +71,36 @@ static void profile_report_ignored(const char *variable)
     cli_error("$%s is ignored, because --profile is given.", variable);
 }
 
-static void profile_report_use(const struct profile_choice *choice)
+static void profile_report_variables(const struct profile_choice *choice)
 {
     const struct cli *cli = choice->cli;
     if (choice->origin == PROFILE_FROM_OPTION && !cli->has_bootstrap_option && environment_bootstrap() != NULL)
         profile_report_ignored("RINGMAIN_BOOTSTRAP");
     if (choice->file == NULL && environment_variable("RINGMAIN_COMMAND_CONFIG") != NULL)
         profile_report_ignored("RINGMAIN_COMMAND_CONFIG");
+}
+
+/* A command that the output recommends has no --profile, and would reach the cluster of the selected profile. */
+static void profile_report_selected(const struct profile_choice *choice)
+{
+    const char *selected = environment_variable("RINGMAIN_PROFILE"), *name = choice->profile->name;
+    if (choice->origin != PROFILE_FROM_OPTION || (selected == NULL && !profile_read_current(choice->cli, &selected)))
+        return;
+    if (selected != NULL && strcmp(selected, name) != 0 && strcmp(selected, PROFILE_NONE) != 0)
+        cli_error("Profile %s is selected, so add --profile %s to any command that this one recommends.", selected,
+                  name);
+}
+
+static void profile_report_use(const struct profile_choice *choice)
+{
+    const struct cli *cli = choice->cli;
+    profile_report_variables(choice);
     if (choice->file != NULL)
         cli_error("Using profile %s (%s) with the login of %s.", choice->profile->name, cli->bootstrap, choice->file);
-    else if (cli->changes || cli->is_server)
+    else if (cli->changes || cli->is_server || cli->names_profile)
         cli_error("Using profile %s (%s).", choice->profile->name, cli->bootstrap);
+    if (cli->names_profile)
+        profile_report_selected(choice);
 }
 
 static bool profile_use(const struct profile_choice *choice)
@@ -99,11 +119,33 @@ static bool profile_use(const struct profile_choice *choice)
     return cli->parsed_config != NULL;
 }
 
+bool profile_is_named(const struct cli *cli)
+{
+    return cli->profile != NULL && strcmp(cli->profile, PROFILE_NONE) != 0;
+}
+
+/* The login would be sent there too. */
+static bool profile_covers_metrics(const struct profile_choice *choice)
+{
+    const char *address = choice->cli->metrics_option;
+    struct slice item, host, own_host;
+    uint16_t port;
+    if (address == NULL || choice->origin == PROFILE_FROM_OPTION)
+        return true;
+    address = strstr(address, "//") != NULL ? strstr(address, "//") + strlen("//") : address;
+    if (host_port_parse(slice_from_string(address), &host, &port) != NULL)
+        return false;
+    for (const char *rest = choice->own_brokers; words_next_item(&rest, &item);)
+        if (host_port_parse(item, &own_host, &port) == NULL && slice_equal(host, own_host))
+            return true;
+    return false;
+}
+
 bool profile_choose(struct cli *cli)
 {
     struct profile_selection selection;
     if (cli->ignores_profile != NULL && cli->ignores_profile(cli))
-        return cli->profile == NULL || strcmp(cli->profile, PROFILE_NONE) == 0 ||
+        return !profile_is_named(cli) ||
                cli_error("--profile cannot be used here, because the file names the clusters.");
     if (!profile_find_selected(cli, &selection))
         return false;
@@ -115,10 +157,16 @@ bool profile_choose(struct cli *cli)
     if (!profile_load(cli, selection.name, choice.profile) ||
         !profile_brokers(cli, choice.profile, &choice.own_brokers) || !profile_find_other_brokers(&choice))
         return false;
+    if (!profile_covers_metrics(&choice)) {
+        cli_error("Profile %s is not used, because --metrics names another host.", choice.profile->name);
+        return true;
+    }
     if (choice.brokers == NULL || profile_has_brokers(choice.own_brokers, choice.brokers))
         return profile_use(&choice);
     cli_error("Profile %s is not used, because %s names other brokers (%s).", choice.profile->name, choice.brokers_from,
               profile_key_show("bootstrap.servers", choice.brokers));
+    profile_report_variables(&choice);
+    cli->command_config = choice.file;
     return true;
 }
 
@@ -126,14 +174,17 @@ bool profile_choose_registry(struct cli *cli, struct profile_registry *registry)
 {
     const struct profile *profile = cli->used_profile;
     const char *url = environment_variable("SCHEMA_REGISTRY_URL");
-    const char *own = config_setting(&profile->settings, "schema.registry.url");
+    const char *own = profile == NULL ? NULL : config_setting(&profile->settings, "schema.registry.url");
     bool is_other = url != NULL && (own == NULL || strcmp(url, own) != 0);
     if (is_other && cli->profile != NULL)
         profile_report_ignored("SCHEMA_REGISTRY_URL");
+    *registry = (struct profile_registry){0};
+    if (profile == NULL)
+        return true;
     if (!is_other || cli->profile != NULL)
         return profile_registry(cli, profile, registry);
     cli_error("Using the registry of $SCHEMA_REGISTRY_URL (%s), not that of profile %s.",
               profile_key_show("schema.registry.url", url), profile->name);
-    *registry = (struct profile_registry){.url = url};
+    registry->url = url;
     return true;
 }

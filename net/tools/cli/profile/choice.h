@@ -11,10 +11,12 @@
 
 #include "net/tools/cli/profile/endpoints.h"
 
+bool profile_is_named(const struct cli *cli); /* by --profile */
 /* For cli_connect, before --command-config is applied. If the profile is used, it sets cli->used_profile and the
  * client's address, and the profile becomes cli->command_config unless there is one. */
 bool profile_choose(struct cli *cli) MUST_CHECK;
-/* For a command that uses a profile and has no --schema-registry. A URL of NULL stands for the cluster's registry. */
+/* For a command that uses or names a profile, and has no --schema-registry. A URL of NULL stands for the cluster's
+ * registry. */
 bool profile_choose_registry(struct cli *cli, struct profile_registry *registry) MUST_CHECK;
 
 #endif

@@ -80,12 +80,14 @@ bool profile_locate(const char *name, struct profile *profile)
 
 /* ---- reading ---- */
 
-/* Services and containers often have a HOME that they cannot enter. They have no profiles. */
+/* Services and containers often have a HOME that they cannot enter. They have no profiles. After any other error, the
+ * caller's read of the directory fails and gives the reason. */
 static bool profile_directory_exists(struct cli *cli)
 {
     struct fs_info info;
     const char *directory = profile_has_directory() ? profile_directory() : NULL;
-    return directory != NULL && fs_info(io_fs(cli->client.io), directory, &info) == ERR_OK && info.is_directory;
+    enum err err = directory == NULL ? ERR_NOT_FOUND : fs_info(io_fs(cli->client.io), directory, &info);
+    return err == ERR_OK ? info.is_directory : err != ERR_NOT_FOUND && err != ERR_ACCESS;
 }
 
 bool profile_read_current(struct cli *cli, const char **name)

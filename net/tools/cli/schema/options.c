@@ -17,7 +17,7 @@ const char *cli_registry_url(const struct cli_registry *registry)
 bool cli_registry_use_profile(struct cli_registry *registry, struct cli *cli)
 {
     struct profile_registry chosen;
-    if (cli->used_profile == NULL || registry->options.url != NULL || registry->_is_chosen)
+    if ((cli->used_profile == NULL && !profile_is_named(cli)) || registry->options.url != NULL || registry->_is_chosen)
         return true;
     if (!profile_choose_registry(cli, &chosen))
         return false;

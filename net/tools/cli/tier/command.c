@@ -129,7 +129,8 @@ int tier_command(int argc, char **argv)
                                   "  ringmain tier verify --config server.properties\n"
                                   "  ringmain tier restore --config server.properties\n",
                       CLI_OPTIONS(options),
-                      CLI_SUBCOMMANDS(tier_subcommands)};
+                      CLI_SUBCOMMANDS(tier_subcommands),
+                      .names_profile = true};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
@@ -137,6 +138,5 @@ int tier_command(int argc, char **argv)
         return CLI_USAGE;
     if (tier_subcommands[cli.subcommand].run == tier_test_bucket)
         cli.timeout = "3000"; /* of the retries; a wrong endpoint should show soon */
-    cli.changes = given.deletes_orphans;
     return cli_connect(&cli) ? cli_finish(&cli, tier_subcommands[cli.subcommand].run(&cli, &given)) : CLI_FAILED;
 }

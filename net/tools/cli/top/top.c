@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-enum { SAMPLE_BYTES = 512 << 20, SHARDS_MAX = 1024 };
+enum { SAMPLE_BYTES = 512 << 20 };
 enum { CLIENTS_TIMEOUT_MS = 1000, CLIENTS_TIMEOUT_WITH_PROBLEM_MS = 250 };
 
 struct top {
@@ -117,7 +117,7 @@ static bool take_next(struct top *top, int which)
 
 static int watch(struct top *top)
 {
-    bool live = console_is_terminal() && top->count != 1;
+    bool live = console_output_is_terminal() && top->count != 1;
     top->place = top_node_find(&top->node, top->cli, top->place);
     if (top->place == NULL || take(top, 0) != ERR_OK)
         return CLI_FAILED;
@@ -195,6 +195,7 @@ int top_command(int argc, char **argv)
     if (code >= 0)
         return code;
     top.cli = &cli;
+    cli.metrics_option = top.place;
     if (!options_are_good(&top, interval, count, hottest) ||
         !cli_number_in("--clients", client_rows, 0, HOTTEST_MAX, &top.client_rows))
         return cli_misused(&cli);

@@ -40,9 +40,20 @@ static struct top_screen_frame *top_screen_begin(struct top_screen *screen, cons
     return frame;
 }
 
+/* A file gets each error at once, because q and signals end the process without top_screen_close. */
+static void top_screen_log_errors(struct top_screen *screen)
+{
+    for (const char *rest = screen->_errors_text + screen->_logged_bytes; !cli_is_terminal() && *rest != '\0';) {
+        struct slice error = top_screen_next_error(&rest);
+        fprintf(stderr, "ringmain: %.*s\n", SLICE_ARG(error));
+        screen->_logged_bytes = (size_t)(rest - screen->_errors_text);
+    }
+}
+
 static bool top_screen_present(struct top_screen *screen, struct top_screen_frame *frame)
 {
     char why[WHY_SIZE];
+    top_screen_log_errors(screen);
     if (frame->arena.failed)
         return cli_out_of_memory();
     if (!screen->_keeps_last_view) /* where the hint would outlast the command */
@@ -87,8 +98,7 @@ bool top_screen_show_timeout(struct top_screen *screen)
         return false;
     const char *end_of_earlier = text[0] == '\0' ? NULL : memrchr(text, '\n', strlen(text) - 1);
     screen->_errors.length = end_of_earlier == NULL ? 0 : (size_t)(end_of_earlier + 1 - text);
-    if (!cli_is_terminal()) /* a file keeps every error */
-        fprintf(stderr, "ringmain: %s", text + screen->_errors.length);
+    screen->_logged_bytes = MIN(screen->_logged_bytes, screen->_errors.length);
     text[screen->_errors.length] = '\0';
     return true;
 }
@@ -98,7 +108,7 @@ bool top_screen_close(struct top_screen *screen)
     char why[WHY_SIZE];
     bool has_drawn = screen_close(why);
     cli_collect_errors(NULL);
-    for (const char *rest = screen->_errors_text; *rest != '\0';) {
+    for (const char *rest = screen->_errors_text + screen->_logged_bytes; *rest != '\0';) {
         struct slice error = top_screen_next_error(&rest);
         cli_error("%.*s", SLICE_ARG(error));
     }

@@ -19,6 +19,7 @@ struct top_screen {
     } _frames[2]; /* one is shown while the other is made */
     int _next;
     bool _keeps_last_view, _has_failed;
+    size_t _logged_bytes; /* of the errors, which a file has got already */
     struct page _errors;
     char _errors_text[TOP_SCREEN_ERRORS_SIZE];
 };

@@ -93,7 +93,7 @@ struct shown {
     char text[24];
 };
 
-static struct shown amount(double value, const char *unit)
+static struct shown top_view_amount(double value, const char *unit)
 {
     char number[CLI_CELL_SIZE];
     struct shown shown;
@@ -101,7 +101,7 @@ static struct shown amount(double value, const char *unit)
     return shown;
 }
 
-static struct shown duration(double seconds)
+static struct shown top_view_duration(double seconds)
 {
     struct shown shown;
     if (seconds <= 0)
@@ -115,7 +115,7 @@ static struct shown duration(double seconds)
     return shown;
 }
 
-static double rate(const struct top_pair *pair, double growth)
+static double top_view_rate(const struct top_pair *pair, double growth)
 {
     return pair->seconds > 0 ? growth / pair->seconds : 0;
 }
@@ -161,11 +161,12 @@ static void show_head(struct top_layout *layout, const struct top_pair *pair)
               sum_value(now, "ringmain_connections"), sum_value(now, "ringmain_waiting_fetches"),
               sum_value(now, "ringmain_waiting_produces"),
               top_value(now, "ringmain_transactional_ids{state=\"Ongoing\"}"));
-    show_line(layout, TOP_DETAIL, "in %s, %s  out %s  idle %.1f %%",
-              amount(rate(pair, sum_growth(pair, "ringmain_produced_bytes_total")), "B/s").text,
-              amount(rate(pair, sum_growth(pair, "ringmain_produced_records_total")), "records/s").text,
-              amount(rate(pair, sum_growth(pair, "ringmain_fetched_bytes_total")), "B/s").text,
-              100 * top_value(now, "ringmain_loop_idle_fraction"));
+    show_line(
+        layout, TOP_DETAIL, "in %s, %s  out %s  idle %.1f %%",
+        top_view_amount(top_view_rate(pair, sum_growth(pair, "ringmain_produced_bytes_total")), "B/s").text,
+        top_view_amount(top_view_rate(pair, sum_growth(pair, "ringmain_produced_records_total")), "records/s").text,
+        top_view_amount(top_view_rate(pair, sum_growth(pair, "ringmain_fetched_bytes_total")), "B/s").text,
+        100 * top_value(now, "ringmain_loop_idle_fraction"));
     show_gap(layout);
 }
 
@@ -190,10 +191,11 @@ static void show_replication(struct top_layout *layout, const struct top_pair *p
               sum_value(now, "ringmain_leader_partitions"), sum_value(now, "ringmain_under_replicated_partitions"),
               sum_value(now, "ringmain_under_min_isr_partitions"), sum_growth(pair, "ringmain_isr_shrinks_total"),
               sum_growth(pair, "ringmain_isr_expands_total"));
-    show_line(layout, TOP_DETAIL, "replication in %s, out %s  max lag %s",
-              amount(rate(pair, sum_growth(pair, "ringmain_replication_received_bytes_total")), "B/s").text,
-              amount(rate(pair, sum_growth(pair, "ringmain_replication_sent_bytes_total")), "B/s").text,
-              amount(lag, "records").text);
+    show_line(
+        layout, TOP_DETAIL, "replication in %s, out %s  max lag %s",
+        top_view_amount(top_view_rate(pair, sum_growth(pair, "ringmain_replication_received_bytes_total")), "B/s").text,
+        top_view_amount(top_view_rate(pair, sum_growth(pair, "ringmain_replication_sent_bytes_total")), "B/s").text,
+        top_view_amount(lag, "records").text);
     show_gap(layout);
 }
 
@@ -201,17 +203,21 @@ static void show_shard(struct top_layout *layout, const struct top_pair *pair, s
 {
     char labels[64];
     snprintf(labels, sizeof labels, "shard=\"%.*s\"", SLICE_ARG(shard));
-    double busy = rate(pair, top_growth(pair, "ringmain_loop_busy_seconds_total{%s}", labels));
-    SHOW_ROW(layout, &shard_table, busy, CLI_CELL("%.*s", SLICE_ARG(shard)), CLI_CELL("%.1f", 100 * busy),
-             duration(top_quantile(pair, "ringmain_loop_turn_seconds", labels, 0.99)).text,
-             amount(rate(pair, top_growth(pair, "ringmain_produced_bytes_total{%s}", labels)), "B/s").text,
-             amount(rate(pair, top_growth(pair, "ringmain_fetched_bytes_total{%s}", labels)), "B/s").text,
-             CLI_CELL("%.0f", top_value(pair->now, "ringmain_connections{%s}", labels)),
-             amount(rate(pair, top_growth(pair, "ringmain_ring_submissions_total{%s}", labels)), "/s").text,
-             amount(rate(pair, top_growth(pair, "ringmain_shard_messages_received_total{%s}", labels)), "/s").text,
-             amount(top_value(pair->now, "ringmain_dirty_bytes{%s}", labels), "B").text,
-             CLI_CELL("%.0f", top_value(pair->now, "ringmain_slow_lane_queue{%s}", labels)),
-             amount(top_value(pair->now, "ringmain_memory_used_bytes{%s}", labels), "B").text);
+    double busy = top_view_rate(pair, top_growth(pair, "ringmain_loop_busy_seconds_total{%s}", labels));
+    SHOW_ROW(
+        layout, &shard_table, busy, CLI_CELL("%.*s", SLICE_ARG(shard)), CLI_CELL("%.1f", 100 * busy),
+        top_view_duration(top_quantile(pair, "ringmain_loop_turn_seconds", labels, 0.99)).text,
+        top_view_amount(top_view_rate(pair, top_growth(pair, "ringmain_produced_bytes_total{%s}", labels)), "B/s").text,
+        top_view_amount(top_view_rate(pair, top_growth(pair, "ringmain_fetched_bytes_total{%s}", labels)), "B/s").text,
+        CLI_CELL("%.0f", top_value(pair->now, "ringmain_connections{%s}", labels)),
+        top_view_amount(top_view_rate(pair, top_growth(pair, "ringmain_ring_submissions_total{%s}", labels)), "/s")
+            .text,
+        top_view_amount(top_view_rate(pair, top_growth(pair, "ringmain_shard_messages_received_total{%s}", labels)),
+                        "/s")
+            .text,
+        top_view_amount(top_value(pair->now, "ringmain_dirty_bytes{%s}", labels), "B").text,
+        CLI_CELL("%.0f", top_value(pair->now, "ringmain_slow_lane_queue{%s}", labels)),
+        top_view_amount(top_value(pair->now, "ringmain_memory_used_bytes{%s}", labels), "B").text);
 }
 
 static void show_shards(struct top_layout *layout, const struct top_pair *pair)
@@ -237,7 +243,7 @@ static int compare_ranked(const void *a, const void *b)
 }
 
 /* The first `most` of what has grown; puts in where it belongs. */
-static size_t rank(struct ranked *list, size_t count, size_t most, struct ranked entry)
+static size_t top_view_rank(struct ranked *list, size_t count, size_t most, struct ranked entry)
 {
     size_t at = count;
     while (at > 0 && compare_ranked(&entry, &list[at - 1]) < 0)
@@ -259,7 +265,7 @@ static void show_requests(struct top_layout *layout, const struct top_pair *pair
         double by;
         if (top_is_named(line->key, "ringmain_request_seconds_count") &&
             slice_equal_string(top_label(line->key, "stage"), "total") && (by = top_line_growth(pair, line)) > 0)
-            count = rank(list, count, APIS_SHOWN, (struct ranked){top_label(line->key, "api"), by});
+            count = top_view_rank(list, count, APIS_SHOWN, (struct ranked){top_label(line->key, "api"), by});
     }
     show_headings(layout, &request_table);
     for (size_t i = 0; i < count; i++) {
@@ -268,15 +274,15 @@ static void show_requests(struct top_layout *layout, const struct top_pair *pair
         struct shown means[COUNT_OF(stages)];
         for (size_t k = 0; k < COUNT_OF(stages); k++) {
             snprintf(labels, sizeof labels, "api=\"%.*s\",stage=\"%s\"", SLICE_ARG(list[i].key), stages[k]);
-            means[k] = duration(top_growth(pair, "ringmain_request_seconds_sum{%s}", labels) / list[i].by);
+            means[k] = top_view_duration(top_growth(pair, "ringmain_request_seconds_sum{%s}", labels) / list[i].by);
         }
         snprintf(labels, sizeof labels, "api=\"%.*s\",stage=\"total\"", SLICE_ARG(list[i].key));
         size_t name_length = layout == NULL ? MIN(list[i].key.length, 21) : list[i].key.length;
         SHOW_ROW(layout, &request_table, 0, CLI_CELL("%.*s", (int)name_length, (const char *)list[i].key.data),
-                 amount(rate(pair, list[i].by), "/s").text,
-                 duration(top_quantile(pair, "ringmain_request_seconds", labels, 0.5)).text,
-                 duration(top_quantile(pair, "ringmain_request_seconds", labels, 0.99)).text,
-                 duration(top_quantile(pair, "ringmain_request_seconds", labels, 0.999)).text, means[0].text,
+                 top_view_amount(top_view_rate(pair, list[i].by), "/s").text,
+                 top_view_duration(top_quantile(pair, "ringmain_request_seconds", labels, 0.5)).text,
+                 top_view_duration(top_quantile(pair, "ringmain_request_seconds", labels, 0.99)).text,
+                 top_view_duration(top_quantile(pair, "ringmain_request_seconds", labels, 0.999)).text, means[0].text,
                  means[1].text, means[2].text, means[3].text);
     }
     show_gap(layout);
@@ -295,9 +301,10 @@ static void show_partition(struct top_layout *layout, const struct top_pair *pai
     double in = top_growth(pair, "ringmain_partition_produced_bytes_total%.*s", SLICE_ARG(labels));
     double records = top_growth(pair, "ringmain_partition_produced_records_total%.*s", SLICE_ARG(labels));
     double out = top_growth(pair, "ringmain_partition_fetched_bytes_total%.*s", SLICE_ARG(labels));
-    SHOW_ROW(layout, &partition_table, 0, name, amount(rate(pair, in), "B/s").text,
-             amount(rate(pair, records), "/s").text, amount(rate(pair, out), "B/s").text,
-             amount(top_value(pair->now, "ringmain_partition_size_bytes%.*s", SLICE_ARG(labels)), "B").text,
+    SHOW_ROW(layout, &partition_table, 0, name, top_view_amount(top_view_rate(pair, in), "B/s").text,
+             top_view_amount(top_view_rate(pair, records), "/s").text,
+             top_view_amount(top_view_rate(pair, out), "B/s").text,
+             top_view_amount(top_value(pair->now, "ringmain_partition_size_bytes%.*s", SLICE_ARG(labels)), "B").text,
              CLI_CELL("%.0f", top_value(pair->now, "ringmain_partition_end_offset%.*s", SLICE_ARG(labels))));
 }
 
@@ -315,7 +322,7 @@ static void show_partitions(struct top_layout *layout, const struct top_pair *pa
         double by = top_line_growth(pair, line) +
                     top_growth(pair, "ringmain_partition_fetched_bytes_total%.*s", SLICE_ARG(labels));
         if (by > 0)
-            count = rank(list, count, most, (struct ranked){labels, by});
+            count = top_view_rank(list, count, most, (struct ranked){labels, by});
     }
     show_headings(layout, &partition_table);
     for (size_t i = 0; i < count; i++)
@@ -405,7 +412,7 @@ struct json *top_view_json(const struct top_pair *pair, const char *problem)
         size_t length = line->key.length;
         json_add(values, line->key, real_or_null(line->value));
         if (memmem(key, length, "_total", 6) != NULL || memmem(key, length, "_count", 6) != NULL)
-            json_add(rates, line->key, real_or_null(rate(pair, top_line_growth(pair, line))));
+            json_add(rates, line->key, real_or_null(top_view_rate(pair, top_line_growth(pair, line))));
     }
     return CLI_JSON_OBJECT({"seconds", cli_json_real(pair->seconds)}, {"values", values}, {"rates", rates},
                            {"problem", cli_json_word(problem)});
