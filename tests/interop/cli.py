@@ -158,7 +158,7 @@ def completion():
     after_options = offered("-b", "h", ":", "1", "--timeout", "=", "5", "topic", "--json", "cr")
     check("completion: after options", after_options == {"create"}, after_options)
     check("completion: a short option's file", offered("tier", "test", "-c", "tod") == {"today.txt"}, offered("tier", "test", "-c", "tod"))
-    os.environ["XDG_CONFIG_HOME"] = place
+    os.environ["XDG_CONFIG_HOME"] = place + "/config"
     sh("%s profile create site-a -b 127.0.0.1:1" % ringmain)
     for words in (("topic", "list", "--profile", "s"), ("profile", "use", "s")):
         check("completion: a profile's name", offered(*words) == {"site-a"}, offered(*words))
