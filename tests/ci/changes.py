@@ -1,4 +1,4 @@
-"""The files that have changed since a commit, and the tests of the rotation that they affect."""
+"""The files that have changed since a commit, and the tests that they affect."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Which tests of the rotation cover which folder.
+"""Which scenarios, and which other tests of the rotation, cover which folder.
 
 A row names the start of paths, and the longest row that fits a file counts. Its patterns name the start of PART/TEST, so `tools/sql_` is the
 scenarios of tests/cluster/tools/sql_*.py. A row without patterns says that the rotation adds nothing to the tests of every run."""

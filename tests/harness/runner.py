@@ -168,7 +168,7 @@ def optional_job_of(case: Case, measured: Mapping[str, Cost]) -> Job:
 def run_queue(cases: Sequence[Case], max_jobs: int, optional: Sequence[Case] = (), seconds: float = math.inf,
               prepare_limits: Mapping[str, float] | None = None) -> Iterator[tuple[Case, Outcome]]:
     """Yields each case when it has ended. It leaves out the optional cases that would not end within `seconds`, and any case that takes
-    longer to prepare than `prepare_limits` allows."""
+    longer to prepare than both the remaining time and its entry in `prepare_limits`."""
     deadline, every = time.monotonic() + seconds, [*cases, *optional]
     by_name, measured = {case.name: case for case in every}, costs.read()
     assert len(by_name) == len(every), f"two tests are named {[case.name for case in every if by_name[case.name] is not case]}"
@@ -186,7 +186,8 @@ def run_queue(cases: Sequence[Case], max_jobs: int, optional: Sequence[Case] = (
                 outcome = (_failed if totals[case.after].failed else _skipped)(case, f'it needs "{case.after}"')
             else:
                 memory = mmap.mmap(-1, mmap.PAGESIZE)
-                spare = deadline - time.monotonic() - job.seconds if job.is_optional else (prepare_limits or {}).get(job.name, math.inf)
+                least = 0 if job.is_optional else (prepare_limits or {}).get(job.name, math.inf)
+                spare = max(least, deadline - time.monotonic() - job.seconds)
                 running[_fork(case, spare, memory)] = (job, memory)
                 continue
         elif not running:

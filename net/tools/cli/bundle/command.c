@@ -92,7 +92,8 @@ static void bundle_add_cluster(struct bundle *bundle)
         bundle_run(bundle,
                    BUNDLE_WORDS(CAPTURE_THIS_PROGRAM, commands[i][1], commands[i][2], "--json", "--timeout", timeout,
                                 "--profile", PROFILE_NONE, "--bootstrap", cli->bootstrap,
-                                cli->command_config == NULL ? NULL : "--command-config", cli->command_config),
+                                "--command-config", /* not that of a variable which --profile has overridden */
+                                cli->command_config == NULL ? "/dev/null" : cli->command_config),
                    BUNDLE_RUN_TIMEOUT_MS);
         bool is_unreachable = i == 0 && bundle->note[0] != '\0';
         if (is_unreachable)
@@ -259,7 +260,8 @@ int bundle_command(int argc, char **argv)
                                "Collects the configuration, metrics, logs and the state of this machine into one file\n"
                                "for a bug report, without secrets or records. The broker need not be running.\n"
                                "CONFIG is its configuration file (default: " BUNDLE_DEFAULT_CONFIG "). In the\n"
-                               "container image, the default is the configuration of the container's broker.",
+                               "container image, the default is the configuration of the container's broker.\n"
+                               "It uses a profile only if --profile names one.",
                       .examples = "  sudo ringmain bundle\n"
                                   "  ringmain bundle server.properties --log broker.log --output report.tar.gz\n"
                                   "  kubectl exec ringmain-0 -- ringmain bundle --output - > report.tar.gz\n",
