@@ -78,6 +78,7 @@ def a_restore_follows_the_last_leader_through_overlapping_segments(cluster: Clus
         append_large(new, range(15, 19), 9)
         wait_for_offset(new, TOPIC, LATEST_TIERED, 7)
         last_epoch, starts = list_offset(new, TOPIC, LATEST)["LeaderEpoch"], segment_starts(store)
+        wait_for_backup(store, struct.pack(">qqi", 8, 0, last_epoch))  # the new leader's uploaded offset, expiring offset and epoch
 
         output = lose_all_and_restore(cluster)
         cluster.wait_for_leader(TOPIC)
