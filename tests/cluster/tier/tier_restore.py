@@ -48,7 +48,7 @@ def new_producer_id(node: Node) -> int:
         return ask()
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO, Need.KAFKA], nodes="Rbc,Rb,Rb", settings=SETTINGS, start=False)
+@scenario(Tier.ALL, needs=[Need.MINIO, Need.KAFKA], nodes="Rbc,Rb,Rb", settings=SETTINGS | {"ringmain.tier.backup.interval.ms": "200"}, start=False)
 def a_restore_follows_the_last_leader_through_overlapping_segments(cluster: Cluster) -> list[str]:
     """An unclean election loses the records 5 to 9. The lost branch reaches further in the bucket than the log that replaces it.
 
