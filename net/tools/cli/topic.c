@@ -244,11 +244,24 @@ static bool topic_send_growth(struct cli *cli, struct create_partitions_request 
 
 /* The replication factor comes first, because new partitions inherit it. The partitions are validated first and added
  * last, so that a command that has failed can be repeated. */
+/* With --if-exists, these are mistakes only if a named topic exists, as in release 0.7. */
+static bool topic_check_alteration(const struct cli *cli, const struct topic_options *options, bool has_other_steps)
+{
+    if (cli->word_count > 2)
+        return cli_error("topic alter takes at most 1 argument.");
+    if (options->partitions == NULL && options->replicas != NULL)
+        return cli_error("--replica-assignment needs --partitions.");
+    return options->partitions != NULL || has_other_steps ||
+           cli_error("topic alter needs --partitions, --replication-factor, --config or --delete-config.");
+}
+
 static int alter(struct cli *cli, const struct topic_options *options)
 {
     int64_t partitions = 0;
     bool has_settings = options->configs.set_count + options->configs.delete_count > 0;
     bool has_other_steps = has_settings || options->replication != NULL;
+    if (!topic_check_alteration(cli, options, has_other_steps))
+        return cli_misused(cli);
     if (!cli_number_in("--partitions", options->partitions, 1, INT32_MAX, &partitions))
         return CLI_USAGE;
     grown_topic topic = {
@@ -363,7 +376,7 @@ static const struct {
       "--if-exists --dry-run --validate",
       .rules = {{RULE_NEEDS, "--replica-assignment", "--partitions"},
                 {RULE_AT_LEAST_ONE, "--partitions --replication-factor --config --delete-config"}},
-      .synonyms = "alter-config", .changes = true},
+      .unchecked = "--if-exists", .synonyms = "alter-config", .changes = true},
      alter},
     {{"delete", "NAME...", "Delete topics with all their records.", "--if-exists",
       .ignored = "--throttle --force --yes", .changes = true},

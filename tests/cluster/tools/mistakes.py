@@ -153,9 +153,7 @@ def command_lines_of_release_0_7_keep_their_exit_codes(cluster: Cluster) -> list
         problems = []
         for words in command_lines(new, syntax, command):
             before, now = old.try_out(syntax, *words), new.try_out(syntax, *words)
-            # With --if-exists, 0.7 refused these mistakes only after it had connected and found the topics.
-            is_refused_earlier = syntax.words == ("topic", "alter") and set(words) == {"1", "--if-exists"}
-            if before.returncode != now.returncode and "is an unknown option" not in before.stderr and not is_refused_earlier:
+            if before.returncode != now.returncode and "is an unknown option" not in before.stderr:
                 problems.append(f"`{' '.join(now.args[1:])}` exited with {before.returncode}, and now with {now.returncode}: {now.stderr[:200]}")
         return problems
 

@@ -259,7 +259,12 @@ bool syntax_check(struct parser *parser)
         cli->words[0] = parser->row->name;
     }
     const struct cli_rule *rules = parser->row != NULL ? parser->row->rules : cli->rules;
-    if (!syntax_check_options(parser) || !syntax_check_arguments(parser))
+    if (!syntax_check_options(parser))
+        return false;
+    struct slice given;
+    if (parser->row != NULL && cli->word_count > 1 && syntax_count_given(parser, parser->row->unchecked, &given) > 0)
+        return true;
+    if (!syntax_check_arguments(parser))
         return false;
     for (int i = 0; i < CLI_RULES_MAX; i++)
         if (!syntax_check_rule(parser, &rules[i]))
