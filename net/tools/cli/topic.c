@@ -376,7 +376,7 @@ static const struct {
       "--if-exists --dry-run --validate",
       .rules = {{RULE_NEEDS, "--replica-assignment", "--partitions"},
                 {RULE_AT_LEAST_ONE, "--partitions --replication-factor --config --delete-config"}},
-      .unchecked = "--if-exists", .synonyms = "alter-config", .changes = true},
+      .defers_checks = "--if-exists", .synonyms = "alter-config", .changes = true},
      alter},
     {{"delete", "NAME...", "Delete topics with all their records.", "--if-exists",
       .ignored = "--throttle --force --yes", .changes = true},

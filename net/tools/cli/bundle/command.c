@@ -92,7 +92,7 @@ static void bundle_add_cluster(struct bundle *bundle)
         bundle_run(bundle,
                    BUNDLE_WORDS(CAPTURE_THIS_PROGRAM, commands[i][1], commands[i][2], "--json", "--timeout", timeout,
                                 "--profile", PROFILE_NONE, "--bootstrap", cli->bootstrap,
-                                "--command-config", /* not that of a variable which --profile has overridden */
+                                "--command-config", /* /dev/null keeps $RINGMAIN_COMMAND_CONFIG from applying */
                                 cli->command_config == NULL ? "/dev/null" : cli->command_config),
                    BUNDLE_RUN_TIMEOUT_MS);
         bool is_unreachable = i == 0 && bundle->note[0] != '\0';

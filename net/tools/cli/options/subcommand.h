@@ -33,7 +33,9 @@ struct cli_subcommand {
     const char *options; /* apart from those of all commands; NULL: none */
     const char *ignored; /* options that a release has accepted without an effect; they get a warning */
     struct cli_rule rules[CLI_RULES_MAX];
-    const char *unchecked;   /* with this option and an argument, the subcommand checks their number and the rules */
+    /* If this option is given with arguments, the parser checks neither their number nor the rules. The subcommand
+     * must do that once it knows which arguments count. */
+    const char *defers_checks;
     const char *synonyms;    /* other tools' names for the same thing */
     const char *description; /* follows the summary in its own help */
     const char *examples;    /* in addition to those of the command that begin with its name */

@@ -262,7 +262,8 @@ bool syntax_check(struct parser *parser)
     if (!syntax_check_options(parser))
         return false;
     struct slice given;
-    if (parser->row != NULL && cli->word_count > 1 && syntax_count_given(parser, parser->row->unchecked, &given) > 0)
+    bool has_arguments = parser->row != NULL && cli->word_count > 1;
+    if (has_arguments && syntax_count_given(parser, parser->row->defers_checks, &given) > 0)
         return true;
     if (!syntax_check_arguments(parser))
         return false;

@@ -124,7 +124,7 @@ bool profile_is_named(const struct cli *cli)
     return cli->profile != NULL && strcmp(cli->profile, PROFILE_NONE) != 0;
 }
 
-/* The login would be sent there too. */
+/* The profile's login would be sent to the address of --metrics, so that must be the host of one of its brokers. */
 static bool profile_covers_metrics(const struct profile_choice *choice)
 {
     const char *address = choice->cli->metrics_option;

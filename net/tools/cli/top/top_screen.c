@@ -40,7 +40,7 @@ static struct top_screen_frame *top_screen_begin(struct top_screen *screen, cons
     return frame;
 }
 
-/* A file gets each error at once, because q and signals end the process without top_screen_close. */
+/* Errors go to a redirected standard error at once, because q and signals end the process without top_screen_close. */
 static void top_screen_log_errors(struct top_screen *screen)
 {
     for (const char *rest = screen->_errors_text + screen->_logged_bytes; !cli_is_terminal() && *rest != '\0';) {

@@ -19,7 +19,7 @@ struct top_screen {
     } _frames[2]; /* one is shown while the other is made */
     int _next;
     bool _keeps_last_view, _has_failed;
-    size_t _logged_bytes; /* of the errors, which a file has got already */
+    size_t _logged_bytes; /* the part of _errors_text that has been written to a redirected standard error */
     struct page _errors;
     char _errors_text[TOP_SCREEN_ERRORS_SIZE];
 };
