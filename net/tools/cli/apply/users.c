@@ -31,7 +31,7 @@ static bool users_read_file(struct apply *apply, const char *path, struct invent
     const char *full = arena_printf(arena, "%.*s%s", folder_length, path, user->password_file);
     FILE *file = full == NULL ? NULL : console_open(full, &problem);
     if (file != NULL) {
-        problem = password_read(file, arena, &user->password);
+        problem = password_read(file, "the password", arena, &user->password);
         console_close(file);
     }
     return problem == NULL ||

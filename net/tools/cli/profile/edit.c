@@ -77,7 +77,7 @@ static bool profile_edit_add_file(struct config_settings *edits, const char *key
     const char *why = NULL;
     FILE *file = strcmp(path, "-") == 0 ? stdin : console_open(path, &why);
     if (file != NULL)
-        why = password_read(file, cli_value_arena(), &line);
+        why = password_read(file, key, cli_value_arena(), &line);
     if (file != NULL && file != stdin)
         cli_close_file(file);
     if (why != NULL) /* the path may be the password itself */

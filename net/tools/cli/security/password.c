@@ -4,6 +4,7 @@
 #include "core/auth/login/config_providers.h"
 #include "core/wire/text.h"
 #include "io/base/text_file.h"
+#include "io/real/hidden_input.h"
 #include "net/start/scram_argument.h"
 
 enum { PASSWORD_BYTES_MAX = 4096 };
@@ -24,14 +25,16 @@ const char *password_parse(struct slice text, struct slice *password)
     return NULL;
 }
 
-const char *password_read(FILE *file, struct arena *arena, struct slice *password)
+const char *password_read(FILE *file, const char *name, struct arena *arena, struct slice *password)
 {
     char *text = arena_alloc(arena, PASSWORD_BYTES_MAX + 2);
     const char *why = text == NULL ? err_text(ERR_NO_MEMORY) : NULL;
     size_t length = 0, got = 1;
+    hidden_input_begin(file, name);
     while (why == NULL && got > 0 && length <= PASSWORD_BYTES_MAX && memchr(text, '\n', length) == NULL)
         if (console_read(file, text + length, PASSWORD_BYTES_MAX + 1 - length, &got, &why))
             length += got;
+    hidden_input_end();
     return why != NULL ? why : password_parse(slice_of(text, length), password);
 }
 

@@ -56,7 +56,7 @@ static struct slice user_read_password(struct cli *cli, const char *path)
     struct slice password = SLICE_NULL;
     if (file == NULL)
         return SLICE_NULL;
-    const char *why = password_read(file, &cli->arena, &password);
+    const char *why = password_read(file, "the password", &cli->arena, &password);
     if (file != stdin)
         cli_close_file(file);
     if (why != NULL)
