@@ -1,7 +1,7 @@
 /* io/real/hidden_input.h -- turns a terminal's echo off while a secret is typed.
  *
- * SIGINT, SIGTERM, SIGHUP and SIGQUIT restore the terminal before they have their usual effect. Ctrl-Z is disabled,
- * because the shell would turn the echo on again. Thread: the command line's. Source: termios(3).
+ * SIGINT, SIGTERM, SIGHUP, SIGQUIT and SIGTSTP discard what was typed and restore the terminal before they have their
+ * usual effect. If the process continues, the prompt is repeated. Thread: the command line's. Source: termios(3).
  */
 #ifndef RINGMAIN_IO_REAL_HIDDEN_INPUT_H
 #define RINGMAIN_IO_REAL_HIDDEN_INPUT_H
