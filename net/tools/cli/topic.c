@@ -242,8 +242,6 @@ static bool topic_send_growth(struct cli *cli, struct create_partitions_request 
     return cli_accepted("Cannot alter topic", result->name, result->error_code, result->error_message);
 }
 
-/* The replication factor comes first, because new partitions inherit it. The partitions are validated first and added
- * last, so that a command that has failed can be repeated. */
 /* With --if-exists, these are mistakes only if a named topic exists, as in release 0.7. */
 static bool topic_check_alteration(const struct cli *cli, const struct topic_options *options, bool has_other_steps)
 {
@@ -255,6 +253,8 @@ static bool topic_check_alteration(const struct cli *cli, const struct topic_opt
            cli_error("topic alter needs --partitions, --replication-factor, --config or --delete-config.");
 }
 
+/* The replication factor comes first, because new partitions inherit it. The partitions are validated first and added
+ * last, so that a command that has failed can be repeated. */
 static int alter(struct cli *cli, const struct topic_options *options)
 {
     int64_t partitions = 0;
