@@ -511,11 +511,12 @@ static void a_preallocated_segment_has_all_its_blocks_until_it_is_rolled(void **
 
 static void a_segment_without_timestamps_rolls_by_its_age(void **state)
 {
-    config.segment_ms = 20;
+    config.segment_ms = 60000;
     struct log *log = open_log(true, 0, NULL);
     append(log, 1, 10, -1);
     append(log, 1, 10, -1);
     assert_int_equal(log_segment_count(log), 1);
+    config.segment_ms = 20;
     usleep(30000);
     append(log, 1, 10, -1);
     assert_int_equal(log_segment_count(log), 2);

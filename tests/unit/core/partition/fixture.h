@@ -8,6 +8,7 @@
 #include "core/wire/error.h"
 #include "io/base/why.h"
 #include "io/real/machine.h"
+#include "tests/support/file_times.h"
 #include "tests/support/test.h"
 
 #include <stdio.h>
@@ -74,6 +75,7 @@ static inline void close_all(void)
     shard_data_close(data);
     log_dirs_close(dirs, io_fs(io), true);
     machine_close(machine);
+    file_times_await_next(); /* so that the next start notices what the test changes in a partition's directory */
 }
 
 static inline int set_up(void **state)

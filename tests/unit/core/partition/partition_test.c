@@ -1,4 +1,5 @@
 /* Partitions on the real machine: group append, producers, waits for the device, reads, deletion, restart. */
+#include "io/reactor/backend.h"
 #include "tests/unit/core/partition/fixture.h"
 
 #include <sys/resource.h>
@@ -147,6 +148,27 @@ static void a_silent_producer_is_forgotten_at_the_configured_interval(void **sta
     assert_int_equal(later.append.error, KAFKA_ERROR_NONE);
 }
 
+static const struct fs_backend *real_fs;
+static atomic_bool holds_creation;
+
+static enum err held_make_directory(struct fs *fs, const char *path)
+{
+    while (holds_creation)
+        usleep(1000);
+    return real_fs->make_directory(fs, path);
+}
+
+/* No directory is created until holds_creation is cleared. */
+static void hold_creation(void)
+{
+    static struct fs_backend holding;
+    real_fs = io_fs(io)->backend;
+    holding = *real_fs;
+    holding.make_directory = held_make_directory;
+    holds_creation = true;
+    io_fs(io)->backend = &holding;
+}
+
 /* The first of a producer's batches in flight was refused since the log was not open yet: those behind it must not get in
  * before it comes again. */
 static void a_log_that_opens_late_does_not_begin_in_the_middle(void **state)
@@ -156,12 +178,14 @@ static void a_log_that_opens_late_does_not_begin_in_the_middle(void **state)
     apply(&empty);
     topic.id.bytes[2]++;
     applied = false;
+    hold_creation();
     shard_data_apply(data, &change);
     while (shard_data_find(data, topic.id, 0) == NULL)
         machine_turn(machine, false);
     assert_int_equal(shard_data_find(data, topic.id, 0)->state, PARTITION_CREATING);
     send_batch(&sent, 1, 55, 0, 1);
     await(&sent);
+    holds_creation = false;
     assert_int_equal(sent.append.error, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
     while (!applied)
         machine_turn(machine, true);

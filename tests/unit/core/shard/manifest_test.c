@@ -3,8 +3,6 @@
 #include "io/reactor/backend.h"
 #include "tests/unit/core/partition/fixture.h"
 
-#include <time.h>
-
 static struct fs_backend watching;
 static const struct fs_backend *real_fs;
 static int listings, opens;
@@ -140,28 +138,11 @@ static void a_checkpoint_before_the_first_metadata_keeps_what_was_found(void **s
     assert_non_null(strstr(text, "orders 0 60\n"));
 }
 
-static int64_t clock_ms(clockid_t clock)
-{
-    struct timespec now;
-    assert_int_equal(clock_gettime(clock, &now), 0);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
-/* Linux takes modification times from the coarse clock, which advances only once per timer tick (1 to 10 ms). After
- * this call, a change gets a later millisecond than every change before it. */
-static void await_next_modification_time(void)
-{
-    int64_t now_ms = clock_ms(CLOCK_REALTIME);
-    while (clock_ms(CLOCK_REALTIME_COARSE) <= now_ms)
-        usleep(1000);
-}
-
 static void a_partition_whose_directory_was_touched_is_looked_at(void **state)
 {
     write_some(9);
     char path[400];
     close_all();
-    await_next_modification_time();
     path_in(path, "orders-0/a-file");
     FILE *file = fopen(path, "w");
     assert_non_null(file);
