@@ -325,6 +325,8 @@ static void a_short_read_gets_few_lines(void **state)
         write_records(log, 1, 0, 1);
         end(log, 1, 0, false);
     }
+    while (log_is_busy(log)) /* without RWF_NOWAIT, a write of the index during a read makes the list longer */
+        machine_turn(machine, true);
     assert_int_equal(aborted_at(log, 0, 400, 1 << 20, lines, 256), 200);
     int few = aborted_at(log, 0, 400, 1, lines, 256);
     assert_true(few >= 1 && few < 10);
