@@ -66,7 +66,7 @@ struct cli {
     struct {
         const char *group_id, *isolation_level, *auto_offset_reset;
     } file; /* from --command-config, after cli_connect; NULL: not set */
-    bool names_profile; /* prints the profile also if it changes nothing, because operators act on its output */
+    bool names_profile; /* the command changes nothing, but names its profile: operators act on its output */
     bool applies_config_itself;                     /* cli_connect only chooses command_config */
     bool (*ignores_profile)(const struct cli *cli); /* if true, --profile is refused; NULL: false */
     const struct profile *used_profile;             /* after cli_connect; NULL: none */
