@@ -13,7 +13,7 @@ from tests.harness.cache import cached, locked
 from tests.harness.nodes import KAFKA, TOP, Cluster, kafka_libs
 
 PREVIOUS_RELEASE = "722165f"  # 0.2
-LATEST_RELEASE = "92c1fe1"  # 0.6
+LATEST_RELEASE = "129ee32"  # 0.7
 
 
 def _run(*command: str | Path) -> None:

@@ -125,6 +125,11 @@ def release_without_mirrors() -> str:
     return programs.build_release("92c1fe1")  # 0.6
 
 
+@scenario(Tier.ALL, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, seconds=900, prepare=release_without_mirrors)
+def release_without_mirrors_is_upgraded_and_downgraded_under_load(cluster: Cluster) -> list[str]:
+    return upgrade_and_downgrade(cluster, release_without_mirrors())
+
+
 @scenario(Tier.ALL, needs=[Need.PREVIOUS_RELEASE], nodes="Rbc,Rb", start=False, prepare=release_without_mirrors)
 def topics_are_mirrored_only_while_every_node_supports_it(cluster: Cluster) -> list[str]:
     old, new = release_without_mirrors(), cluster.binary
