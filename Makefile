@@ -24,7 +24,7 @@ CROSS   ?=
 BUILD   := build$(if $(CROSS),-$(CROSS))$(if $(SAN),-$(SAN))$(if $(DEBUG),-debug)$(if $(filter off,$(METRICS)),-nometrics)$(if $(filter off,$(CLIENTS)),-noclients)
 CC      ?= gcc
 PREFIX  ?= /usr/local
-VERSION := 0.7.0
+VERSION := 0.8.0
 
 # Line tables are enough for backtraces and profiles. Variables and types add a fifth to the time of a build.
 SYMBOLS  ?= $(if $(DEBUG)$(filter deb,$(MAKECMDGOALS)),-g,-g1)
