@@ -253,7 +253,7 @@ int apply_command(int argc, char **argv)
         {"--reset-passwords", NULL, "Set all passwords of the file, without checking them first.",
          .flag = &apply.resets_passwords},
         {"--caller", "NAME",
-         "The user of this command's certificate or token. Without it, --prune\nkeeps the ACLs that allow anybody to "
+         "The user of this command's certificate or token. Without it, --prune\nkeeps every ACL that allows a user to "
          "alter the cluster.",
          .texts = &apply.principals.caller_option},
         {"--node-user", "NAME", "A user as whom the nodes log in, which --prune keeps. Repeat it for each.",
