@@ -24,7 +24,7 @@ static void configure(struct sim_broker *host, const char *const *settings, int 
                                   "node.id=1",
                                   "listeners=PLAINTEXT://0.0.0.0:9092",
                                   "log.dirs=/data",
-                                  "advertised.listeners=PLAINTEXT://" SIM_BROKER_ADDRESS,
+                                  ("advertised.listeners=PLAINTEXT://" SIM_BROKER_ADDRESS),
                                   "ringmain.disk.reserve.bytes=268435456"};
     struct config_problems problems = {0};
     host->mem = test_mem();

@@ -193,7 +193,7 @@ static const struct {
     {{"describe", "topic|broker|group NAME", "Show the settings, and where each comes from.", "--all",
       .ignored = "--dry-run --yes", .description = "The broker '' stands for the defaults of the whole cluster."}},
     {{"alter", "topic|broker|group NAME", "Set keys, or reset them to their defaults.",
-      "--set --delete --dry-run --yes", .ignored = "--all", .rules = {{RULE_AT_LEAST_ONE, "--set --delete"}},
+      "--set --delete --dry-run --yes", .ignored = "--all", .rules = {{RULE_AT_LEAST_ONE, "--set --delete", NULL}},
       .description = "The broker '' stands for the defaults of the whole cluster.", .changes = true}},
 };
 

@@ -197,7 +197,7 @@ int recover_quorum_command(int argc, char **argv)
                                 .examples = "  ringmain recover-quorum /srv/ringmain-data\n"
                                             "  ringmain recover-quorum /srv/ringmain-data --force-voter\n",
                                 CLI_OPTIONS(options),
-                                .rules = {{RULE_AT_MOST_ONE, "--force-voter --discard-log"}},
+                                .rules = {{RULE_AT_MOST_ONE, "--force-voter --discard-log", NULL}},
                                 .local = true};
     int code = cli_parse(&recovery.cli, argc, argv);
     if (code >= 0)

@@ -375,7 +375,7 @@ static const struct {
       "--partitions --replica-assignment --replication-factor --throttle --force --config --delete-config --yes "
       "--if-exists --dry-run --validate",
       .rules = {{RULE_NEEDS, "--replica-assignment", "--partitions"},
-                {RULE_AT_LEAST_ONE, "--partitions --replication-factor --config --delete-config"}},
+                {RULE_AT_LEAST_ONE, "--partitions --replication-factor --config --delete-config", NULL}},
       .defers_checks = "--if-exists", .synonyms = "alter-config", .changes = true},
      alter},
     {{"delete", "NAME...", "Delete topics with all their records.", "--if-exists",
@@ -387,7 +387,7 @@ static const struct {
     {{"delete-records", "NAME", "Delete the oldest records of a topic.",
       "--before-offset --before-timestamp --all --partition --dry-run --validate",
       .ignored = "--delete-config --throttle --force --yes --if-exists --if-not-exists",
-      .rules = {{RULE_EXACTLY_ONE, "--before-offset --before-timestamp --all"}}, .changes = true},
+      .rules = {{RULE_EXACTLY_ONE, "--before-offset --before-timestamp --all", NULL}}, .changes = true},
      delete_records},
 };
 

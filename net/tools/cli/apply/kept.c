@@ -7,22 +7,24 @@ static const struct {
     const char *word, *because;
     bool is_routine; /* nobody has to act */
 } kept_reasons[] = {
-    [PLAN_KEPT_PROTECTED] = {"protected", "it is protected"},
-    [PLAN_KEPT_MIRRORED] = {"mirrored", "it is mirrored"},
+    [PLAN_KEPT_PROTECTED] = {"protected", "it is protected", false},
+    [PLAN_KEPT_MIRRORED] = {"mirrored", "it is mirrored", false},
     [PLAN_KEPT_INTERNAL] = {"internal", "its name begins with _", true},
     [PLAN_KEPT_STREAMS] = {"streams", "it belongs to Kafka Streams", true},
     [PLAN_KEPT_CONNECT] = {"connect", "it appears to belong to Kafka Connect", true},
     [PLAN_KEPT_MIRROR_MAKER] = {"mirror_maker", "it belongs to MirrorMaker", true},
     [PLAN_KEPT_DEAD_LETTERS] = {"dead_letter_queue", "it is a dead-letter queue of share groups", true},
-    [PLAN_KEPT_UNAVAILABLE] = {"unavailable", "this command cannot read it, and it may belong to Kafka Connect"},
-    [PLAN_KEPT_CALLER] = {"caller", "this command depends on that user"},
-    [PLAN_KEPT_SUPER_USER] = {"super_user", "that user is in super.users"},
-    [PLAN_KEPT_NODE] = {"node", "a node may log in as that user. See --node-user"},
-    [PLAN_KEPT_NODES_UNKNOWN] = {"nodes_unknown", "the nodes may log in with SCRAM, and the broker does not show as "
-                                                  "whom. Name their user with --node-user"},
-    [PLAN_KEPT_ADMINISTRATOR] = {"administrator",
-                                 "they allow changes of ACLs, and may be this command's. See --caller"},
-    [PLAN_KEPT_DENIAL] = {"denial", "they restrict another ACL that is kept"},
+    [PLAN_KEPT_UNAVAILABLE] = {"unavailable", "this command cannot read it, and it may belong to Kafka Connect", false},
+    [PLAN_KEPT_CALLER] = {"caller", "this command depends on that user", false},
+    [PLAN_KEPT_SUPER_USER] = {"super_user", "that user is in super.users", false},
+    [PLAN_KEPT_NODE] = {"node", "a node may log in as that user. See --node-user", false},
+    [PLAN_KEPT_NODES_UNKNOWN] = {"nodes_unknown",
+                                 "the nodes may log in with SCRAM, and the broker does not show as "
+                                 "whom. Name their user with --node-user",
+                                 false},
+    [PLAN_KEPT_ADMINISTRATOR] = {"administrator", "they allow changes of ACLs, and may be this command's. See --caller",
+                                 false},
+    [PLAN_KEPT_DENIAL] = {"denial", "they restrict another ACL that is kept", false},
     [PLAN_KEPT_SHARED] = {"shared", "only the principal or only the resource is within managedPrefixes", true},
 };
 

@@ -22,7 +22,7 @@ static const struct cluster_subcommand {
      .start = cluster_wait},
     {{"ok-to-stop", "[NODE]", "Check that the cluster works without this node, or with --rack a rack.",
       "--rack --controllers --max-wait",
-      .rules = {{RULE_EXACTLY_ONE, "NODE --rack"}, {RULE_NEEDS, "--controllers", "--rack"}},
+      .rules = {{RULE_EXACTLY_ONE, "NODE --rack", NULL}, {RULE_NEEDS, "--controllers", "--rack"}},
       .description = "It exits with 0 if the controller quorum keeps its majority without the node, and every\n"
                      "partition its min.insync.replicas. What has too few replicas for that even when\n"
                      "all are in sync gives only a warning. The command stops nothing.",
@@ -51,7 +51,7 @@ static const struct cluster_subcommand {
     {{"cancel", "", "Cancel all reassignments in progress.", CLUSTER_NO_PLAN, .changes = true}, .run = cluster_cancel},
     {{"elect", "[TOPIC]", "Elect the preferred leaders, or force leaders for offline partitions.",
       "--preferred --unclean --partition",
-      .rules = {{RULE_AT_MOST_ONE, "--preferred --unclean"}, {RULE_NEEDS, "--partition", "TOPIC"}},
+      .rules = {{RULE_AT_MOST_ONE, "--preferred --unclean", NULL}, {RULE_NEEDS, "--partition", "TOPIC"}},
       .examples = "  ringmain cluster elect\n"
                   "  ringmain cluster elect --unclean\n",
       .changes = true},

@@ -316,11 +316,11 @@ static const struct {
     {{"describe", "", "Show the supported and the finalized level of each feature.", .ignored = "--dry-run"},
      features_show},
     {{"upgrade", "", "Raise feature levels. An upgrade of metadata.version usually cannot be undone.",
-      "--release-version --feature --dry-run", .rules = {{RULE_AT_MOST_ONE, "--release-version --feature"}},
+      "--release-version --feature --dry-run", .rules = {{RULE_AT_MOST_ONE, "--release-version --feature", NULL}},
       .changes = true},
      features_upgrade},
     {{"downgrade", "", "Lower feature levels.", "--feature --unsafe --dry-run",
-      .rules = {{RULE_AT_LEAST_ONE, "--feature"}}, .changes = true},
+      .rules = {{RULE_AT_LEAST_ONE, "--feature", NULL}}, .changes = true},
      features_downgrade},
 };
 

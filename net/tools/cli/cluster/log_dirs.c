@@ -329,7 +329,7 @@ static const struct {
       .ignored = "--no-wait", .rules = {{RULE_NEEDS, "--partition", "TOPIC"}}},
      dirs_describe},
     {{"move", "TOPIC", "Move a topic's replicas to another directory of their broker, while clients keep working.",
-      "--broker --partition --to --no-wait", .ignored = "--partitions", .rules = {{RULE_AT_LEAST_ONE, "--to"}},
+      "--broker --partition --to --no-wait", .ignored = "--partitions", .rules = {{RULE_AT_LEAST_ONE, "--to", NULL}},
       .changes = true},
      dirs_move},
 };

@@ -574,7 +574,7 @@ int consume_command(int argc, char **argv)
                       .examples = consume_examples,
                       .json_help = "Print each record as a JSON document on its own line.",
                       CLI_OPTIONS(options),
-                      .rules = {{RULE_AT_MOST_ONE, "--beginning --end --offset --last --timestamp"},
+                      .rules = {{RULE_AT_MOST_ONE, "--beginning --end --offset --last --timestamp", NULL},
                                 {RULE_EXCLUDES, "--group", "--share --partition --offset --last --timestamp"},
                                 {RULE_NEEDS, "--instance", "--group"},
                                 {RULE_NEEDS, "--reject", "--share"},

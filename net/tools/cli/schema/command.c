@@ -334,7 +334,7 @@ static const struct schema_subcommand {
      schema_list},
     {{"show", "[SUBJECT]", "Print the latest schema, or that of --version or --id.",
       "--version --id --deleted" SCHEMA_REGISTRY,
-      .rules = {{RULE_EXACTLY_ONE, "SUBJECT --id"}, {RULE_NEEDS, "--version", "SUBJECT"}}},
+      .rules = {{RULE_EXACTLY_ONE, "SUBJECT --id", NULL}, {RULE_NEEDS, "--version", "SUBJECT"}}},
      schema_show},
     {{"register", "SUBJECT FILE", "Add a version, unless the subject has this schema. The file - is standard input.",
       "--type --reference --normalize" SCHEMA_REGISTRY, .changes = true},

@@ -234,11 +234,11 @@ static const struct {
      quota_describe},
     {{"alter", "", "Set or remove quotas of a user, a client id, both, or an IP address.",
       QUOTA_ENTITIES " --set --delete --dry-run",
-      .rules = {QUOTA_RULES, {RULE_AT_LEAST_ONE, QUOTA_ENTITIES}, {RULE_AT_LEAST_ONE, "--set --delete"}},
+      .rules = {QUOTA_RULES, {RULE_AT_LEAST_ONE, QUOTA_ENTITIES, NULL}, {RULE_AT_LEAST_ONE, "--set --delete", NULL}},
       .changes = true},
      quota_alter},
     {{"delete", "", "Remove all quotas of a user, a client id, both, or an IP address.", QUOTA_ENTITIES " --dry-run",
-      .rules = {QUOTA_RULES, {RULE_AT_LEAST_ONE, QUOTA_ENTITIES}}, .changes = true},
+      .rules = {QUOTA_RULES, {RULE_AT_LEAST_ONE, QUOTA_ENTITIES, NULL}}, .changes = true},
      quota_delete},
 };
 

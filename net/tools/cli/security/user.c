@@ -190,7 +190,7 @@ static const struct {
     {{"list", "[NAME]...", "List the SCRAM users and their mechanisms.", .synonyms = "ls"}, user_list},
     {{"set", "NAME", "Create a user, or change its password.",
       "--password-file --generate-password --mechanism --iterations",
-      .rules = {{RULE_EXACTLY_ONE, "--password-file --generate-password"}}, .changes = true},
+      .rules = {{RULE_EXACTLY_ONE, "--password-file --generate-password", NULL}}, .changes = true},
      user_set},
     {{"delete", "NAME", "Delete a user's password. Its ACLs, quotas and delegation tokens are kept.", "--mechanism",
       .changes = true},

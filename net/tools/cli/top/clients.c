@@ -360,7 +360,7 @@ static const struct {
      clients_check_list,
      clients_list},
     {{"disconnect", "", "Close the connections that match all selections.", "--user --client-id --ip",
-      .rules = {{RULE_AT_LEAST_ONE, "--user --client-id --ip"}}, .changes = true},
+      .rules = {{RULE_AT_LEAST_ONE, "--user --client-id --ip", NULL}}, .changes = true},
      clients_check_disconnect,
      clients_disconnect},
 };

@@ -287,8 +287,9 @@ static void brokers_complete(struct brokers_search *search, const struct tune_ar
 
 bool tune_find_brokers(struct tune_call *call, const struct tune_arguments *arguments, int data_shards)
 {
-    struct brokers_search search = {
-        .call = call, .here = {.root = "", .arena = &call->arena}, .tuned = {call->options.root, &call->arena}};
+    struct brokers_search search = {.call = call,
+                                    .here = {.root = "", .arena = &call->arena},
+                                    .tuned = {.root = call->options.root, .arena = &call->arena}};
     brokers_find_processes(&search);
     if (!brokers_add_configured(&search, arguments))
         return cli_error("%s", call->why);
