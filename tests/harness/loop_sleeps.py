@@ -41,9 +41,15 @@ def file_of(task: Path, call: str) -> str:
         return os.pread(memory.fileno(), 512, arguments[call.endswith("at")]).split(b"\0")[0].decode(errors="replace")
 
 
+def call_of(stack: list[str]) -> str:
+    """A kernel that is built with tail calls has no frame for the entry of pwritev2."""
+    call = next((frame.split("sys_")[1] for frame in reversed(stack) if "sys_" in frame and not frame.endswith("sys_call")), None)
+    return call or ("pwritev2" if "do_pwritev" in stack else "a call")
+
+
 def describe(task: Path) -> Sleep:
     stack = re.findall(r"\] (\w+)", (task / "stack").read_text())
-    call = next((frame.split("sys_")[1] for frame in reversed(stack) if "sys_" in frame and not frame.endswith("sys_call")), "a call")
+    call = call_of(stack)
     file = "an unknown file"
     with contextlib.suppress(OSError, IndexError, OverflowError):
         file = file_of(task, call)

@@ -8,6 +8,7 @@ from __future__ import annotations
 import argparse
 import contextlib
 import dataclasses
+import platform
 import re
 import socket
 import subprocess
@@ -31,9 +32,11 @@ LEAST_MS = 15
 MOUNTS = ("xfs", "ext4", "ext4,lazytime")
 EXT4_JOURNAL = {"do_get_write_access", "wait_transaction_locked", "add_transaction_credits", "__ext4_find_entry"}
 # The lock of a page, file or directory, whose holder waits for that journal. The names are those of the innermost frames.
-EXT4_LOCKS = re.compile(r"folio_wait_bit_common \w*filemap_get_folio|ext4_buffered_write_iter|ext4_da_(get_block_prep|write_end)|ext4_fallocate|"
+EXT4_LOCKS = re.compile(r"(folio_wait_bit_common )?\w*filemap_get_folio|ext4_buffered_write_iter|ext4_da_(get_block_prep|write_end)|ext4_fallocate|"
                         r"lookup_open|open_last_lookups|path_openat|\w*(lock_rename|start_renaming|start_dirop)")
 METADATA_READS = {"xfs_buf_iowait", "ext4_read_inode_bitmap", "ext4_wait_block_bitmap", "__ext4_get_inode_loc"}
+KERNEL = tuple(map(int, re.findall(r"\d+", platform.release())[:2]))
+LAZYTIME_WORKS = not (6, 6) <= KERNEL <= (7, 0)  # These kernels increment i_version with every timestamp, which ext4 journals.
 
 
 def cold_active_segment(cluster: tail_cluster.Cluster) -> Iterator[Event]:
@@ -63,7 +66,7 @@ def is_expected(sleep: Sleep, mount: str, row: str) -> bool:
     if mount.startswith("ext4") and EXT4_LOCKS.match(" ".join(sleep.stack)):
         return True
     if frames & EXT4_JOURNAL:
-        return not ("lazytime" in mount and any("update_time" in frame for frame in frames))
+        return not ("lazytime" in mount and LAZYTIME_WORKS and any("update_time" in frame for frame in frames))
     return bool(frames & METADATA_READS) and not frames & {"xfs_lookup", "ext4_lookup"}
 
 
