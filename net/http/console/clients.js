@@ -52,7 +52,7 @@ export function clientsPage() {
     emptyText: "No client is connected.", key: row => row.key, tools: h("label", showsNodes, "Show nodes"),
     search: row => `${idOf(row)} ${sourceOf(row)} ${softwareOf(row)}`, columns: [
       {title: "Client id", value: idOf, kind: "text",
-        show: (id, row) => [styled(h(".pair", h("span.mono", id || "–"), row.is_node && badge("Node")), {minWidth: "150px"}), h(".muted", softwareOf(row))]},
+        show: (id, row) => [h(".pair.client", h("span.mono", id || "–"), row.is_node && badge("Node")), h(".muted", softwareOf(row))]},
       {title: "Address", value: sourceOf, kind: "text", show: (_, row) => [styled(h("span", row.address ?? "All others"), {whiteSpace: "nowrap"}), styled(h(".muted", row.user), {minWidth: "90px"})]},
       numberColumn("Score", "score", short),
       numberColumn("Connections", "connections", withDetail(count, row => row.new_connections > 0 && `${short(row.new_connections)} new`)),

@@ -69,6 +69,10 @@ const directoryTable = () => new Table({heading: "Log directories", emptyText: R
   numberColumn("Busy", "busy", format.percent, "optional"),
 ]});
 
+const directoryFootnote = () => h("p.footnote.optional",
+  h("b", "Written per byte"), " is what the drive writes for each byte of log. Like ", h("b", "Busy"),
+  ", it counts all programs that use the drive, so it is high on a shared drive or at a light load.");
+
 function charts(note) {
   const all = [
     new Chart("Throughput", null, format.byteRate, {bytes_in: "In", bytes_out: "Out"}),
@@ -152,7 +156,7 @@ export function nodesPage() {
   const nodes = nodeTable("Brokers and controllers"), racks = rackTable(), directories = directoryTable();
   racks.element.hidden = true;
   return {
-    element: h(".stack", h(".title", title("Nodes")), nodes.element, racks.element, directories.element),
+    element: h(".stack", h(".title", title("Nodes")), nodes.element, racks.element, directories.element, directoryFootnote()),
     update(snapshot) {
       nodes.setRows(snapshot.nodes);
       racks.setRows(snapshot.cluster.racks ?? []);
@@ -207,7 +211,7 @@ export function nodePage(id, [part]) {
   ]});
   return {
     element: h(".stack", heading, tabs(["nodes", id], NODE_TABS, NODE_TABS[0]), notices, tiles,
-      h(".columns", load.all.map(chart => chart.element)), flushes.element, shards.element, directories.element),
+      h(".columns", load.all.map(chart => chart.element)), flushes.element, shards.element, directories.element, directoryFootnote()),
     update(snapshot) {
       const node = snapshot.nodes.find(candidate => String(candidate.id) === id);
       patch(heading, nodeTitle(id, node));

@@ -175,6 +175,10 @@ def every_console_page_passes_axe_and_keeps_the_focus(cluster: Cluster) -> list[
     return check_pages(cluster, PAGES)
 
 
+CUT_OFF_TABLES = """[...document.querySelectorAll(".scroll")].filter(table => table.scrollWidth > table.clientWidth)
+    .map(table => table.parentElement.querySelector("h2")?.textContent)"""
+
+
 def save_page(browser: Browser, path: Path, width: int) -> None:
     browser.resize(width, 800)
     browser.resize(width, min(browser.evaluate("document.documentElement.scrollHeight"), 6000))
@@ -183,7 +187,7 @@ def save_page(browser: Browser, path: Path, width: int) -> None:
 
 @scenario(Tier.ALL, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, settings=SETTINGS | {"ringmain.slow.request.ms": "100"}, prepare=axe.script, seconds=900)
 def console_screenshots(cluster: Cluster) -> list[str]:
-    """Saves NAME-380.png and NAME-1400.png of each page and dialog, and console.png for docs/, in $RINGMAIN_SCREENSHOTS or build/screenshots."""
+    """Saves NAME-WIDTH.png of each page and dialog, and console.png for docs/, in $RINGMAIN_SCREENSHOTS or build/screenshots."""
     folder = Path(os.environ.get("RINGMAIN_SCREENSHOTS", TOP / "build/screenshots"))
     folder.mkdir(parents=True, exist_ok=True)
     problems = []
@@ -203,6 +207,8 @@ def console_screenshots(cluster: Cluster) -> list[str]:
             save_page(browser, folder / f"{name}-380.png", 380)
             problems += [f"{name} is wider than 380 px"] * browser.evaluate("document.documentElement.scrollWidth > innerWidth")
             problems += [f"{name} at 380 px: {violation}" for violation in axe.violations(browser)]
+            save_page(browser, folder / f"{name}-1024.png", 1024)
+            problems += [f"{name} at 1024 px: the table '{heading}' is cut off" for heading in browser.evaluate(CUT_OFF_TABLES)]
             save_page(browser, folder / f"{name}-1400.png", 1400)
         for name in open_dialogs(browser, url):
             for width in (380, 1400):
