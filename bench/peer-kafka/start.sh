@@ -48,6 +48,7 @@ java -cp "build/kafka/libs/*" kafka.tools.StorageTool format -t AAAAAAAAAAAAAAAA
     -c "$dir/server.properties" >"$dir/format.log" 2>&1 || { tail -5 "$dir/format.log" >&2; exit 1; }
 pin=()
 [ -z "${CPUS:-}" ] || pin=(taskset -c "$CPUS")
+touch "$dir/launched" # bench/run/servers.py times the start from here
 "${pin[@]}" java "-Xms${HEAP:-1g}" "-Xmx${HEAP:-1g}" -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 \
     -XX:InitiatingHeapOccupancyPercent=35 -XX:+ExplicitGCInvokesConcurrent -Djava.awt.headless=true \
     "-Dlog4j2.configurationFile=$dir/log4j2.yaml" -cp "build/kafka/libs/*" kafka.Kafka "$dir/server.properties" \

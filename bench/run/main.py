@@ -28,6 +28,7 @@ import mirroring
 import page_cache
 import replicated
 import special
+import starts
 import table
 import tail_lines
 import tail_measure
@@ -60,6 +61,7 @@ class Bench:
         self.failures = []
         self.tail = tail_measure.Results()
         self.special_brokers = {}   # settings -> Ringmain
+        self.found = special.Found()
         self.once_s = 0     # for lines of one round only
 
     def say(self, text):
@@ -391,6 +393,8 @@ def main():
     wanted = [LINE_OF.get(key, key) for key in options.only]
     began = time.monotonic()
     try:
+        if not wanted or "idle" in wanted:
+            starts.measure(bench)
         bench.start()
         chosen = [line for line in lines_of.LINES if not wanted or line.key in wanted]
         if bench.ringmain.runs_on_epoll():

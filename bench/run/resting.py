@@ -12,11 +12,8 @@ REST = 3  # seconds: a shard that has come to rest gives back what a burst has u
 
 def started(bench, found, number):
     """A fresh broker, and what it costs alone."""
-    for round_number in range(3):
-        if round_number > 0:
-            stop(fresh)
-        fresh = Ringmain(bench.cores, f"{bench.directory}/idle-{round_number}")
-        found.add(round_number, "start-empty", "ringmain", fresh.start() * 1e3)
+    fresh = Ringmain(bench.cores, f"{bench.directory}/idle")
+    fresh.start()
     time.sleep(1)
     found.add(number, "idle-rss", "ringmain", rss_bytes(fresh.pid) / 1e6)
     cpu, slept, began = cpu_seconds(fresh.pid), waits(fresh.pid), time.monotonic()

@@ -3,6 +3,7 @@ import json
 import os
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -66,14 +67,14 @@ def waits(pid):
 
 
 def wait_for_port(port, process, what):
-    import socket
-    for _ in range(1200):
+    deadline = time.monotonic() + 15
+    while time.monotonic() < deadline:
         with socket.socket() as s:
             if s.connect_ex(("127.0.0.1", port)) == 0:
                 return
         if process.poll() is not None:
             break
-        time.sleep(0.01)
+        time.sleep(0.001)
     raise SystemExit(f"{what} did not start")
 
 
@@ -134,14 +135,14 @@ class Kafka:
         self.pid, self.cache = None, cache or Cache()
 
     def start(self):
+        """Seconds from the launch of the broker's JVM until the port answers. Formatting its directory does not count."""
         env = dict(os.environ, CPUS=",".join(map(str, self.cores.broker)), SETTINGS=" ".join(self.settings),
                    TLS_ADDRESS=self.tls_address or "")
-        began = time.monotonic()
         command = self.cache.prefix() + [os.path.join(ROOT, "bench", "peer-kafka", "start.sh"), self.directory]
         done = subprocess.run(command, env=env, stdout=subprocess.PIPE, text=True, check=True)
         host, port, pid = done.stdout.strip().rsplit(":", 2)
         self.address, self.pid = f"{host}:{port}", int(pid)
-        return time.monotonic() - began
+        return time.time() - os.stat(f"{self.directory}/launched").st_mtime
 
     def stop(self):
         if self.pid:

@@ -261,8 +261,6 @@ def last_s(bench, wanted):
 
 
 def one_round(bench, number, wanted):
-    if not hasattr(bench, "found"):
-        bench.found = Found()
     for key, run in LINES.items():
         if (wanted and key not in wanted) or (key in LAST and number < bench.options.rounds - 1):
             continue
@@ -300,7 +298,7 @@ def own_goal(found, row, summary):
 
 
 def rows(bench):
-    return rows_of(bench.found, bench.peer_name) if hasattr(bench, "found") else []
+    return rows_of(bench.found, bench.peer_name)
 
 
 def rows_of(found, peer_name, described=ROWS):
@@ -315,4 +313,4 @@ def rows_of(found, peer_name, described=ROWS):
 
 
 def plots(bench):
-    return bench.found.curves if hasattr(bench, "found") else {}
+    return bench.found.curves

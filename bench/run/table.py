@@ -60,7 +60,8 @@ def summarize(title, metric_name, suffix, rounds, peer, limit_goal=None, peer_go
 def goal_text(ratio, goal, good, extremes):
     if ratio is None:
         return "-"
-    text = f"{ratio:.2f}" + (f" [{extremes[0]:.2f} to {extremes[1]:.2f}]" if extremes else "")
+    digits = 2 if ratio >= 0.05 else 4
+    text = f"{ratio:.{digits}f}" + (f" [{extremes[0]:.{digits}f} to {extremes[1]:.{digits}f}]" if extremes else "")
     if goal is not None:
         text += f" ({goal[0]} {goal[1]:g} {'met' if good else 'MISSED'})"
     return text
