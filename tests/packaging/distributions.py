@@ -173,6 +173,7 @@ def two_revisions(work: Path) -> list[Path]:
     with locked(PROGRAM):
         make(str(PROGRAM.relative_to(TOP)))
         program = shutil.copy(PROGRAM, work / "program")
+    version = succeed(program, "version").split()[1]
     for folder in ("tuning", "docs", "net/tools/cli"):
         shutil.copytree(TOP / folder, source / folder)
     for file in ("README.md", "LICENSE", "NOTICE"):
@@ -184,7 +185,7 @@ def two_revisions(work: Path) -> list[Path]:
             defaults.write(f"# {day}\n")
         succeed(*git, "add", "tuning")
         succeed("env", f"GIT_COMMITTER_DATE={day}T12:00:00Z", *git, "commit", "--message", day)
-        succeed(source / "tuning/dist/build.sh", "rpm", program, "0.7.0", os.uname().machine, work / day)
+        succeed(source / "tuning/dist/build.sh", "rpm", program, version, os.uname().machine, work / day)
     return sorted(work.glob("2030-*/*.rpm"))
 
 
