@@ -162,7 +162,6 @@ ROWS = {
     "docs/sasl.md": "security/examples.",
     "docs/security.md": "security/secure_page.",
     "docs/stream-processing.md": "groups/recipes. groups/connectors.",
-    "docs/tutorial.md": "tools/tutorial.",
 }
 
 
