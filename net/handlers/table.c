@@ -51,6 +51,8 @@ static const struct acl_condition
     share_key = {"for key type SHARE", "key_type", .values = BIT(2)},
     transactional = {"with a transactional id", "transactional_id", .values = BIT(1)},
     idempotent = {"without a transactional id", "transactional_id", .values = BIT(0)},
+    without_view = {"as Kafka defines the request", "ringmain_view", .values = BIT(0)},
+    with_view = {"for a report, which also checks the permissions of its viewer", "ringmain_view", .values = BIT(1)},
     topic_configs = {"for a topic's settings", "resource_type", .values = BIT(2)},
     group_configs = {"for a group's settings", "resource_type", .values = BIT(32)},
     other_configs = {"for all other settings", "resource_type", .values = ~(BIT(2) | BIT(32))};
@@ -172,7 +174,8 @@ static const struct handler table[] = {
     {API_FETCH_SNAPSHOT, AT_CONTROLLERS, ON_CONTROL, handle_fetch_snapshot, OF_NODES},
     {API_DESCRIBE_CLUSTER, AT_BROKERS, 0, handle_describe_cluster,
      ACLS(AT_LOOKUP(READ, GROUP, .when = &mirror_storing), AT_LOOKUP(DESCRIBE, GROUP, .when = &mirror_listing))},
-    {API_DESCRIBE_CLUSTER, AT_CONTROLLERS, ON_CONTROL, handle_describe_cluster, ACLS(CLUSTER(ALTER))},
+    {API_DESCRIBE_CLUSTER, AT_CONTROLLERS, ON_CONTROL, handle_describe_cluster,
+     ACLS(CLUSTER(ALTER, .when = &without_view), CLUSTER(ALTER, .or_cluster = ACL_CLUSTER_ACTION, .when = &with_view))},
     {API_DESCRIBE_PRODUCERS, AT_BROKERS, 0, handle_describe_producers, ACLS(EACH(READ, TOPIC, "topics", "topics"))},
     {API_BROKER_REGISTRATION, AT_CONTROLLERS, ON_CONTROL, handle_controller_api, OF_NODES, &broker_registration_api},
     {API_BROKER_HEARTBEAT, AT_CONTROLLERS, ON_CONTROL, handle_broker_heartbeat, OF_NODES, &broker_heartbeat_api},

@@ -1,0 +1,61 @@
+"""A node that is only a broker works with the ACLs that docs/acls.md lists for it, and need not be a super user."""
+
+from __future__ import annotations
+
+import json
+
+from tests.harness.checks import must, require, require_equal, wait_until
+from tests.harness.monitoring import SMALL, get, open_metrics_ports
+from tests.harness.nodes import Cluster, Node
+from tests.harness.scenario import Tier, scenario
+from tests.harness.secure import jaas, secure
+
+DENIAL = "was refused"  # in the log of the node that has denied a request
+
+
+def start_with_limited_broker(cluster: Cluster) -> Node:
+    """The last node logs in as alice, who has only the ACLs of a broker."""
+    secure(cluster, brokers="SASL_SSL/PLAIN", controllers="SASL_SSL/PLAIN")
+    open_metrics_ports(cluster)
+    cluster.start()
+    must(cluster, "acl", "add", "--allow-principal", "User:alice", "--operation", "ClusterAction", "--operation", "Create", "--cluster")
+    broker = cluster.nodes[-1]
+    broker.stop()
+    for listener in ("broker", "controller"):
+        broker.settings[f"listener.name.{listener}.plain.sasl.jaas.config"] = jaas("PLAIN", "alice", is_server=True)
+    broker.start()
+    return broker
+
+
+def use_limited_broker(cluster: Cluster) -> list[str]:
+    broker = start_with_limited_broker(cluster)
+    for node in cluster.nodes[:-1]:  # A node asks the others to try its listeners once after each start.
+        node.stop()
+        node.start()
+        must(cluster, "cluster", "wait", "--max-wait", "45s")
+        wait_until(lambda node=node: get(node, "/in-sync")[0] == 200, f"node {node.id} is in sync")  # type: ignore[misc]
+
+    cluster.excluded = cluster.nodes[:-1]  # All commands now connect to the limited broker first.
+    other = cluster.brokers[0]
+    must(cluster, "topic", "create", "orders", "--replica-assignment", f"{broker.id}:{other.id},{other.id}:{broker.id}")
+    for partition in range(2):
+        must(cluster, "produce", "orders", f"--partition={partition}", text="x\n")
+    require_equal("the records", must(cluster, "consume", "orders", "--group", "billing", "--beginning", "--count", "2"), "x\nx\n")
+    must(cluster, "config", "alter", "topic", "orders", "--set", "retention.ms=3600000")
+    must(cluster, "cluster", "describe")
+    must(cluster, "cluster", "balancer", "status")
+    require_equal("the reasons", json.loads(must(cluster, "cluster", "wait", "--json"))["reasons"], [])
+    for node in cluster.nodes:
+        denials = [line for line in node.log().splitlines() if DENIAL in line]
+        require(not denials, f"node {node.id} has denied no request: {denials[:3]}")
+    return []
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rb", start=False, settings=SMALL)
+def a_broker_with_only_its_acls_works_beside_a_combined_node(cluster: Cluster) -> list[str]:
+    return use_limited_broker(cluster)
+
+
+@scenario(Tier.ALL, nodes="Rc,Rb,Rb", start=False, settings=SMALL)
+def a_broker_with_only_its_acls_works_beside_a_dedicated_controller(cluster: Cluster) -> list[str]:
+    return use_limited_broker(cluster)
