@@ -138,5 +138,7 @@ def tutorial_works_as_printed(cluster: Cluster) -> list[str]:
             else:
                 require_equal("the language of a block", step.language, "sh")
                 check_claims(step, follow(terminal, step), directory)
+                if step.code.startswith("start_node"):  # A reader may paste such a step twice.
+                    follow(terminal, step)
     require(not directory.exists(), "the last step removes the directory")
     return []
