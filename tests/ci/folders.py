@@ -162,6 +162,7 @@ ROWS = {
     "docs/sasl.md": "security/examples.",
     "docs/security.md": "security/secure_page.",
     "docs/stream-processing.md": "groups/recipes. groups/connectors.",
+    "docs/troubleshooting.md": "operations/identity.",
 }
 
 

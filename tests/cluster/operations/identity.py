@@ -10,7 +10,7 @@ import time
 from tests.harness import programs
 from tests.harness.checks import require
 from tests.harness.manual import code_blocks
-from tests.harness.nodes import Cluster, Node, Plan, wait_for
+from tests.harness.nodes import TOP, Cluster, Node, Plan, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.starts import SECONDS, expect_logged, expect_refusal, is_ready, launch, start
 from tests.harness.topics import produce, records
@@ -301,6 +301,56 @@ def identity_static_survivor_continues_alone(cluster: Cluster) -> list[str]:
     survivor.settings = {}
     start(cluster.nodes)
     expect_records(cluster, 3)
+    return []
+
+
+def overrides_of(page: str, heading: str) -> dict[str, str]:
+    section = (TOP / "docs" / page).read_text().partition(f"# {heading}\n")[2].partition("\n#")[0]
+    return dict(re.findall(r"--override ([\w.]+)=([^\s`]+)", section))
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def identity_two_static_survivors_continue_as_the_manual_says(cluster: Cluster) -> list[str]:
+    other, forced, *lost = cluster.nodes
+    start(cluster.nodes, "--cluster", cluster.hosts)
+    fill(cluster, [other.id, forced.id, lost[0].id])
+    fill(cluster, [other.id], "notes")
+    kill(lost)
+    for node in (other, forced):
+        node.stop()
+    for node in lost:
+        node.lose_disk()
+    require(recover_quorum(forced, "--force-voter").returncode == 0, "a survivor becomes the only voter")
+    printed = overrides_of("troubleshooting.md", "A majority is lost for good")
+    other.settings = {key: value.replace("kafka1", other.host).replace("kafka2", forced.host) for key, value in printed.items()}
+    forced.settings = {"controller.quorum.voters": other.settings["controller.quorum.voters"]}
+    start([forced, other])
+    cluster.wait_for_leader("notes")
+    expect_records(cluster, 1, "notes")
+    for node in (other, forced):
+        node.stop()
+        node.settings = {}
+    start(cluster.nodes)
+    expect_records(cluster, 3)
+    require(wait_for(lambda: voters(cluster) == [1, 2, 3, 4, 5], SECONDS, 0.3), "all nodes are voters again")
+    return []
+
+
+@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+def identity_one_of_two_voters_is_removed_as_the_manual_says(cluster: Cluster) -> list[str]:
+    first, second, third = found(cluster)
+    upgrade_voters(cluster)
+    third.stop()
+    require(wait_for(lambda: cluster.run("cluster", "remove-voter", "3").returncode == 0, SECONDS, 0.3), "the third voter is removed")
+    second.stop()
+    second.settings = overrides_of("clusters.md", "Add or remove a controller")
+    start([second])
+    require(wait_for(lambda: voters(cluster) == [1, 2], SECONDS, 0.3), "both voters are up")
+    cluster.run("cluster", "remove-voter", "2")
+    require(wait_for(lambda: voters(cluster) == [1], SECONDS, 0.3), "the second voter is removed")
+    require(not wait_for(lambda: 2 in voters(cluster), 6, 0.3), "it does not add itself again")
+    second.stop()
+    fill(cluster, [first.id], "later")
     return []
 
 

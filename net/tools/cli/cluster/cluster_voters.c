@@ -244,7 +244,7 @@ static void voters_warn_of_auto_join(const struct cluster_view *view, int32_t id
     bool is_known = broker != NULL && broker->has_configs;
     if (is_known && broker->auto_joins)
         cli_error("Warning: node %d is running with controller.quorum.auto.join.enable=true, so it will add itself to "
-                  "the voters again. Stop it or turn auto-join off, then remove it again.",
+                  "the voters again. Restart it with auto-join turned off, then remove it again.",
                   id);
     else if (!is_known)
         cli_error(
