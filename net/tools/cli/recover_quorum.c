@@ -15,7 +15,7 @@ static const char recover_quorum_usage[] =
     "  1. Stop every node and back up its " METADATA_FOLDER " directory.\n"
     "  2. Run the command on each node. The most complete log has the highest epoch, then the highest offset.\n"
     "  3. Run it with --force-voter on the controller that has the most complete log, and on no other.\n"
-    "  4. Start that controller, then the other nodes.\n\n"
+    "  4. Start that controller, then the other nodes, as the command's output describes.\n\n"
     "Metadata changes that only the lost controllers had are lost. A node that has committed such a change, or\n"
     "that belongs to a second cluster with the same id, refuses to start because its metadata log has a\n"
     "different history. --discard-log makes that node adopt the history of the active controller. To keep its\n"
@@ -128,7 +128,8 @@ static bool recovery_force_voter(struct recovery *recovery, struct quorum *quoru
                  "others with `ringmain cluster add-voter NODE HOST:PORT`."
                : "The voters are static, so start every node with the new\ncontroller.quorum.voters, which may name "
                  "this node alone, or this node and empty controllers.\nWith --cluster, keep the list and add "
-                 "--override controller.quorum.voters=ID@HOST:PORT.");
+                 "--override controller.quorum.voters=ID@HOST:PORT.\nOther surviving controllers must start as brokers "
+                 "only, or stay stopped.");
     return true;
 }
 

@@ -477,22 +477,22 @@ static void a_forwarded_request_is_authorized_as_its_client(void **state)
     wire_writer_fini(&inner);
 }
 
-static int16_t error_of_describing_controllers(struct slice view)
+static int16_t error_of_controllers_view(const char *view)
 {
     struct describe_cluster_request request;
     WIRE_DEFAULTS(describe_cluster_request_schema, &request);
-    request.ringmain_view = view;
+    request.ringmain_view = slice_from_string(view);
     fixture_start(0, CONTROLLER_LISTENER, API_DESCRIBE_CLUSTER, 0, &request);
     return ((struct describe_cluster_response *)fixture_finish())->error_code;
 }
 
-static void cluster_action_is_enough_only_for_a_controllers_report(void **state)
+static void cluster_action_passes_the_controllers_rule_only_with_a_view(void **state)
 {
     plug(deny_secret, ~(1 << ACL_CLUSTER_ACTION));
-    assert_int_equal(error_of_describing_controllers(SLICE_LITERAL("reachable")), NONE);
-    assert_int_equal(error_of_describing_controllers(SLICE_NULL), CLUSTER_DENIED);
+    assert_int_equal(error_of_controllers_view("reachable"), NONE);
+    assert_int_equal(error_of_controllers_view(NULL), CLUSTER_DENIED);
     plug(deny_secret, 1 << ACL_ALTER | 1 << ACL_CLUSTER_ACTION);
-    assert_int_equal(error_of_describing_controllers(SLICE_LITERAL("reachable")), CLUSTER_DENIED);
+    assert_int_equal(error_of_controllers_view("reachable"), CLUSTER_DENIED);
 }
 
 int main(void)
@@ -507,7 +507,7 @@ int main(void)
         PIPELINE_TEST(delete_topics_reveals_a_topic_only_to_who_may_describe_it),
         PIPELINE_TEST(a_created_topic_shows_its_settings_only_to_who_may_describe_them),
         PIPELINE_TEST(cluster_action_is_enough_for_the_query_of_a_leader_recovery),
-        PIPELINE_TEST(cluster_action_is_enough_only_for_a_controllers_report),
+        PIPELINE_TEST(cluster_action_passes_the_controllers_rule_only_with_a_view),
         PIPELINE_TEST(a_fetch_session_loses_a_topic_when_the_right_is_withdrawn),
         PIPELINE_TEST(followers_and_producers_need_their_own_rights),
         PIPELINE_TEST(settings_are_authorized_by_their_resource_type),
