@@ -111,7 +111,7 @@ VARIANTS = {
     "AlterConfigs": config_variants(),
     "IncrementalAlterConfigs": config_variants(),
     "ListTransactions": [Variant(lists_all=True)],
-    "DescribeCluster (controllers)": [Variant(values={"EndpointType": 2}, since=1)],
+    "DescribeCluster (controllers)": [Variant(("as Kafka defines the request",), {"EndpointType": 2}, since=1)],
     "DescribeTopicPartitions": [Variant(), Variant(values={"Topics": []}, lists_all=True)],
     "ConsumerGroupHeartbeat": [Variant(values={"MemberEpoch": 5})],
     "ShareGroupHeartbeat": [Variant(values={"MemberEpoch": 5})],
