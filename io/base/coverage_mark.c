@@ -1,0 +1,3 @@
+#include "io/base/coverage_mark.h"
+
+void (*coverage_mark_observer)(const char *name);
