@@ -1,120 +1,151 @@
-"""Mutation testing: usage: run.py [--only N[,N...]] [LIST...]; without a list all of tests/mutation/*.list
-With --check alone, it only verifies that each mistake can still be made.
+"""Makes each mutation of the lists in a copy of the tree, and reports whether the tests that the list names notice it.
 
-Makes each single-line mistake of a list in a copy of the tree (build/mutation), builds the tests that the list names and
-runs them; a mistake is caught when one fails, hangs, or does not compile with it. Those that survive the fast tests face
-the list's slow ones. Prints a line for each, then the score; the exit code is 1 below 95 %.
+Every removed fix of tests/mutation/fixes must be caught, and 95 % of the other mutations. README.md describes the lists."""
 
-A list:
-  fast: COMMAND           run from the copy; its first word is built by make
-  slow: COMMAND
-  FILE: OLD  =>  NEW      OLD stands exactly once in the file, on one line; without NEW it goes
-  and: OLD  =>  NEW       a further change in that file, which belongs to the same mistake"""
-import glob, os, shlex, shutil, subprocess, sys
+from __future__ import annotations
 
-BELOW = 0.95
-top = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
-tree = os.path.join(top, "build", "mutation")
+import argparse
+import contextlib
+import enum
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator, Sequence
+from pathlib import Path
 
-def read_list(path):
-    commands, mistakes = {"fast": [], "slow": []}, []
-    for number, line in enumerate(open(path), 1):
-        line = line.rstrip("\n")
-        if not line or line.startswith("#"):
+sys.path[0] = str(Path(__file__).resolve().parents[2])
+
+from tests.harness.results import Results
+from tests.mutation import lists
+from tests.mutation.lists import TOP, Command, Mutation, MutationList
+
+LEAST_CAUGHT = 0.95
+TEST_SECONDS = 900 * int(os.environ.get("RINGMAIN_TEST_PATIENCE", "1"))
+SOURCE_FOLDERS = ("io", "core", "replication", "net", "tests", "bench")
+
+
+class Verdict(enum.Enum):
+    CAUGHT = "caught"
+    SURVIVED = "survived"
+    HANGS = "hangs"
+    DOES_NOT_COMPILE = "does not compile"
+
+
+class Tree:
+    """A copy of the checkout with its objects, so that only a mutation is compiled."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder, self.output = folder, ""
+        names = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard"], cwd=TOP, text=True).splitlines()
+        objects = (path for name in SOURCE_FOLDERS for path in (TOP / "build" / name).rglob("*.[od]"))
+        for source in filter(Path.is_file, [*(TOP / name for name in names), *objects]):
+            target = folder / source.relative_to(TOP)
+            target.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(source, target)
+        (folder / "build").mkdir(exist_ok=True)
+        for download in (TOP / "build").iterdir():  # such as Apache Kafka's jars, for a scenario
+            if download.is_dir() and download.name not in SOURCE_FOLDERS and not download.name.startswith("mutation"):
+                (folder / "build" / download.name).symlink_to(download)
+
+    def _succeeds(self, command: Sequence[str]) -> bool:
+        environment = {name: value for name, value in os.environ.items() if name != "MAKEFLAGS"}
+        with subprocess.Popen(["env", *command], cwd=self.folder, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              text=True, errors="replace", process_group=0) as process:
+            try:
+                self.output = process.communicate(timeout=TEST_SECONDS)[0]
+            finally:
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(process.pid, signal.SIGKILL)
+        return process.returncode == 0
+
+    def test(self, commands: list[Command]) -> Verdict:
+        """Neighboring mutations are mostly caught by the same test, so the one that fails moves to the front."""
+        for command in commands:
+            programs = [word for word in command if word.startswith("build/")]
+            # Without CI, a variable that the mutation leaves unused is no error.
+            if not self._succeeds(["make", "-s", f"-j{os.cpu_count()}", "CI=", *programs]):
+                return Verdict.DOES_NOT_COMPILE
+            try:
+                if self._succeeds(command):
+                    continue
+            except subprocess.TimeoutExpired:
+                return Verdict.HANGS
+            commands.sort(key=command.__ne__)
+            return Verdict.CAUGHT
+        return Verdict.SURVIVED
+
+    @contextlib.contextmanager
+    def mutated(self, mutation: Mutation) -> Iterator[None]:
+        originals = {change.file: (self.folder / change.file).read_text() for change in mutation.changes}
+        for change in mutation.changes:
+            path = self.folder / change.file
+            path.write_text(path.read_text().replace(change.old, change.new))
+        yield
+        for file, text in originals.items():
+            (self.folder / file).write_text(text)
+
+    def last_lines(self, count: int) -> str:
+        lines = [line for line in self.output.splitlines() if not line.startswith(("[ RUN ", "[       OK ]"))]
+        return "".join(f"\n    {line[:200]}" for line in lines[-count:])
+
+
+def stale_changes(mutation_lists: Sequence[MutationList]) -> list[str]:
+    return [f"{os.path.relpath(each.path, TOP)}:{mutation.line}: {change.file} does not have this text exactly once: {change.old}"
+            for each in mutation_lists for mutation in each.mutations for change in mutation.changes if not change.applies()]
+
+
+def run_list(tree: Tree, mutation_list: MutationList, is_verbose: bool) -> list[Verdict]:
+    if tree.test(list(dict.fromkeys(test for mutation in mutation_list.mutations for test in mutation.tests))) != Verdict.SURVIVED:
+        sys.exit(f"FAILED {mutation_list.path.name}: a test fails without a mutation{tree.last_lines(20)}")
+    verdicts = []
+    for mutation in mutation_list.mutations:
+        with tree.mutated(mutation):
+            verdict = tree.test(mutation.tests)
+        verdicts.append(verdict)
+        file, old, new = mutation.changes[0]
+        by = f" (by {' '.join(mutation.tests[0])})" if verdict == Verdict.CAUGHT else ""
+        detail = tree.last_lines(12) if is_verbose or verdict == Verdict.DOES_NOT_COMPILE else ""
+        print(f"{verdict.value:9}{mutation_list.path.name}:{mutation.line} {file}: {old}{lists.ARROW}{new}{by}{detail}", flush=True)
+    return verdicts
+
+
+def run_lists(tree: Tree, mutation_lists: Sequence[MutationList], is_verbose: bool) -> int:
+    results, others = Results("mutations"), []
+    for each in mutation_lists:
+        verdicts = run_list(tree, each, is_verbose)
+        if not each.removes_fixes:
+            others += [verdict != Verdict.SURVIVED for verdict in verdicts]
             continue
-        head, rest = line.split(": ", 1)
-        if head in commands:
-            commands[head].append(shlex.split(rest))
-        else:
-            old, new = (rest + "  ").split("  =>  ")
-            new = new.rstrip(" ")
-            if head != "and":
-                mistakes.append((number, head, []))
-            mistakes[-1][2].append((old, new))
-    return commands, mistakes
+        for mutation, verdict in zip(each.mutations, verdicts, strict=True):
+            results.check(f"no test fails without the fix of {each.path.name}:{mutation.line}", verdict == Verdict.CAUGHT)
+    if others:
+        print(f"{sum(others)} of {len(others)} mutations were caught.")
+        results.check(f"fewer than {LEAST_CAUGHT:.0%} of the mutations were caught", sum(others) >= LEAST_CAUGHT * len(others))
+    return results.finish()
 
-def copy_tree():
-    """Only what has changed is copied, so that only that is compiled."""
-    command = ["git", "ls-files", "-co", "--exclude-standard"]
-    names = subprocess.run(command, cwd=top, capture_output=True, text=True, check=True).stdout.split("\n")
-    for name in filter(None, names):
-        source, target = os.path.join(top, name), os.path.join(tree, name)
-        if not os.path.isfile(source):
-            continue
-        os.makedirs(os.path.dirname(target), exist_ok=True)
-        if not os.path.exists(target) or open(source, "rb").read() != open(target, "rb").read():
-            shutil.copy(source, target)
 
-def run(command, seconds):
-    try:
-        return subprocess.run(command, cwd=tree, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                              timeout=seconds).returncode == 0
-    except subprocess.TimeoutExpired:
-        return False
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("lists", nargs="*", type=Path, metavar="LIST", help="the default is all lists")
+    parser.add_argument("--check", action="store_true", help="only verify that each mutation still applies")
+    parser.add_argument("--only", metavar="LINE[,LINE...]", help="make only the mutations that begin in these lines")
+    parser.add_argument("--verbose", action="store_true", help="print the end of each test's output")
+    arguments = parser.parse_args()
+    mutation_lists = [lists.read(path) for path in arguments.lists or lists.all_paths()]
+    if arguments.only:
+        for each in mutation_lists:
+            each.mutations = [mutation for mutation in each.mutations if str(mutation.line) in arguments.only.split(",")]
+    if stale := stale_changes(mutation_lists):
+        sys.exit("\n".join(stale))
+    if arguments.check:
+        return 0
+    (TOP / "build").mkdir(exist_ok=True)
+    with tempfile.TemporaryDirectory(prefix="mutation-", dir=TOP / "build") as folder:
+        return run_lists(Tree(Path(folder)), mutation_lists, arguments.verbose)
 
-def build(commands):
-    return run(["make", "-s", "-j4", *{command[0] for command in commands}], 900)
 
-def is_caught(commands):
-    """By what, or None. Neighboring mistakes are mostly caught by the same test, so that one runs first the next time."""
-    for kind, seconds in (("fast", 180), ("slow", 900)):
-        for command in commands[kind]:
-            if not build([command]):
-                return "the compiler"
-            if not run(command, seconds):
-                commands[kind].sort(key=lambda other: other is not command)
-                return os.path.basename(command[0])
-    return None
-
-def try_one(commands, name, changes):
-    path = os.path.join(tree, name)
-    text = changed = open(path).read()
-    for old, new in changes:
-        if text.count(old) != 1:
-            return "?"
-        changed = changed.replace(old, new)
-    open(path, "w").write(changed)
-    try:
-        return is_caught(commands)
-    finally:
-        open(path, "w").write(text)
-
-def all_lists():
-    return sorted(glob.glob(os.path.join(top, "tests", "mutation", "*.list")))
-
-def check():
-    stale = ["%s:%d: %s does not have this text exactly once: %s" % (os.path.relpath(path, top), number, name, old)
-             for path in all_lists() for number, name, changes in read_list(path)[1] for old, _ in changes
-             if not os.path.exists(os.path.join(top, name)) or open(os.path.join(top, name)).read().count(old) != 1]
-    sys.exit("\n".join(stale) or 0)
-
-def main():
-    args = sys.argv[1:]
-    if args == ["--check"]:
-        check()
-    only = None
-    if args and args[0] == "--only":
-        only = {int(n) for n in args[1].split(",")}
-        args = args[2:]
-    copy_tree()
-    caught = total = 0
-    for path in args or all_lists():
-        commands, mistakes = read_list(path)
-        if not build(commands["fast"] + commands["slow"]) or is_caught(commands):
-            sys.exit(path + ": its tests fail without a mistake")
-        for number, name, changes in mistakes:
-            if only and number not in only:
-                continue
-            old, new = changes[0]
-            by = try_one(commands, name, changes)
-            total += 1
-            caught += by not in (None, "?")
-            word = "gone    " if by == "?" else "survived" if by is None else "caught  "
-            print("%s %s:%d %s: %s  =>  %s%s" % (word, os.path.basename(path), number, name, old, new,
-                                              " (%s)" % by if by not in (None, "?") else ""), flush=True)
-    print("%d of %d mistakes caught (%.0f %%)" % (caught, total, 100 * caught / max(total, 1)))
-    is_enough = total > 0 and caught >= BELOW * total
-    print("mutations: %d passed, %d failed, 0 skipped" % (is_enough, not is_enough))
-    sys.exit(not is_enough)
-
-main()
+if __name__ == "__main__":
+    sys.exit(main())
