@@ -8,6 +8,7 @@
 #include "core/log/recovery/log_listed.h"
 #include "core/log/recovery/log_stage.h"
 #include "core/log/segment_file.h"
+#include "io/base/coverage_mark.h"
 #include "io/reactor/diag.h"
 
 #include <stdio.h>
@@ -339,6 +340,8 @@ static enum err open_contents(struct log *log, struct listing *listing, const st
         active->created_ms = active->first_timestamp; /* A restart must not postpone the roll of an idle log. */
     log->recovery.used_manifest = options->description.length > 0;
     log->recovery.presumed_offset = lacks_recovery_point ? active->base_offset : 0;
+    if (!options->lacks_recovery_point && options->recovery_point < log->recovery.presumed_offset)
+        COVERAGE_MARK(accepted_loss_kept_segments_above_recovery_point);
     log->completed_offset = options->recovery_point;
     log_journal_open(log, options);
     if (log->durable_offset < log->end_offset && log->size_bytes > 0 && is_recovered_durably(log, fs, options))

@@ -8,6 +8,7 @@
 #include "core/wire/error.h"
 #include "io/base/array.h"
 #include "io/base/backoff.h"
+#include "io/base/coverage_mark.h"
 #include "io/base/duration.h"
 #include "io/reactor/diag.h"
 
@@ -287,8 +288,10 @@ static void repair_check_corrupt_batch(struct partition *partition, struct slice
     int64_t offset = partition->_repair->check.next_offset;
     bool is_earlier = batch.length >= BATCH_PREFIX_BYTES && get_i64(batch.data) < offset;
     repair_check_failed(partition);
-    if (is_earlier && repair_next_range(partition, offset, &range) && range.offset <= offset)
+    if (is_earlier && repair_next_range(partition, offset, &range) && range.offset <= offset) {
+        COVERAGE_MARK(repair_check_got_earlier_corrupt_batch);
         repair_note_source(partition, partition->image->leader, range, INT64_MAX);
+    }
 }
 
 static void repair_check_records(struct partition *partition, const struct repair_response *response)

@@ -5,6 +5,7 @@
 #include "core/partition/remote_log.h"
 #include "core/partition/repair_internal.h"
 #include "core/wire/error.h"
+#include "io/base/coverage_mark.h"
 
 /* Compaction leaves gaps between segments, which stay when the topic's cleanup.policy changes. */
 static bool repair_is_loss(const struct partition *partition, const struct log_damage *corruption)
@@ -192,6 +193,7 @@ static void repair_note_fetch(struct partition *partition, const struct partitio
     /* A follower that waits at this range will not fetch the later ones, at which another follower may be waiting. A
      * check has no last fetched epoch. Under another leader the follower may get them. */
     while (read->last_fetched_epoch >= 0 && repair_next_range(partition, range.end_offset, &range)) {
+        COVERAGE_MARK(follower_waits_before_later_corrupt_range);
         repair_note_source(partition, read->replica_id, range, range.offset);
         struct repair_source *note = repair_find_note(partition, read->replica_id, range);
         if (note != NULL)
