@@ -1,5 +1,6 @@
 #include "replication/cluster/liveness.h"
 
+#include "io/base/coverage_mark.h"
 #include "io/base/duration.h"
 #include "io/reactor/diag.h"
 
@@ -115,8 +116,12 @@ void liveness_note_fence(struct liveness *liveness, bool is_fenced)
 
 bool liveness_is_isolated(const struct liveness *liveness)
 {
-    return atomic_load_explicit(&liveness->_is_isolated, memory_order_relaxed) ||
-           atomic_load_explicit(&liveness->_is_fenced, memory_order_relaxed);
+    if (atomic_load_explicit(&liveness->_is_isolated, memory_order_relaxed))
+        return true;
+    if (!atomic_load_explicit(&liveness->_is_fenced, memory_order_relaxed))
+        return false;
+    COVERAGE_MARK(fenced_broker_counts_as_isolated);
+    return true;
 }
 
 void liveness_init(struct liveness *liveness, const struct cluster_node *node)

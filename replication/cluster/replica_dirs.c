@@ -7,6 +7,7 @@
 #include "core/partition/repair.h"
 #include "core/shard/shard_data.h"
 #include "io/base/array.h"
+#include "io/base/coverage_mark.h"
 #include "io/base/duration.h"
 #include "replication/cluster/lifecycle.h"
 
@@ -70,6 +71,8 @@ static int replica_dirs_to_report(const struct cluster_node *node, const struct 
         /* A missing log is fetched again only outside the ELR, and a report without a leader has left it there. */
         bool must_leave_elr =
             partition->_shard.is_missing && known->leader >= 0 && ids_contain(known->elr, known->elr_count, node->id);
+        if (is_recorded && !is_in_sync && must_leave_elr)
+            COVERAGE_MARK(missing_replica_reported_again_to_leave_elr);
         return is_recorded && !is_in_sync && !must_leave_elr ? -1 : log_dirs_count(node->dirs);
     }
     if (partition->log == NULL)

@@ -1,5 +1,7 @@
 #include "core/partition/leader/replica_stall.h"
 
+#include "io/base/coverage_mark.h"
+
 /* The others must be ahead at this many checks in a row. A follower without progress gets less time, so that a producer
  * which writes to one partition after another does not wait the full time for each. After a stall in another
  * partition, one check is enough. */
@@ -36,8 +38,11 @@ static int64_t stall_working_ns(const struct replica *replica)
 {
     if (replica->refetch_count >= REPLICA_STALL_REFETCHES || !(replica->in_isr || replica->trend.is_falling_behind))
         return INT64_MIN;
-    if (replica->in_isr && replica->has_recent_stall && replica->refetch_count > 0) /* it can fetch with a hung disk */
-        return replica->link_moved_ns;
+    if (replica->in_isr && replica->has_recent_stall && replica->refetch_count > 0) {
+        if (replica->backlog_ns > replica->link_moved_ns)
+            COVERAGE_MARK(repeated_fetch_does_not_restart_stall_time);
+        return replica->link_moved_ns; /* it can fetch with a hung disk */
+    }
     return MAX(replica->backlog_ns, replica->link_moved_ns);
 }
 
