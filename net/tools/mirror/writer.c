@@ -2,6 +2,8 @@
  * memory, so a leader that hangs holds up only its own partitions. */
 #include "net/tools/mirror/internal.h"
 
+#include "io/base/coverage_mark.h"
+
 enum {
     MIRROR_REQUESTS_IN_FLIGHT = 5,
     MIRROR_REQUEST_BYTES = 4 << 20,
@@ -153,8 +155,10 @@ static enum err mirror_request_send(struct mirror_request *request)
 static void mirror_writer_drop_ended(struct mirror_writer *writer)
 {
     LIST_EACH_ENTRY (struct mirror_append, append, &writer->queue, link)
-        if (append->reference.partition->phase == MIRROR_ENDED)
+        if (append->reference.partition->phase == MIRROR_ENDED) {
+            COVERAGE_MARK(mirror_drops_run_of_removed_partition);
             mirror_append_free(writer, append);
+        }
 }
 
 void mirror_writers_send(struct mirror_copier *copier)

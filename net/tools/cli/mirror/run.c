@@ -1,6 +1,7 @@
 /* `ringmain mirror run`. The processes of a mirror share its partitions through a consumer group in the destination.
  * One that has no assignment copies all of them, so neither a start nor a failure of the group adds to the lag. */
 #include "io/base/backoff.h"
+#include "io/base/coverage_mark.h"
 #include "io/base/hash.h"
 #include "io/reactor/diag.h"
 #include "io/real/mem_real.h"
@@ -85,6 +86,7 @@ static void mirror_process_limit_join(struct mirror_process *process)
     process->settled_ms = now_ms;
     if (process->member.state != MEMBER_JOINING)
         return;
+    COVERAGE_MARK(mirror_rebalance_does_not_end);
     member_retry(&process->member);
     process->has_assignment = false;
     mirror_process_assign(process);
