@@ -1,6 +1,7 @@
 /* Goal: a follower that holds up acks=all leaves the ISR in time, and nothing else does. Replicas are 1 (the leader), 2
  * and 3; times are in milliseconds; ringmain.replica.stall.time.max.ms is 2000. */
 #include "core/partition/leader/replica_stall.h"
+#include "tests/support/marks.h"
 #include "tests/support/test.h"
 
 enum { STALL_MS = 2000, CHECK_MS = STALL_MS / REPLICA_STALL_CHECKS, NEVER = -1, LONG_MS = 20000 };
@@ -221,6 +222,7 @@ static void after_a_stall_elsewhere_full_responses_excuse_no_repeated_fetch(void
     struct replica *follower = replicas_find(replicas, 3);
     fetch(2, 1000);
     follower->has_recent_stall = true;
+    marks_reset();
     for (int i = 1; i <= 20; i++) {
         leader.now_ns += CHECK_MS;
         follower->delivery = i == 20 ? REPLICA_RECORDS_SENT : REPLICA_NO_ROOM_IN_RESPONSE;
@@ -229,6 +231,7 @@ static void after_a_stall_elsewhere_full_responses_excuse_no_repeated_fetch(void
         assert_int_equal(replica_stall_check(replicas, &leader, waiting),
                          i < 20 ? REPLICA_STALL_WAITING : REPLICA_STALL_SHRINK);
     }
+    assert_mark_reached(repeated_fetch_does_not_restart_stall_time);
 }
 
 static void after_a_stall_elsewhere_a_lost_response_may_be_sent_again_over_a_slow_link(void **state)

@@ -1,17 +1,23 @@
 /* Goal: a broker finds its controller, takes part, passes its clients' wishes on, and leaves without a gap.
- * Method: two simulated nodes, the first of them the controller, too, and a client in a third. */
+ * Method: two simulated nodes, the first of them the controller, too, and a client in a third. Some tests have one
+ * more broker, or three voters. */
+#include "core/controller/controller.h"
 #include "core/dirs/checkpoint.h"
 #include "core/wire/error.h"
+#include "io/base/array.h"
+#include "io/base/duration.h"
 #include "net/broker/control.h"
 #include "net/client/client.h"
 #include "net/http/gauges.h"
 #include "tests/support/client_pipeline.h"
+#include "tests/support/marks.h"
 #include "tests/support/sim_broker.h"
+#include "tests/support/sim_tree.h"
 #include "tests/support/test.h"
 
 #include <stdio.h>
 
-enum { NODES = 2, CONFIG_BYTES = 4 << 20, ANSWER_MS = 60000, SECOND_MS = 1000 };
+enum { NODES = 2, NODES_MAX = 3, CONFIG_BYTES = 4 << 20, ANSWER_MS = 60000, SECOND_MS = 1000 };
 
 struct node {
     struct sim_node *sim;
@@ -25,7 +31,7 @@ struct node {
 };
 
 static struct sim *sim;
-static struct node nodes[NODES];
+static struct node nodes[NODES_MAX];
 static struct sim_node *elsewhere;
 static struct client client;
 static struct arena arena;
@@ -59,22 +65,22 @@ static void wait_ms(int64_t ms)
         turn();
 }
 
-static void configure(struct node *node, int id)
+static void configure(struct node *node, int id, int voter_count)
 {
+    bool is_voter = id <= voter_count;
     char own[4][100];
     snprintf(own[0], sizeof own[0], "node.id=%d", id);
-    snprintf(own[1], sizeof own[1], "process.roles=%s", id == 1 ? "broker,controller" : "broker");
+    snprintf(own[1], sizeof own[1], "process.roles=%s", is_voter ? "broker,controller" : "broker");
     snprintf(own[2], sizeof own[2], "listeners=PLAINTEXT://0.0.0.0:9092%s",
-             id == 1 ? ",CONTROLLER://0.0.0.0:9093" : "");
-    snprintf(own[3], sizeof own[3], "advertised.listeners=PLAINTEXT://10.0.0.%d:9092%s", id,
-             id == 1 ? ",CONTROLLER://10.0.0.1:9093" : "");
-    const char *const all[] = {own[0],
-                               own[1],
-                               own[2],
-                               own[3],
-                               "log.dirs=/data",
-                               "controller.listener.names=CONTROLLER",
-                               "controller.quorum.voters=1@10.0.0.1:9093"};
+             is_voter ? ",CONTROLLER://0.0.0.0:9093" : "");
+    int length = snprintf(own[3], sizeof own[3], "advertised.listeners=PLAINTEXT://10.0.0.%d:9092", id);
+    if (is_voter)
+        snprintf(own[3] + length, sizeof own[3] - (size_t)length, ",CONTROLLER://10.0.0.%d:9093", id);
+    assert_true(voter_count == 1 || voter_count == 3);
+    const char *voters = voter_count == 1 ? "controller.quorum.voters=1@10.0.0.1:9093"
+                                          : "controller.quorum.voters=1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093";
+    const char *const all[] = {own[0], own[1], own[2], own[3], "log.dirs=/data", "controller.listener.names=CONTROLLER",
+                               voters};
     struct config_problems problems = {0};
     arena_init(&node->arena, test_mem(), CONFIG_BYTES);
     for (size_t i = 0; i < COUNT_OF(all); i++)
@@ -155,38 +161,54 @@ static void read_line(const struct sim *of, int node, const char *line, size_t l
     undelete_warnings += memmem(line, length, "may be final", strlen("may be final")) != NULL;
 }
 
-static int open_all(void **state)
+static int open_cluster(void **state, int node_count, int voter_count)
 {
     struct sim_options options = {.seed = *(const uint64_t *)*state, .print = read_line};
     struct sim_node_options shards = {.data_shards = 1}, alone = {0};
     sim = sim_open(&options);
     memset(nodes, 0, sizeof nodes);
-    for (int i = 0; i < NODES; i++) {
+    for (int i = 0; i < node_count; i++) {
         nodes[i].sim = sim_node_open(sim, &shards);
-        configure(&nodes[i], i + 1);
+        configure(&nodes[i], i + 1, voter_count);
     }
     elsewhere = sim_node_open(sim, &alone);
     sim_node_start(elsewhere, 0);
-    for (int i = NODES - 1; i >= 0; i--) /* the controller comes last: it is waited for */
+    for (int i = node_count - 1; i >= 0; i--) /* the controller comes last: it is waited for */
         start(&nodes[i], true);
-    while (!nodes[0].is_ready || !nodes[1].is_ready)
-        turn();
+    for (int i = 0; i < node_count; i++)
+        while (!nodes[i].is_ready)
+            turn();
     arena_init(&arena, test_mem(), 16 << 20);
     assert_int_equal(client_open_on(&client, sim_node_io(elsewhere, 0), client_turn, "10.0.0.2:9092", ANSWER_MS),
                      ERR_OK);
     return 0;
 }
 
+static int open_all(void **state)
+{
+    return open_cluster(state, NODES, 1);
+}
+
+static int open_three_brokers(void **state)
+{
+    return open_cluster(state, 3, 1);
+}
+
+static int open_three_voters(void **state)
+{
+    return open_cluster(state, 3, 3);
+}
+
 static int close_all(void **state)
 {
     client_close(&client);
     arena_fini(&arena);
-    for (int i = NODES - 1; i >= 0; i--)
+    for (int i = NODES_MAX - 1; i >= 0; i--)
         if (nodes[i].broker != NULL)
             stop(&nodes[i]);
     sim_node_crash(elsewhere, SIM_KILL);
     sim_close(sim);
-    for (int i = 0; i < NODES; i++)
+    for (int i = 0; i < NODES_MAX && nodes[i].sim != NULL; i++)
         arena_fini(&nodes[i].arena);
     return 0;
 }
@@ -439,21 +461,31 @@ static void who_cannot_write_the_metadata_ends_to_be_started_anew(void **state)
     assert_int_equal(create("t", 2), KAFKA_ERROR_NONE);
 }
 
-static void write_with_acks_all(const char *name, int32_t index)
+/* Sends a record with acks=all to the leader that this node knows. `error` is set only if a response comes. */
+static enum err try_acks_all(int node, const char *name, int32_t index, int32_t timeout_ms, int16_t *error)
 {
-    const struct image_topic *made = image_topic_by_name(image_at(1), slice_from_string(name));
+    const struct image_topic *made = image_topic_by_name(image_at(node), slice_from_string(name));
     struct produce_request_partition_produce_data data = {.index = index};
     struct produce_request_topic_produce_data topic = {.topic_id = made->id, .partition_data = {&data, 1}};
-    struct produce_request request = {.acks = -1, .timeout_ms = SECOND_MS, .topic_data = {&topic, 1}};
+    struct produce_request request = {.acks = -1, .timeout_ms = timeout_ms, .topic_data = {&topic, 1}};
     struct produce_response response;
     struct batch_builder builder;
     uint8_t bytes[256];
     batch_builder_init(&builder, bytes, sizeof bytes);
     assert_true(batch_builder_add(&builder, 1, SLICE_NULL, SLICE_LITERAL("v"), SLICE_NULL, 0));
     data.records.data = batch_builder_finish(&builder, NULL);
-    assert_int_equal(client_call(&client, made->partitions[index].leader, API_PRODUCE, &request, &response, &arena),
-                     ERR_OK);
-    assert_int_equal(response.responses.items[0].partition_responses.items[0].error_code, KAFKA_ERROR_NONE);
+    enum err err = client_call(&client, made->partitions[index].leader, API_PRODUCE, &request, &response, &arena);
+    if (err == ERR_OK)
+        *error = response.responses.items[0].partition_responses.items[0].error_code;
+    return err;
+}
+
+static void write_with_acks_all(const char *name, int32_t index)
+{
+    int16_t error = KAFKA_ERROR_NONE;
+    assert_int_equal(try_acks_all(1, name, index, SECOND_MS, &error), ERR_OK);
+    if (error != KAFKA_ERROR_NONE)
+        fail_msg("acks=all fails with %s", kafka_error_name(error));
 }
 
 /* From the second topic on, followers have fetches that wait for half a second at the leaders. */
@@ -628,11 +660,102 @@ static void a_paused_node_drops_what_arrived_on_a_closed_connection(void **state
     assert_never_created("stale");
 }
 
+/* ---- replicas whose disk fails ---------------------------------------------------------------------------------- */
+
+/* Topic "t" gets one partition with min.insync.replicas=2, and a record. */
+static void create_replicated(int32_t leader, int32_t follower)
+{
+    int32_t replicas[] = {leader, follower};
+    struct create_topics_request_creatable_replica_assignment assignment = {.broker_ids = {replicas, 2}};
+    struct create_topics_request_creatable_topic_config config = {.name = SLICE_LITERAL("min.insync.replicas"),
+                                                                  .value = SLICE_LITERAL("2")};
+    struct create_topics_request_creatable_topic topic = {.name = SLICE_LITERAL("t"),
+                                                          .num_partitions = -1,
+                                                          .replication_factor = -1,
+                                                          .assignments = {&assignment, 1},
+                                                          .configs = {&config, 1}};
+    struct create_topics_request request = {.topics = {&topic, 1}, .timeout_ms = ANSWER_MS};
+    struct create_topics_response response;
+    struct metadata_response brokers;
+    assert_int_equal(client_call(&client, CLIENT_ANY_BROKER, API_CREATE_TOPICS, &request, &response, &arena), ERR_OK);
+    assert_int_equal(response.topics.items[0].error_code, KAFKA_ERROR_NONE);
+    wait_ms(SECOND_MS);
+    assert_int_equal(client_metadata(&client, NULL, 0, false, &brokers, &arena), ERR_OK);
+    write_with_acks_all("t", 0);
+}
+
+static const struct image_partition *partition_at(int node)
+{
+    return &image_topic_by_name(image_at(node), SLICE_LITERAL("t"))->partitions[0];
+}
+
+/* The page cache still takes records, but no fsync returns. A voter then fetches no metadata, and asks to be fenced.
+ * The simulation has no cutoff (io/reactor/cutoff.h), which would also close the connection. */
+static void a_fenced_broker_whose_metadata_log_is_stalled_disconnects_a_waiting_producer(void **state)
+{
+    enum { HANG_MS = 25000, TIMEOUT_MS = 10000 };
+    int hung = metadata_is_active(broker_control(nodes[1].broker)->control->metadata) ? 2 : 1;
+    int32_t hung_id = hung + 1;
+    struct sim_disk_faults *faults = sim_disk_faults(sim_node_disk(nodes[hung].sim));
+    int16_t error = KAFKA_ERROR_NONE;
+    marks_reset();
+    create_replicated(hung_id, 1);
+    faults->spares_buffered_writes = true;
+    faults->hangs_until_ns = sim_now_ns(sim) + HANG_MS * NS_PER_MS;
+    for (; !image_broker_by_id(image_at(0), hung_id)->fenced; turn())
+        assert_true(sim_now_ns(sim) + TIMEOUT_MS * NS_PER_MS < faults->hangs_until_ns);
+    assert_int_equal(partition_at(0)->leader, 1);
+    assert_int_equal(partition_at(hung)->leader, hung_id);
+
+    int64_t begin_ns = sim_now_ns(sim);
+    enum err err = try_acks_all(hung, "t", 0, TIMEOUT_MS, &error);
+    int64_t waited_ms = (sim_now_ns(sim) - begin_ns) / NS_PER_MS;
+    assert_int_equal(partition_at(hung)->leader, hung_id); /* it has still not learned of its successor */
+    wait_ms(HANG_MS);                                      /* so that it can stop */
+    if (err == ERR_OK)
+        fail_msg("the producer gets %s after %lld ms", kafka_error_name(error), (long long)waited_ms);
+    assert_int_equal(err, ERR_CLOSED);
+    assert_in_range(waited_ms, 0, SECOND_MS);
+    assert_mark_reached(fenced_broker_counts_as_isolated);
+}
+
+static void restart(struct node *node)
+{
+    start(node, false);
+    while (!node->is_ready)
+        turn();
+    wait_ms(3 * SECOND_MS);
+}
+
+/* The ELR is cleared only at min.insync.replicas, and a missing log is fetched again only outside the ELR. */
+static void a_replica_that_was_reported_missing_without_a_leader_rejoins_once_there_is_one(void **state)
+{
+    struct fs *fs = sim_disk_fs(sim_node_disk(nodes[1].sim));
+    marks_reset();
+    create_replicated(3, 2);
+    stop(&nodes[1]);
+    stop(&nodes[2]);
+    sim_tree_empty(fs, "/data/t-0");
+    assert_int_equal(fs_remove_directory(fs, "/data/t-0"), ERR_OK);
+
+    restart(&nodes[1]);
+    assert_int_equal(partition_at(0)->leader, -1);
+    assert_true(uuid_equal(controller_directory_of(partition_at(0), 2), CONTROLLER_DIRECTORY_LOST));
+    assert_true(ids_contain(partition_at(0)->elr, partition_at(0)->elr_count, 2));
+
+    restart(&nodes[2]);
+    assert_int_equal(partition_at(0)->leader, 3);
+    write_with_acks_all("t", 0);
+    assert_int_equal(partition_at(0)->isr_count, 2);
+    assert_mark_reached(missing_replica_reported_again_to_leave_elr);
+}
+
 int main(void)
 {
     /* With the others an image comes in the middle of a stop. */
     static uint64_t usual = 3, early = 11, late = 29;
 #define TEST_OF(test, seed) cmocka_unit_test_prestate_setup_teardown(test, open_all, close_all, &(seed))
+#define TEST_ON(test, open) cmocka_unit_test_prestate_setup_teardown(test, open, close_all, &usual)
 #define TEST(test)          TEST_OF(test, usual)
     const struct CMUnitTest tests[] = {
         TEST(what_a_client_wants_goes_to_the_controller),
@@ -659,6 +782,8 @@ int main(void)
         TEST(a_request_is_not_sent_after_its_timeout),
         TEST(a_client_that_waits_gets_its_topic_after_the_repair),
         TEST(a_paused_node_drops_what_arrived_on_a_closed_connection),
+        TEST_ON(a_fenced_broker_whose_metadata_log_is_stalled_disconnects_a_waiting_producer, open_three_voters),
+        TEST_ON(a_replica_that_was_reported_missing_without_a_leader_rejoins_once_there_is_one, open_three_brokers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
