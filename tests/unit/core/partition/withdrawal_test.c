@@ -1,6 +1,7 @@
 /* Goal: a replica that lacks records does not pass for complete, and truncates only what its leader has served. */
 #include "core/controller/controller.h"
 #include "core/partition/repair.h"
+#include "tests/support/marks.h"
 #include "tests/unit/core/partition/replicated.h"
 
 enum { RECORDS = 6, EPOCH = 5 };
@@ -91,10 +92,9 @@ static struct partition_read read_at(int64_t offset, int32_t replica_id, int32_t
     return read;
 }
 
-/* One fetch, to which the leader responds with the batches at these offsets. Returns the fetch offset. */
-static int64_t fetch(const char *offsets, int16_t error)
+/* One fetch, to which the leader responds with these records. Returns the fetch offset. */
+static int64_t fetch_records(struct slice records, int16_t error)
 {
-    struct sent_batches sent;
     struct partition_position position;
     for (int attempt = 0;; attempt++) {
         assert_true(attempt < 3);
@@ -108,9 +108,16 @@ static int64_t fetch(const char *offsets, int16_t error)
                                        .error = error,
                                        .lacks_nothing = leader_lacks_nothing,
                                        .high_watermark = RECORDS,
-                                       .records = batches_of(&sent, offsets)};
+                                       .records = records};
     assert_int_equal(repair_take_response(first(), &response), position.is_check);
     return position.fetch_offset;
+}
+
+/* The same with the batches at these offsets. */
+static int64_t fetch(const char *offsets, int16_t error)
+{
+    struct sent_batches sent;
+    return fetch_records(batches_of(&sent, offsets), error);
 }
 
 static void withdraw_and_reconcile(void)
@@ -220,6 +227,24 @@ static void a_follower_passes_corrupt_batches_that_no_replica_has(void **state)
     assert_int_equal(read_at(1, -1, -1).error, KAFKA_ERROR_CORRUPT_MESSAGE);
 }
 
+/* Broker 2 cannot fetch offset 4 while it waits at offset 1, which only broker 3 may have. */
+static void followers_at_different_corrupt_ranges_do_not_wait_for_each_other(void **state)
+{
+    restart_after(CORRUPT(77) " && " CORRUPT(284));
+    publish(1, "1", false);
+    for (int64_t offset = 1; offset < RECORDS; offset += 3)
+        assert_int_equal(read_at(offset, -1, -1).error, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    marks_reset();
+    assert_int_equal(read_at(1, 2, -1).error, KAFKA_ERROR_CORRUPT_MESSAGE); /* a check: it may have later records */
+    assert_int_equal(read_at(4, 3, EPOCH).error, KAFKA_ERROR_CORRUPT_MESSAGE);
+    assert_int_equal(read_at(1, 2, EPOCH).error, KAFKA_ERROR_CORRUPT_MESSAGE);
+    struct partition_read read = read_at(4, 3, EPOCH);
+    assert_int_equal(read.error, KAFKA_ERROR_NONE);
+    assert_int_equal(read.length, 69); /* the batch at offset 5 */
+    assert_int_equal(read_at(1, 2, EPOCH).error, KAFKA_ERROR_CORRUPT_MESSAGE);
+    assert_mark_reached(follower_waits_before_later_corrupt_range);
+}
+
 static void a_follower_in_the_isr_neither_fetches_nor_truncates_until_it_has_withdrawn(void **state)
 {
     struct partition_position position = {0};
@@ -265,6 +290,27 @@ static void a_follower_keeps_its_log_if_its_leader_lacks_a_later_record(void **s
     while (repair_is_withdrawn(first()))
         machine_turn(machine, true);
     assert_int_equal(log_repair_offset(first()->log), 1);
+}
+
+/* The leader's batch at offset 1 seems to end at offset 5, so the leader serves it in place of the one at offset 2. */
+static void records_behind_a_corrupt_last_offset_of_the_leader_are_not_skipped(void **state)
+{
+    enum { LAST_OFFSET_DELTA_POS = 23 };
+    struct sent_batches sent;
+    struct slice records = batches_of(&sent, "12345");
+    put_i32(sent.bytes + LAST_OFFSET_DELTA_POS, 4);
+    restart_after("truncate -s 150 " SEGMENT);
+    publish(1, "1", false);
+    assert_int_equal(read_at(2, 3, EPOCH).error, KAFKA_ERROR_CORRUPT_MESSAGE); /* only broker 2 may have offset 2 */
+    withdraw_and_reconcile();
+    marks_reset();
+    assert_int_equal(fetch_records(records, KAFKA_ERROR_NONE), 2);
+    publish(1, "1", false);
+    assert_int_equal(read_at(2, -1, -1).error, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    withdraw_and_reconcile(); /* broker 2 has repaired its batch, and leads again */
+    assert_int_equal(fetch("2345", KAFKA_ERROR_NONE), 2);
+    assert_int_equal(repair_take_truncation(first()), 2);
+    assert_mark_reached(repair_check_got_earlier_corrupt_batch);
 }
 
 /* The log was copied after a compaction, and the topic is not compacted any more. */
@@ -323,9 +369,11 @@ int main(void)
         ON_DISK(missing_offsets_are_skipped_only_when_every_replica_lacks_them),
         ON_DISK(a_lost_end_is_not_skipped_after_another_restart),
         ON_DISK(a_follower_passes_corrupt_batches_that_no_replica_has),
+        ON_DISK(followers_at_different_corrupt_ranges_do_not_wait_for_each_other),
         ON_DISK(a_follower_in_the_isr_neither_fetches_nor_truncates_until_it_has_withdrawn),
         ON_DISK(a_follower_truncates_only_after_the_last_gap_of_its_leader),
         ON_DISK(a_follower_keeps_its_log_if_its_leader_lacks_a_later_record),
+        ON_DISK(records_behind_a_corrupt_last_offset_of_the_leader_are_not_skipped),
         ON_DISK(gaps_that_both_logs_have_do_not_prevent_a_repair),
         ON_DISK(a_wider_gap_of_the_leader_prevents_a_repair),
         ON_DISK(a_leader_that_lacks_nothing_may_have_compacted_further),

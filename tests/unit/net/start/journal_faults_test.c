@@ -9,6 +9,7 @@
 #include "net/broker/control.h"
 #include "net/tools/cli/cli.h"
 #include "tests/support/handler_test.h"
+#include "tests/support/marks.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -392,6 +393,38 @@ static void configure(const char *setting)
     assert_int_equal(config_load(&layers, &handler.host.arena, &problems, &handler.host.config), ERR_OK);
 }
 
+/* The start must fsync the log, so that the next one does not take the gap for a power cut. The topic is compacted,
+ * because a gap in another log counts as corruption, which causes an fsync anyway. */
+static void a_crash_after_an_accepted_loss_keeps_the_records_behind_a_gap(void **state)
+{
+    create_orders("cleanup.policy=compact");
+    handler_configure(&orders, "segment.ms", "1000");
+    handler_configure(&orders, "min.compaction.lag.ms", "3600000"); /* a compaction would explain the gap */
+    produce(&orders, 2);
+    wait_seconds(2);
+    produce(&orders, 1);
+    assert_int_equal(log_segment_count(partition_of(&orders)->log), 2);
+    handler_configure(&orders, "segment.ms", "3600000"); /* another roll would fsync the log */
+    crash();
+    struct file segment = load(in(own, "orders-0/00000000000000000000.log"));
+    store(segment.path, segment.data, segment.length / 2); /* offset 1 is lost */
+    damage_journal(MISSING);
+    assert_int_equal(recover("--accept-loss /a /b"), 0);
+    configure("log.cleaner.backoff.ms=3600000"); /* the cleaner would fsync the log too */
+    marks_reset();
+    start();
+    assert_int_equal(log_damage_count(partition_of(&orders)->log), 0);
+    produced *acknowledged = handler_produce(&orders, 0, handler_text("acknowledged"), -1);
+    assert_int_equal(acknowledged->error_code, KAFKA_ERROR_NONE);
+    assert_int_equal(acknowledged->base_offset, 3);
+    crash();
+    start();
+    assert_int_equal(handler_fetch(&orders, 0, 0, 0)->high_watermark, 4);
+    struct slice records = handler_fetch(&orders, 0, 3, 0)->records.data;
+    assert_non_null(memmem(records.data, records.length, "acknowledged", strlen("acknowledged")));
+    assert_mark_reached(accepted_loss_kept_segments_above_recovery_point);
+}
+
 static void a_directory_that_is_added_records_its_journals_at_once(void **state)
 {
     configure("log.dirs=/a,/b,/c");
@@ -740,6 +773,7 @@ int main(void)
         CRASHED_TEST(a_meta_properties_without_a_directory_id_gets_that_of_the_journal),
         CRASHED_TEST(the_clean_shutdown_marker_of_an_older_backup_does_not_discard_the_journal),
         CRASHED_TEST(a_zeroed_header_is_noticed_in_a_journal_of_an_older_release),
+        RUNNING_TEST(a_crash_after_an_accepted_loss_keeps_the_records_behind_a_gap),
         CRASHED_TEST(a_directory_that_is_added_records_its_journals_at_once),
         cmocka_unit_test(entries_follow_a_partition_that_was_moved_by_hand),
         cmocka_unit_test(entries_do_not_go_to_a_copy_with_another_name),
