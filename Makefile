@@ -5,7 +5,7 @@
 #   make test T=produce   builds and runs the unit tests whose path has "produce", without optimization, in build-debug/
 #   make check      most unit tests, some simulation seeds, and tests of the binary with librdkafka and kcat
 #   make check FULL_CHECK=1   also quick lint, all unit tests and simulations, and the clients in other languages
-#   make check-all  that, what CI adds to it, and everything else (hours); PARTS="aged fuzz" runs only these parts
+#   make check-all  that and all other runs of docs/HACKING.md (hours); PARTS=product or PARTS="aged fuzz" runs only these
 #   make METRICS=off   the same without counters and histograms in build-nometrics/
 #   make CLIENTS=off   the same without the table of clients in build-noclients/
 #   make CROSS=arm64   the same for another architecture in build-arm64/ (tuning/cross.mk)
@@ -236,8 +236,7 @@ check: $(if $(FULL_CHECK),lint-quick) all
 check-all: FULL_CHECK = 1
 check-all: export RINGMAIN_SIMULATIONS = sample
 check-all: $(if $(PARTS),tests,lint-quick check)
-	$(Q)status=0; for names in $(if $(PARTS),"$(PARTS)","ci rotation" rest); do \
-	    python3 tests/ci/run.py --build $(BUILD) $$names || status=1; done; exit $$status
+	$(Q)python3 tests/ci/run.py --build $(BUILD) $(or $(PARTS),ci product deployment release)
 
 sim: $(SIM_BIN) $(BUILD)/tests/raft/raft
 	$(Q)tests/support/run_sim.sh $(BUILD) $(if $(FULL_CHECK),all)

@@ -18,63 +18,44 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  pull-request:
+  ci:
     if: github.event_name == 'pull_request'
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    env:
-      # The first parent of the merge that GitHub checks out is the current head of the base branch.
-      BASE: HEAD^1
     steps:
       - uses: actions/checkout@v6
         with: { fetch-depth: 0, persist-credentials: false }
-      - run: tests/ci/check_record.sh "$BASE"
-      - run: .ci/hosted pull-request "$BASE"
+      - run: .ci/hosted run
 
-  every-run:
+  repeat:
+    if: github.event_name == 'pull_request'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@v6
+        with: { fetch-depth: 0, persist-credentials: false }
+      # The first parent of the merge that GitHub checks out is the current head of the base branch.
+      - run: .ci/hosted repeat HEAD^1
+
+  nightly:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-    name: every run on ${{ matrix.architecture }}
+    name: ${{ matrix.run || 'ci' }} on ${{ matrix.architecture }}
     strategy:
       fail-fast: false
       matrix:
         architecture: [x86-64, arm64]
+        run: ["", product, deployment]
+        include:
+          # These boot x86-64 kernels, or use old libraries that were built for x86-64.
+          - architecture: arm64
+            run: deployment
+            options: --without packaging --without server --without cgroup_v2 --without old_kernel --without kernel_tls
     runs-on: ${{ matrix.architecture == 'arm64' && 'ubuntu-24.04-arm' || 'ubuntu-24.04' }}
-    timeout-minutes: 150
+    timeout-minutes: 360
     steps:
       - uses: actions/checkout@v6
         with: { fetch-depth: 0, persist-credentials: false }
-      - run: .ci/hosted every-run
-
-  list-shares:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-    runs-on: ubuntu-24.04
-    timeout-minutes: 5
-    outputs:
-      shares: ${{ steps.list.outputs.shares }}
-    steps:
-      - uses: actions/checkout@v6
-        with: { persist-credentials: false }
-      - id: list
-        run: |
-          shares=$(python3 tests/ci/run.py --list-shares)
-          echo "shares=$shares" >>"$GITHUB_OUTPUT"
-
-  share:
-    needs: list-shares
-    name: share:${{ matrix.share }} on ${{ matrix.architecture }}
-    strategy:
-      fail-fast: false
-      max-parallel: 12 # leaves runners for pull requests
-      matrix:
-        include: ${{ fromJSON(needs.list-shares.outputs.shares) }}
-    runs-on: ${{ matrix.architecture == 'arm64' && 'ubuntu-24.04-arm' || 'ubuntu-24.04' }}
-    timeout-minutes: 120
-    env:
-      SHARE: ${{ matrix.share }}
-    steps:
-      - uses: actions/checkout@v6
-        with: { fetch-depth: 0, persist-credentials: false }
-      - run: .ci/hosted share "$SHARE"
+      - run: .ci/hosted run ${{ matrix.run }} ${{ matrix.options }}
 
   packages:
     if: github.event_name == 'push'

@@ -3,6 +3,7 @@
 # every key is there, little else is, and Apache Kafka's DumpLogSegments (where Java and its jars are) reads the result.
 # usage: compaction.sh BINARY [KILLS]
 set -u
+RANDOM=${RINGMAIN_SEED:-1}
 cd "$(dirname "$0")/../.."
 binary=$(realpath "$1") kills=${2:-12} keys=3000
 . tests/support/broker.sh

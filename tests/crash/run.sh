@@ -3,6 +3,7 @@
 # nothing is there twice, each partition is in order, acknowledged offsets are where they were acknowledged.
 # usage: run.sh BINARY [KILLS]
 set -u
+RANDOM=${RINGMAIN_SEED:-1}
 cd "$(dirname "$0")/../.."
 binary=$(realpath "$1") kills=${2:-20} partitions=4
 . tests/support/broker.sh

@@ -4,6 +4,7 @@
 # (all or nothing, no loss, no duplicate), committed offsets never went back, no transaction is left open.
 # usage: transactions.sh BINARY [KILLS]
 set -u
+RANDOM=${RINGMAIN_SEED:-1}
 cd "$(dirname "$0")/../.."
 binary=$(realpath "$1") kills=${2:-20} partitions=3
 . tests/support/broker.sh
@@ -26,7 +27,7 @@ TRANSACT_COUNTS_OFFSETS=1 build/crash/transact transact "$broker_address" in out
 client=$!
 done_kills=0
 for i in $(seq "$kills"); do
-    sleep "$(awk -v r=$RANDOM 'BEGIN { print 0.2 + r / 32768 * 1.3 }')"
+    sleep "$((200 + RANDOM % 1300))e-3"
     kill -0 $client 2>/dev/null || break
     kill -9 "$broker_pid"
     wait "$broker_pid" 2>/dev/null

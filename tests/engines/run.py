@@ -18,22 +18,23 @@ from tests.engines import docker, kubernetes
 from tests.engines.scenario import SCENARIOS, Scenario
 from tests.harness.nodes import TOP
 from tests.harness.requirements import Need
-from tests.harness.runner import Case, Tier, import_all, make_parser, name_of, run_cases
+from tests.harness.runner import Case, Tier, file_of, import_all, make_parser, name_of, run_cases
 from tests.harness.scheduler import Mode
 
-ENGINES = {"docker": docker.prepare, "kubernetes": kubernetes.prepare}  # by share
+ENGINES = {"docker": docker.prepare, "kubernetes": kubernetes.prepare}
 
 
 def prepare(scenario: Scenario) -> None:
-    ENGINES[scenario.share]()
+    ENGINES[scenario.engine]()
     scenario.prepare()
 
 
 def cases(binary: str) -> list[Case]:
     """An engine's cgroup outweighs other processes, so no test with a time limit runs beside it."""
     import_all((path for path in Path(__file__).parent.glob("*.py") if path.stem != "run"), "tests.engines.")
-    return [Case(name_of(each.function), Tier.ALL, (Need.NAMESPACES, *each.needs), each.seconds,
-                 functools.partial(each.function, os.path.abspath(binary)), each.share, functools.partial(prepare, each), Mode.APART)
+    return [Case(name_of(each.function), Tier.DEPLOYMENT, (Need.NAMESPACES, *each.needs), each.seconds,
+                 functools.partial(each.function, os.path.abspath(binary)), each.engine, functools.partial(prepare, each), Mode.APART,
+                 sources=(file_of(each.function), "tests/engines/run.py"))
             for each in SCENARIOS]
 
 

@@ -12,7 +12,7 @@ Function = Callable[[str], list[str]]  # gets the binary, starts its engine, and
 
 class Scenario(NamedTuple):
     function: Function
-    share: str
+    engine: str
     needs: tuple[Need, ...]
     seconds: int
     prepare: Callable[[], object]
@@ -21,12 +21,12 @@ class Scenario(NamedTuple):
 SCENARIOS: list[Scenario] = []
 
 
-def scenario(share: str, needs: Sequence[Need] = (), seconds: int = 1200,
+def scenario(engine: str, needs: Sequence[Need] = (), seconds: int = 1200,
              prepare: Callable[[], object] = lambda: None) -> Callable[[Function], Function]:
-    """`share` is "docker" or "kubernetes". `prepare` runs before the scenario leaves this machine's network."""
+    """`engine` is "docker" or "kubernetes". `prepare` runs before the scenario leaves this machine's network."""
 
     def register(function: Function) -> Function:
-        SCENARIOS.append(Scenario(function, share, tuple(needs), seconds, prepare))
+        SCENARIOS.append(Scenario(function, engine, tuple(needs), seconds, prepare))
         return function
 
     return register

@@ -1,4 +1,4 @@
-"""What each test has cost in a run on two cores. The scheduler orders and combines tests by it, and decides which optional ones fit."""
+"""What each test has cost in a run on two cores. The scheduler orders and combines tests by it."""
 
 from __future__ import annotations
 

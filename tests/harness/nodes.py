@@ -33,6 +33,7 @@ PREVIOUS_KAFKA, OLDEST_KAFKA = "4.3.1", "3.9.2"  # mixed clusters and the migrat
 KAFKA = TOP / "build/kafka/libs"
 KAFKA_CLASSES = f"-XX:SharedArchiveFile={TOP}/build/kafka/classes.jsa"  # tests/support/kafka_classes.sh
 JAVA = ["java", "-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", KAFKA_CLASSES, "-cp", f"{KAFKA}/*"]
+UNSEEDED = random.SystemRandom()  # for addresses and ids, which two runs of one test must not share
 START_SECONDS = 180
 QUERY_SECONDS = 3
 # A broker that stalls for half a second is fenced and loses its leaderships. These settings allow it Kafka's nine seconds.
@@ -388,7 +389,7 @@ class Cluster:
         self.keeps_folder = False  # it is also kept after an exception
         self.processes: list[tuple[int, subprocess.Popen[bytes]]] = []  # every process that a node has had, with the node's id
         self.excluded: list[Node] = []  # left out of `bootstrap`, because their metadata may be stale
-        self.net = f"127.{random.randint(10, 250)}.{random.randint(1, 250)}"
+        self.net = f"127.{UNSEEDED.randint(10, 250)}.{UNSEEDED.randint(1, 250)}"
         self.loads: list[subprocess.Popen[str]] = []
         self.services: list[tuple[str, subprocess.Popen[Any]]] = []  # other processes that must not crash, with their names
         self.others: list[Cluster] = []  # see add_cluster
@@ -410,7 +411,7 @@ class Cluster:
     def add_cluster(self, plans: Sequence[Plan], settings: dict[str, str]) -> Cluster:
         """A separate cluster on loopback. It ends with this one, which also holds its folder and reports its crashes."""
         other = Cluster(self.binary, [], settings)
-        other.id = f"Other{random.getrandbits(64):016x}A"
+        other.id = f"Other{UNSEEDED.getrandbits(64):016x}A"
         other.folder = other.folder.rename(self.folder / f"cluster-{len(self.others) + 2}")
         other.keeps_folder = True
         for plan in plans:

@@ -6,10 +6,10 @@ import argparse
 import contextlib
 import enum
 import importlib
-import math
 import mmap
 import os
 import pickle
+import random
 import signal
 import sys
 import time
@@ -21,7 +21,7 @@ from typing import NamedTuple, NoReturn
 
 from tests.harness import costs
 from tests.harness.costs import Cost
-from tests.harness.nodes import end_with_parent
+from tests.harness.nodes import TOP, end_with_parent
 from tests.harness.requirements import Need, missing
 from tests.harness.results import Results, Skip, Totals
 from tests.harness.scheduler import Job, Mode, Scheduler
@@ -32,12 +32,13 @@ CORES = len(os.sched_getaffinity(0))
 
 
 class Tier(enum.Enum):
-    """The smallest run that includes a test. CI includes `make check`, and `make check-all` includes both.
-    CI also runs as much of ALL as its time allows (tests/ci/budget.py)."""
+    """The run that a test belongs to. docs/HACKING.md describes them."""
 
-    CHECK = "check"
+    CHECK = "check"  # `make check`, with which CI begins
     CI = "ci"
-    ALL = "all"
+    PRODUCT = "product"
+    DEPLOYMENT = "deployment"
+    RELEASE = "release"
 
 
 @dataclass(frozen=True)
@@ -51,6 +52,7 @@ class Case:
     prepare: Callable[[], object] = lambda: None  # downloads and builds, which do not count towards `seconds`
     mode: Mode = Mode.SHARED
     after: str = ""  # the name of a case that must pass first, such as a build
+    sources: tuple[str, ...] = ()  # a suite's command, or the files of a scenario and its runner; they lead to its other inputs
 
 
 class Outcome(NamedTuple):
@@ -69,6 +71,10 @@ def import_all(paths: Iterable[Path], package: str = "") -> None:
 
 def name_of(function: Callable[..., object]) -> str:
     return f"{function.__module__.rpartition('.')[2]}.{function.__name__}"
+
+
+def file_of(function: Callable[..., object]) -> str:
+    return os.path.relpath(str(sys.modules[function.__module__].__file__), TOP)
 
 
 def make_parser(description: str | None) -> argparse.ArgumentParser:
@@ -103,27 +109,14 @@ def _cpu_seconds() -> float:
     return sum(os.times()[:4])
 
 
-def _prepares_in_time(case: Case, seconds: float) -> bool:
-    """With a limit below the usual one, a download or a build that exceeds it is no failure."""
-    try:
-        signal.alarm(max(1, int(min(seconds, PREPARE_SECONDS))))
-        case.prepare()
-    except TimeLimit:
-        if seconds >= PREPARE_SECONDS:
-            raise
-        print(f"left out {case.name}: its downloads and builds take longer than the time that is left")
-        return False
-    return True
-
-
-def _run_in_child(case: Case, prepare_seconds: float) -> Outcome | None:
-    """None if it is left out."""
+def _run_in_child(case: Case) -> Outcome:
     end_with_parent()
     signal.signal(signal.SIGALRM, _raise_time_limit)
+    random.seed(case.name)
     began, cpu_before = time.monotonic(), 0.0
     try:
-        if not _prepares_in_time(case, prepare_seconds):
-            return None
+        signal.alarm(PREPARE_SECONDS)
+        case.prepare()
         began, cpu_before = time.monotonic(), _cpu_seconds()
         signal.alarm(case.seconds)
         result = case.run()
@@ -140,12 +133,12 @@ def _run_in_child(case: Case, prepare_seconds: float) -> Outcome | None:
     return Outcome(totals, cost)
 
 
-def _fork(case: Case, prepare_seconds: float, outcome: mmap.mmap) -> int:
+def _fork(case: Case, outcome: mmap.mmap) -> int:
     sys.stdout.flush()
     pid = os.fork()
     if pid == 0:
         try:
-            outcome.write(pickle.dumps(_run_in_child(case, prepare_seconds)))
+            outcome.write(pickle.dumps(_run_in_child(case)))
             sys.stdout.flush()
             os._exit(0)
         finally:
@@ -153,32 +146,24 @@ def _fork(case: Case, prepare_seconds: float, outcome: mmap.mmap) -> int:
     return pid
 
 
-def job_of(case: Case, measured: Mapping[str, Cost], share_of_limit: float = 1 / 20) -> Job:
-    """A test without a measurement is taken to last that share of its limit."""
+def job_of(case: Case, measured: Mapping[str, Cost]) -> Job:
+    """A test without a measurement is taken to last a twentieth of its limit."""
     load = 0.7 if {Need.KAFKA, Need.CHROMIUM} & set(case.needs) else 0.35
-    cost = measured.get(case.name, Cost(case.seconds * share_of_limit, load * case.seconds * share_of_limit))
+    cost = measured.get(case.name, Cost(case.seconds / 20, load * case.seconds / 20))
     return Job(case.name, case.mode, cost.seconds, cost.load, case.after)
 
 
-def optional_job_of(case: Case, measured: Mapping[str, Cost]) -> Job:
-    """Its estimate is higher, because one that is too low would make the run late."""
-    return job_of(case, measured, 1 / 5 if case.mode == Mode.SHARED else 1 / 2)._replace(is_optional=True)
-
-
-def run_queue(cases: Sequence[Case], max_jobs: int, optional: Sequence[Case] = (), seconds: float = math.inf,
-              prepare_limits: Mapping[str, float] | None = None) -> Iterator[tuple[Case, Outcome]]:
-    """Yields each case when it has ended. It leaves out the optional cases that would not end within `seconds`, and any case that takes
-    longer to prepare than both the remaining time and its entry in `prepare_limits`."""
-    deadline, every = time.monotonic() + seconds, [*cases, *optional]
-    by_name, measured = {case.name: case for case in every}, costs.read()
-    assert len(by_name) == len(every), f"two tests are named {[case.name for case in every if by_name[case.name] is not case]}"
+def run_queue(cases: Sequence[Case], max_jobs: int) -> Iterator[tuple[Case, Outcome]]:
+    """Yields each case when it has ended."""
+    by_name, measured = {case.name: case for case in cases}, costs.read()
+    assert len(by_name) == len(cases), f"two tests are named {[case.name for case in cases if by_name[case.name] is not case]}"
     signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background job ignores it, and so would the programs under test
-    scheduler = Scheduler([*(job_of(case, measured) for case in cases), *(optional_job_of(case, measured) for case in optional)], max_jobs)
+    scheduler = Scheduler((job_of(case, measured) for case in cases), max_jobs)
     steal = StealTime()
     running: dict[int, tuple[Job, mmap.mmap]] = {}
     totals: dict[str, Totals] = {}
     while scheduler.waiting or running:
-        if job := scheduler.take(CORES * max(1 - steal.recent_share(), 0.5), deadline - time.monotonic()):
+        if job := scheduler.take(CORES * max(1 - steal.recent_share(), 0.5)):
             case = by_name[job.name]
             if reason := missing(case.needs):
                 outcome = _skipped(case, reason)
@@ -186,22 +171,16 @@ def run_queue(cases: Sequence[Case], max_jobs: int, optional: Sequence[Case] = (
                 outcome = (_failed if totals[case.after].failed else _skipped)(case, f'it needs "{case.after}"')
             else:
                 memory = mmap.mmap(-1, mmap.PAGESIZE)
-                least = 0 if job.is_optional else (prepare_limits or {}).get(job.name, math.inf)
-                spare = max(least, deadline - time.monotonic() - job.seconds)
-                running[_fork(case, spare, memory)] = (job, memory)
+                running[_fork(case, memory)] = (job, memory)
                 continue
-        elif not running:
-            assert not scheduler.waiting_required(), "a required test waits for an optional one"
-            return
         else:
             pid, status = os.wait()
             job, memory = running.pop(pid)
             case, code = by_name[job.name], os.waitstatus_to_exitcode(status)
             outcome = pickle.loads(memory) if code == 0 and memory[0] else _failed(case, f"ended early with status {code}")
         scheduler.finish(job)
-        if outcome is not None:
-            totals[job.name] = outcome.totals
-            yield case, outcome
+        totals[job.name] = outcome.totals
+        yield case, outcome
 
 
 def run_cases(suite: str, cases: Sequence[Case], arguments: argparse.Namespace) -> int:

@@ -20,7 +20,7 @@ from tests.harness.nodes import KAFKA_VERSION, Cluster, Plan
 from tests.harness.programs import install_kafka, previous_release
 from tests.harness.requirements import Need, is_met
 from tests.harness.results import Skip
-from tests.harness.runner import Case, Tier, name_of
+from tests.harness.runner import Case, Tier, file_of, name_of
 from tests.harness.scheduler import Mode
 from tests.harness.stalls import ATTEMPTS, StallMonitor
 
@@ -87,7 +87,8 @@ class Scenario:
         name = name_of(self.function) + (f"[{self.nodes}]" if self.nodes else "") + f"[{self.kafka}]" * (self.kafka != KAFKA_VERSION)
         folder = self.function.__module__.split(".")[-2]
         mode = min(self.mode, Mode.TIMED) if self.timed else self.mode
-        return Case(name, self.tier, needs, self.seconds, lambda: self.run(binary), folder, self.install, mode)
+        return Case(name, self.tier, needs, self.seconds, lambda: self.run(binary), folder, self.install, mode,
+                    sources=(file_of(self.function), "tests/cluster/run.py"))
 
 
 _SCENARIOS: list[Scenario] = []
@@ -109,6 +110,7 @@ def scenario(
     kafka: str = KAFKA_VERSION,
 ) -> Callable[[Function], Function]:
     """
+    tier        CI if it takes at most 3 CPU-seconds, without a Kafka node or a download of its own; otherwise PRODUCT
     needs       what the scenario itself uses; Apache Kafka nodes and namespaces add their own requirements
     nodes       as Plan.read takes them, "" for none; the default is three combined Ringmain nodes, or what --nodes says
     settings    configuration of all nodes

@@ -1,14 +1,11 @@
 """Decides which test of a queue starts next. It starts nothing itself, and has no clock.
 
 Most tests of real processes wait more than they compute. They start longest first, for as long as their expected load fits the
-machine. Builds and simulations run beside them at a low priority, and use the processor time that is left.
-
-Optional tests come last, in the given order. Each starts only if it and all unfinished work are expected to end in time."""
+machine. Builds and simulations run beside them at a low priority, and use the processor time that is left."""
 
 from __future__ import annotations
 
 import enum
-import math
 from collections.abc import Iterable
 from typing import NamedTuple
 
@@ -25,7 +22,6 @@ class Mode(enum.IntEnum):
 
 LOAD_PER_CORE = {Mode.TIMED: 0.5, Mode.SHARED: 1.1}
 BACKGROUND_JOBS = 2  # Each uses all cores, except while it links or waits for its last seed.
-SLOWDOWN = 1.3  # An optional job must also end in time if the machine is so much slower than it was measured.
 
 
 class Job(NamedTuple):
@@ -34,7 +30,6 @@ class Job(NamedTuple):
     seconds: float  # expected
     load: float  # the number of cores that it keeps busy on average
     after: str = ""  # the name of a job that must have ended
-    is_optional: bool = False
 
 
 class Scheduler:
@@ -43,7 +38,7 @@ class Scheduler:
         self.waiting = list(jobs)
         self.running: list[Job] = []
         awaited = {job.after for job in self.waiting}
-        self.waiting.sort(key=lambda job: (1,) if job.is_optional else (0, job.mode, job.name not in awaited, -job.seconds))
+        self.waiting.sort(key=lambda job: (job.mode, job.name not in awaited, -job.seconds))
 
     def _fits(self, job: Job, cores: float) -> bool:
         others = [other for other in self.running if other.mode != Mode.BACKGROUND]
@@ -57,31 +52,14 @@ class Scheduler:
             return False
         return job.load + sum(other.load for other in others) <= LOAD_PER_CORE[job.mode] * cores
 
-    def _waits_for_its_mode(self, job: Job) -> bool:
-        modes = {other.mode for other in self.running} - {Mode.BACKGROUND}
-        return job.mode == Mode.APART or (job.mode in LOAD_PER_CORE and modes != {job.mode})
-
-    def _has_time(self, job: Job, cores: float, seconds_left: float) -> bool:
-        """A running job counts with all its work, because a background job's progress is unknown."""
-        work = sum(other.seconds * other.load for other in (job, *self.running, *self.waiting_required()))
-        return SLOWDOWN * max(job.seconds, work / cores) <= seconds_left
-
-    def waiting_required(self) -> list[Job]:
-        return [job for job in self.waiting if not job.is_optional]
-
-    def take(self, cores: float, seconds_left: float = math.inf) -> Job | None:
-        """The job to start now, or None if a running one must end first. If none is running, the waiting ones are left out."""
+    def take(self, cores: float) -> Job | None:
+        """The job to start now, or None if a running one must end first."""
         unfinished = {job.name for job in (*self.waiting, *self.running)}
-        is_busy = any(job.mode != Mode.BACKGROUND and job.after not in unfinished for job in self.waiting_required())
         for job in self.waiting:
-            if job.is_optional and (is_busy or not self._has_time(job, cores, seconds_left)):
-                continue
             if job.after not in unfinished and self._fits(job, cores):
                 self.waiting.remove(job)
                 self.running.append(job)
                 return job
-            # Otherwise a steady flow of optional jobs of one mode would keep out those of the others.
-            is_busy |= job.is_optional and job.after not in unfinished and self._waits_for_its_mode(job)
         return None
 
     def finish(self, job: Job) -> None:

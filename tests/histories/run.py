@@ -178,7 +178,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--seconds", type=float, help="how long faults are started; 180, or less for a control")
     parser.add_argument("--nodes", default="Rbc,Rbc,Rbc", help="R is Ringmain, A Apache Kafka, b a broker and c a controller")
     parser.add_argument("--control", choices=CONTROLS, help="break a promise on purpose, and pass only if the checker reports that")
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 31), help="of the faults; the timing is not repeatable")
+    parser.add_argument("--seed", type=int, default=random.randrange(1 << 31), help="of the faults and the clients; the timing is not repeatable")
     parser.add_argument("--keep", action="store_true", help="keep the history, logs and data of a run that passes")
     arguments = parser.parse_args()
     if sum("b" in plan.roles for plan in Plan.read(arguments.nodes)) < 3:
@@ -188,6 +188,7 @@ def parse_arguments() -> argparse.Namespace:
 
 def run_once(arguments: argparse.Namespace, binary: str, commands: dict[str, list[str]], control: Control) -> set[str]:
     """Returns the kinds of anomalies without a known cause."""
+    random.seed(arguments.seed)
     with Cluster(binary, Plan.read(arguments.nodes), SETTINGS, Network.open()) as cluster:
         history = History(cluster.folder / "history.jsonl")
         history.add("run", nodes=arguments.nodes)

@@ -9,7 +9,6 @@ from typing import NamedTuple
 
 FOLDER = Path(__file__).resolve().parent
 TOP = FOLDER.parents[1]
-FIXES = FOLDER / "fixes"
 ARROW = "  =>  "
 
 Command = tuple[str, ...]
@@ -38,7 +37,7 @@ class MutationList:
 
     @property
     def removes_fixes(self) -> bool:
-        return self.path.parent == FIXES
+        return self.path.parent.name == "fixes"
 
 
 def read(path: Path) -> MutationList:
@@ -61,5 +60,5 @@ def read(path: Path) -> MutationList:
     return result
 
 
-def all_paths() -> list[Path]:
-    return sorted(FOLDER.rglob("*.list"))
+def read_all() -> list[MutationList]:
+    return [read(path) for path in sorted(FOLDER.rglob("*.list"))]

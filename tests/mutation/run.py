@@ -134,7 +134,7 @@ def main() -> int:
     parser.add_argument("--only", metavar="LINE[,LINE...]", help="make only the mutations that begin in these lines")
     parser.add_argument("--verbose", action="store_true", help="print the end of each test's output")
     arguments = parser.parse_args()
-    mutation_lists = [lists.read(path) for path in arguments.lists or lists.all_paths()]
+    mutation_lists = [lists.read(path) for path in arguments.lists] or lists.read_all()
     if arguments.only:
         for each in mutation_lists:
             each.mutations = [mutation for mutation in each.mutations if str(mutation.line) in arguments.only.split(",")]

@@ -135,7 +135,7 @@ def check_secrets(checks: Results, server: Container, output: str, *passwords: s
     checks.check("it does not have admin's password", server.attempt(search.format(secrets[2])).stdout == "")
 
 
-@test(Tier.ALL, prepare=ansible)
+@test(Tier.DEPLOYMENT, prepare=ansible)
 def role_passes_ansible_lint(checks: Results, binary: str, work: Path) -> None:
     shutil.copytree(TOP / "tuning/ansible", work / "ansible")
     done = subprocess.run([ansible() / "ansible-lint", "--offline", "--strict", "--profile", "production"], stdin=subprocess.DEVNULL,
@@ -144,7 +144,7 @@ def role_passes_ansible_lint(checks: Results, binary: str, work: Path) -> None:
     checks.check("it has read the role", re.search(r"in [1-9]\d+ files processed", done.stderr), done.stderr)
 
 
-@test(Tier.ALL, prepare=prepare_with_earlier_role)
+@test(Tier.DEPLOYMENT, prepare=prepare_with_earlier_role)
 def cluster_of_the_role_of_0_7_is_repaired_and_upgraded(checks: Results, binary: str, work: Path) -> None:
     def use(checkout: Path) -> None:
         shutil.rmtree("tuning/ansible/roles")
@@ -176,7 +176,7 @@ def cluster_of_the_role_of_0_7_is_repaired_and_upgraded(checks: Results, binary:
             checks.check("all nodes run the new release", versions(servers) == {run(binary, "version").stdout.strip()} != old)
 
 
-@test(Tier.ALL, prepare=prepare)
+@test(Tier.DEPLOYMENT, prepare=prepare)
 def secured_cluster_is_created_renewed_and_extended(checks: Results, binary: str, work: Path) -> None:
     with operated(binary, work, *HOSTS, "kafka4") as ((*servers, added), client):
         play = Play(serial=2)
@@ -209,7 +209,7 @@ def secured_cluster_is_created_renewed_and_extended(checks: Results, binary: str
         checks.check("the broker's setting is changed", re.search("kafka4.*cellar", client.run("cluster", "describe").stdout))
 
 
-@test(Tier.ALL, prepare=prepare)
+@test(Tier.DEPLOYMENT, prepare=prepare)
 def setting_is_changed_on_one_node_at_a_time(checks: Results, binary: str, work: Path) -> None:
     with operated(binary, work, *HOSTS) as (servers, client):
         play = Play(ringmain_secure=False)
@@ -249,7 +249,7 @@ def setting_is_changed_on_one_node_at_a_time(checks: Results, binary: str, work:
         checks.check("a strategy without turns is refused", play.attempt().fails_with("free strategy"))
 
 
-@test(Tier.ALL, prepare=prepare_with_earlier_release)
+@test(Tier.DEPLOYMENT, prepare=prepare_with_earlier_release)
 def cluster_of_release_0_6_is_taken_over_and_upgraded(checks: Results, binary: str, work: Path) -> None:
     earlier = earlier_package(work)
     with operated(binary, work, *HOSTS) as (servers, client):
@@ -275,7 +275,7 @@ def cluster_of_release_0_6_is_taken_over_and_upgraded(checks: Results, binary: s
             checks.check("a node can go back", versions(servers[2:]) == old)
 
 
-@test(Tier.ALL, prepare=prepare)
+@test(Tier.DEPLOYMENT, prepare=prepare)
 def node_gets_own_stores_drives_and_tuning(checks: Results, binary: str, work: Path) -> None:
     """The tuner changes a described machine, and the container's own /proc/sys and /sys are read-only."""
     with operated(binary, work, "kafka1") as ((server,), _):
@@ -316,7 +316,7 @@ def node_gets_own_stores_drives_and_tuning(checks: Results, binary: str, work: P
         checks.check("the record is there", server.run(f"{CONSUME} -b kafka1 --command-config client") == "hello")
 
 
-@test(Tier.ALL, prepare=prepare)
+@test(Tier.DEPLOYMENT, prepare=prepare)
 def topics_and_users_are_applied_from_the_control_node(checks: Results, binary: str, work: Path) -> None:
     with operated(binary, work, "kafka1") as ((server,), client):
         file = Path("cluster.yaml").resolve()

@@ -127,7 +127,7 @@ def package_runs_a_broker_and_never_touches_its_data(checks: Results, binary: st
         checks.check("a new installation serves the records", kcat_consume("127.0.0.1:9092", "orders") == ["hello"])
 
 
-@test(Tier.ALL)
+@test(Tier.DEPLOYMENT)
 def package_from_an_archive_has_no_lintian_errors(checks: Results, binary: str, work: Path) -> None:
     require("lintian", "git")
     run("git", "-C", TOP, "archive", "--prefix=source/", "--output", work / "source.tar", "HEAD").check_returncode()

@@ -399,7 +399,7 @@ def image_has_the_certificates_of_bitnami(checks: Results, engine: Engine) -> No
             checks.check(f"{name}: one without is not", not is_admitted(node, 9092, *trust))
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def image_does_not_choose_between_two_retentions(checks: Results, binary: str, work: Path) -> None:
     """All three images use the variable without CFG_."""
     engine = Engine(Image(binary, work), work)
@@ -412,7 +412,7 @@ def image_does_not_choose_between_two_retentions(checks: Results, binary: str, w
         node.stop()
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def image_compares_retentions_in_different_units(checks: Results, binary: str, work: Path) -> None:
     """The broker takes the smallest unit, which the other image may have ignored."""
     engine = Engine(Image(binary, work), work)
@@ -429,7 +429,7 @@ def image_compares_retentions_in_different_units(checks: Results, binary: str, w
         node.kill()
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def image_does_not_apply_a_retention_that_the_other_image_ignored(checks: Results, binary: str, work: Path) -> None:
     engine = Engine(Image(binary, work), work)
     data = volume_of_another_image(checks, engine)
@@ -449,7 +449,7 @@ def image_does_not_apply_a_retention_that_the_other_image_ignored(checks: Result
         node.kill()
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def image_lets_no_ignored_variable_weaken_bitnamis_file(checks: Results, binary: str, work: Path) -> None:
     """Bitnami's image ignores all variables beside a file in either of its directories."""
     def create(directory: str, variables: dict[str, str], more: str = "") -> Container:
@@ -477,7 +477,7 @@ def image_lets_no_ignored_variable_weaken_bitnamis_file(checks: Results, binary:
         node.stop()
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def image_lets_no_ignored_variable_admit_more_users(checks: Results, binary: str, work: Path) -> None:
     engine = Engine(Image(binary, work), work)
     data = volume_of_another_image(checks, engine)
@@ -492,7 +492,7 @@ def image_lets_no_ignored_variable_admit_more_users(checks: Results, binary: str
         check_refused(checks, node, text)
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def image_applies_nothing_harmful_that_apaches_image_ignored(checks: Results, binary: str, work: Path) -> None:
     """That image ignores variables with CFG_, and its default file as soon as a variable sets a key."""
     def create(name: str, directory: str, variables: dict[str, str], text: str) -> Container:
@@ -512,7 +512,7 @@ def image_applies_nothing_harmful_that_apaches_image_ignored(checks: Results, bi
     sample.kill()
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def image_does_not_take_an_emptied_file_for_the_defaults(checks: Results, binary: str, work: Path) -> None:
     engine = Engine(Image(binary, work), work)
     for name, directory, variables in (("bitnami", "/bitnami/kafka/config", bitnami()),
@@ -525,7 +525,7 @@ def image_does_not_take_an_emptied_file_for_the_defaults(checks: Results, binary
     node.kill()
 
 
-@test(Tier.ALL)
+@test(Tier.DEPLOYMENT)
 def image_takes_the_dynamic_quorum_of_bitnami(checks: Results, binary: str, work: Path) -> None:
     engine = Engine(Image(binary, work), work)
     variables = bitnami() | kafka(cluster_id=CLUSTER_ID)
@@ -553,7 +553,7 @@ def image_takes_the_dynamic_quorum_of_bitnami(checks: Results, binary: str, work
         joiner.kill()
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def image_runs_as_the_owner_of_another_volume(checks: Results, binary: str, work: Path) -> None:
     """With `user: UID:GID`, neither the user nor the group owns the image's own volume."""
     engine = Engine(Image(binary, work), work)
@@ -565,7 +565,7 @@ def image_runs_as_the_owner_of_another_volume(checks: Results, binary: str, work
         checks.check("the data is in that volume", (volume / "meta.properties").exists(), node.log())
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def image_takes_the_id_from_bitnamis_older_variable(checks: Results, binary: str, work: Path) -> None:
     variables = bitnami(controller_quorum_voters="0@localhost:9093") | {"BROKER_ID_COMMAND": "echo ${HOSTNAME##*-}"}
     del variables["KAFKA_CFG_NODE_ID"]
@@ -574,7 +574,7 @@ def image_takes_the_id_from_bitnamis_older_variable(checks: Results, binary: str
     node.kill()
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def image_warns_if_its_volume_hides_the_users(checks: Results, binary: str, work: Path) -> None:
     engine = Engine(Image(binary, work), work)
     for name, variables in (("hidden", {}), ("beside", kafka(log_dirs="/var/lib/kafka/data2"))):
@@ -585,7 +585,7 @@ def image_warns_if_its_volume_hides_the_users(checks: Results, binary: str, work
             checks.check(name, node.logged("the data is not in the volume") == (name == "hidden"), node.log())
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def health_checks_leave_no_zombies_in_the_image(checks: Results, binary: str, work: Path) -> None:
     node = Engine(Image(binary, work), work).create("broker")
     with node:

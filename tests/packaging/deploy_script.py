@@ -20,7 +20,7 @@ from tests.packaging.units import install
 CONFIG = "/etc/ringmain/ringmain.properties"
 
 
-@test(Tier.ALL, prepare=prepare_upgrade)
+@test(Tier.DEPLOYMENT, prepare=prepare_upgrade)
 def upgrade_waits_before_and_after_each_restart(checks: Results, binary: str, work: Path) -> None:
     def asks(subcommand: str) -> bool:
         """Whether the first host still runs it after three seconds."""
@@ -79,7 +79,7 @@ def package_that_does_not_start(work: Path) -> Path:
     return work / "broken.deb"
 
 
-@test(Tier.ALL, prepare=prepare_machines)
+@test(Tier.DEPLOYMENT, prepare=prepare_machines)
 def bad_change_stops_at_one_node_and_the_old_input_heals_it(checks: Results, binary: str, work: Path) -> None:
     def state() -> list[str]:
         return [server.run(f"cat {CONFIG} /etc/systemd/system/ringmain.service.d/*") for server in servers]
@@ -121,7 +121,7 @@ def bad_change_stops_at_one_node_and_the_old_input_heals_it(checks: Results, bin
         checks.check("nothing is left on the hosts", not any((server.root / "var/lib/ringmain-deploy").exists() for server in servers))
 
 
-@test(Tier.ALL, prepare=prepare_machines)
+@test(Tier.DEPLOYMENT, prepare=prepare_machines)
 def running_node_of_another_kind_is_left_alone(checks: Results, binary: str, work: Path) -> None:
     def refuses(reason: str) -> None:
         before, done = (invocations([server]), server.run(f"cat {CONFIG}")), deploy()

@@ -48,7 +48,7 @@ def describe_names_sources_and_prints_no_secret(checks: Results, binary: str, wo
     checks.check("an invalid file is an error", run(*command).returncode == 2)
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def image_compares_settings_as_the_broker_reads_them(checks: Results, binary: str, work: Path) -> None:
     agreeing = kafka(cfg_log_retention_hours=720, cfg_ssl_key_password="a", listener_name_plaintext_max_connections=99)
     node = Engine(Image(binary, work), work).create("node", agreeing)

@@ -63,7 +63,7 @@ def commands_with(text: str) -> str:
     return block
 
 
-@test(Tier.ALL)
+@test(Tier.DEPLOYMENT)
 def program_that_needs_too_much_is_refused(checks: Results, binary: str, work: Path) -> None:
     cases = {"GLIBC_2.35, for epoll_pwait2": ("epoll_pwait2", ()), "the library liburing.so.2": ("io_uring_submit", ("-luring",)),
              "libraries in /opt/lib": ("getpid", ("-Wl,-rpath,/opt/lib",))}
@@ -90,7 +90,7 @@ def root_with_old_libraries(tarball: Path, root: Path) -> list[str]:
     return ["chroot", str(root), "/opt/bin/ringmain"]
 
 
-@test(Tier.ALL, prepare=old_libraries)
+@test(Tier.DEPLOYMENT, prepare=old_libraries)
 def tarball_serves_tls_and_runs_sql_on_glibc_2_34(checks: Results, binary: str, work: Path) -> None:
     root = work / "root"
     ringmain = root_with_old_libraries(build("dist", work), root)
@@ -121,7 +121,7 @@ def tarball_serves_tls_and_runs_sql_on_glibc_2_34(checks: Results, binary: str, 
     checks.check("NOTICE names what is linked statically", static and all(library in notice for library in static), static)
 
 
-@test(Tier.ALL, prepare=make_root)
+@test(Tier.DEPLOYMENT, prepare=make_root)
 def tarball_installs_a_service_as_the_manual_says(checks: Results, binary: str, work: Path) -> None:
     def files() -> str:
         return machine.run("find /usr/local -type f; stat -c '%U:%G %a' /usr/local /usr/local/bin")
@@ -216,7 +216,7 @@ def check_replacement(checks: Results, machine: Container, what: str, command: s
     checks.check("the record is served", machine.run(CONSUME) == "hello")
 
 
-@test(Tier.ALL, prepare=prepare)
+@test(Tier.DEPLOYMENT, prepare=prepare)
 def rpm_is_installed_upgraded_and_removed(checks: Results, binary: str, work: Path) -> None:
     packages = dict(zip(("earlier", "later"), two_revisions(work), strict=True), built=build("rpm", work))
     with machines(work, "server") as (machine,):
@@ -262,7 +262,7 @@ def rpm_is_installed_upgraded_and_removed(checks: Results, binary: str, work: Pa
                      "Restore" in machine.run(f"rpm --erase ringmain; rm {CONFIG}.rpmsave; rpm --install later.rpm"))
 
 
-@test(Tier.ALL, prepare=prepare)
+@test(Tier.DEPLOYMENT, prepare=prepare)
 def service_starts_where_io_uring_is_refused(checks: Results, binary: str, work: Path) -> None:
     """The filter's EPERM is also the error of kernel.io_uring_disabled, which a container cannot set."""
     package = build("rpm", work)
@@ -288,7 +288,7 @@ def releases(servers: list[Container]) -> list[str]:
     return [server.run("rpm --query ringmain") + ".rpm" for server in servers]
 
 
-@test(Tier.ALL, prepare=prepare_role)
+@test(Tier.DEPLOYMENT, prepare=prepare_role)
 def role_installs_and_upgrades_the_rpm(checks: Results, binary: str, work: Path) -> None:
     earlier, later = two_revisions(work)
     with operated(binary, work, *HOSTS) as (servers, client):
@@ -313,7 +313,7 @@ def role_installs_and_upgrades_the_rpm(checks: Results, binary: str, work: Path)
             checks.check("a node can go back", releases(servers[2:]) == [earlier.name])
 
 
-@test(Tier.ALL, prepare=prepare_cluster)
+@test(Tier.DEPLOYMENT, prepare=prepare_cluster)
 def deploy_script_installs_and_upgrades_the_rpm(checks: Results, binary: str, work: Path) -> None:
     def deploy(package: Path) -> None:
         done = run("tuning/deploy.sh", package, *sorted(SECURITY.glob("node-*")), seconds=5 * WAIT_SECONDS)

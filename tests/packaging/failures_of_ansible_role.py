@@ -90,13 +90,13 @@ def check_table(checks: Results, servers: list[Container], client: Client, play:
     checks.check("the cluster is in sync", client.run("cluster", "wait", "--max-wait", "50s").returncode == 0)
 
 
-@test(Tier.ALL, prepare=prepare)
+@test(Tier.DEPLOYMENT, prepare=prepare)
 def value_that_breaks_a_node_is_taken_back(checks: Results, binary: str, work: Path) -> None:
     with loaded_cluster(checks, binary, work) as (servers, client, play):
         check_table(checks, servers, client, play, BETWEEN_NODES)
 
 
-@test(Tier.ALL, prepare=prepare)
+@test(Tier.DEPLOYMENT, prepare=prepare)
 def value_that_locks_clients_out_is_taken_back(checks: Results, binary: str, work: Path) -> None:
     with loaded_cluster(checks, binary, work) as (servers, client, play):
         check_table(checks, servers, client, play, OF_CLIENTS)
@@ -117,7 +117,7 @@ def value_that_locks_clients_out_is_taken_back(checks: Results, binary: str, wor
         checks.check("the drive stays", restored.fails_with("Keep that value") and "/srv/new" in configurations(servers)[0], restored)
 
 
-@test(Tier.ALL, prepare=prepare)
+@test(Tier.DEPLOYMENT, prepare=prepare)
 def damaged_node_is_repaired_first(checks: Results, binary: str, work: Path) -> None:
     with loaded_cluster(checks, binary, work) as (servers, client, play), clients_go_on(checks, client):
         before, files = invocations(servers[1:]), configurations(servers)

@@ -74,7 +74,7 @@ def commands_read_the_variables_without_a_broker(checks: Results, engine: Engine
     checks.check("tier", tier.exit_code() == 1 and tier.logged("the URL must have the form"), tier.log())
 
 
-@test(Tier.ALL)
+@test(Tier.DEPLOYMENT)
 def commands_fit_beside_a_broker_in_256_mib(checks: Results, binary: str, work: Path) -> None:
     """The topic's one segment is larger than the memory."""
     segment = f"{DATA}/large-0/{0:020}"

@@ -395,7 +395,7 @@ def with_the_shipped_profile(checks: Results, engine: Engine) -> None:
 MACHINE_NETWORK: list[int] = []
 
 
-@test(Tier.ALL, prepare=lambda: MACHINE_NETWORK.append(this_space()))
+@test(Tier.DEPLOYMENT, prepare=lambda: MACHINE_NETWORK.append(this_space()))
 def image_on_minimal_debian(checks: Results, binary: str, work: Path) -> None:
     """The scenarios above, with only the programs and libraries that the Dockerfile installs."""
     require("mmdebstrap")

@@ -163,7 +163,7 @@ def kubernetes_example_survives_a_rolling_update(checks: Results, binary: str, w
         pod.kill()
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def kubernetes_example_forms_no_cluster_of_two_empty_volumes(checks: Results, binary: str, work: Path) -> None:
     """The third pod may have the metadata."""
     nodes = StatefulSet(Engine(Image(binary, work), work), "ringmain", read_manifest()["StatefulSet", "ringmain"])

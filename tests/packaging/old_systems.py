@@ -38,7 +38,7 @@ class Registry(http.server.BaseHTTPRequestHandler):
         pass
 
 
-@test(Tier.ALL, prepare=old_libcurl)
+@test(Tier.DEPLOYMENT, prepare=old_libcurl)
 def libcurl_7_76_takes_a_trust_store_and_redirects_only_to_https(checks: Results, binary: str, work: Path) -> None:
     def lists(url: str, authority: Path) -> bool:
         done = run(binary, "schema", "list", "--timeout", "5000", "--schema-registry", url, "--schema-registry-ca", authority)
@@ -61,7 +61,7 @@ def libcurl_7_76_takes_a_trust_store_and_redirects_only_to_https(checks: Results
     checks.check("the old library was used", f"calling init: {old_libcurl()}/libcurl.so.4" in loaded)
 
 
-@test(Tier.ALL)
+@test(Tier.DEPLOYMENT)
 def bench_keeps_its_rate_without_epoll_pwait2(checks: Results, binary: str, work: Path) -> None:
     with Broker(binary, work) as broker:
         for error in (errno.ENOSYS, errno.EPERM):

@@ -110,7 +110,7 @@ def check_serves(checks: Results, node: Container, is_new: bool = False) -> None
         node.stop()
 
 
-@test(Tier.ALL)
+@test(Tier.DEPLOYMENT)
 def refused_definitions_start_once_they_follow_the_advice(checks: Results, binary: str, work: Path) -> None:
     engine = Engine(Image(binary, work), work)
     data = volume_of_another_image(checks, engine)
@@ -125,7 +125,7 @@ def refused_definitions_start_once_they_follow_the_advice(checks: Results, binar
         check_serves(checks, node, is_new=not case.volumes)
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def refused_volumes_start_once_they_follow_the_advice(checks: Results, binary: str, work: Path) -> None:
     engine = Engine(Image(binary, work), work)
     data = volume_of_another_image(checks, engine)

@@ -129,7 +129,7 @@ def first_node_of_a_cluster_does_not_block_systemctl(checks: Results, binary: st
     broker.kill()
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def broker_that_starts_before_its_controllers_does_not_block_systemctl(checks: Results, binary: str, work: Path) -> None:
     def node(name: str, *words: str) -> Process:
         return Process([binary, "start", "--override", "ringmain.metrics.port=0", *words], work / name)

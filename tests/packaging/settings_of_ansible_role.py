@@ -63,7 +63,7 @@ RENDER = """
 """
 
 
-@test(Tier.ALL, prepare=ansible)
+@test(Tier.DEPLOYMENT, prepare=ansible)
 def value_arrives_or_is_refused_with_its_name(checks: Results, binary: str, work: Path) -> None:
     shutil.copytree(ROLE, work / "ringmain")
     (work / "render.yml").write_text(RENDER)
@@ -85,7 +85,7 @@ def value_arrives_or_is_refused_with_its_name(checks: Results, binary: str, work
     checks.check("no refusal has the value", "5ec7e7" not in done.stdout + done.stderr)
 
 
-@test(Tier.ALL, prepare=ansible)
+@test(Tier.DEPLOYMENT, prepare=ansible)
 def keys_with_free_text_are_known(checks: Results, binary: str, work: Path) -> None:
     rows = re.findall(r"^\| `(\S+)` \| (\w+) \|[^|]*\|([^|]*)\|", (TOP / "docs/configuration.md").read_text(), re.M)
     script = "import sys, ringmain; print(*filter(ringmain.TEXT_KEY.fullmatch, sys.argv[1:]))"
@@ -195,7 +195,7 @@ def plan(change: Change, accepted: str = "") -> subprocess.CompletedProcess[str]
                f"ROLE_ACCEPT_CHANGES={accepted}", "bash", "/stage/node.sh", "plan")
 
 
-@test(Tier.ALL)
+@test(Tier.DEPLOYMENT)
 def change_that_was_not_asked_for_is_refused(checks: Results, binary: str, work: Path) -> None:
     """The node's script runs with a described service, and with a program whose answers are described too."""
     require("dpkg-query")

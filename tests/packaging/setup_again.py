@@ -94,7 +94,7 @@ def other_options_of_the_service_stay(checks: Results, binary: str, work: Path) 
     checks.check("the group stays", "Group=" not in DROP_IN.read_text() and CONFIG.group() == "daemon", DROP_IN.read_text())
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def hosts_are_found_wherever_the_unit_has_them(checks: Results, binary: str, work: Path) -> None:
     enter_used_installation(binary, work, "--cluster", HOSTS)
     before, late, copy = CONFIG.read_text(), DROP_IN.with_name("zz.conf"), Path("/etc/systemd/system/ringmain.service")
@@ -118,7 +118,7 @@ def hosts_are_found_wherever_the_unit_has_them(checks: Results, binary: str, wor
     checks.check("a node with data gets no listener unasked", setup().returncode == 0 and CONFIG.read_text() == before)
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def same_address_keeps_edited_listeners(checks: Results, binary: str, work: Path) -> None:
     enter_used_installation(binary, work, "--address", "kafka1")
     CONFIG.write_text(CONFIG.read_text().replace("0.0.0.0:9092", "192.0.2.1:19092").replace("kafka1:9092", "kafka1:19092"))
@@ -127,7 +127,7 @@ def same_address_keeps_edited_listeners(checks: Results, binary: str, work: Path
     checks.check("another address is shown", "advertised.listeners: PLAINTEXT://kafka1:19092 -> PLAINTEXT://kafka2:9092" in shown, shown)
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def renewal_keeps_the_voters_of_the_configuration(checks: Results, binary: str, work: Path) -> None:
     enter_new_installation(binary, work)
     secure("localhost")

@@ -109,7 +109,7 @@ def second_run_keeps_the_cluster_and_the_user(checks: Results, binary: str, work
         checks.check(f"the drop-in has {line}", line in DROP_IN.read_text().splitlines())
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def service_can_use_all_directories_whatever_the_umask(checks: Results, binary: str, work: Path) -> None:
     enter_new_installation(binary, work)
     shutil.rmtree(CONFIG.parent)
@@ -122,7 +122,7 @@ def service_can_use_all_directories_whatever_the_umask(checks: Results, binary: 
         checks.check("kcat produces and consumes", kcat_round_trip("localhost:9092", "orders"), broker.log())
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def nodes_of_a_cluster_are_set_up_again_after_a_purge(checks: Results, binary: str, work: Path) -> None:
     def launch(name: str, *words: str) -> Process:
         run("install", "-d", "-o", "nobody", f"/srv/{name}").check_returncode()
@@ -147,7 +147,7 @@ def nodes_of_a_cluster_are_set_up_again_after_a_purge(checks: Results, binary: s
         checks.check(f"{name} is not taken for a single broker", done.returncode == 0, done)
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def what_systemctl_edit_has_set_is_kept(checks: Results, binary: str, work: Path) -> None:
     enter_new_installation(binary, work)
     CONFIG.write_text("log.dirs=/srv/data\n")
@@ -172,7 +172,7 @@ def what_systemctl_edit_has_set_is_kept(checks: Results, binary: str, work: Path
     checks.check("and its own protocol map", done.returncode == 0 and "level=" not in done.stderr, done)
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def drop_ins_of_any_name_are_read(checks: Results, binary: str, work: Path) -> None:
     enter_new_installation(binary, work)
     CONFIG.write_text("log.dirs=/srv/data\n")
@@ -187,7 +187,7 @@ def drop_ins_of_any_name_are_read(checks: Results, binary: str, work: Path) -> N
     checks.check("the last user counts", done.returncode == 0 and CONFIG.group() == "nogroup", done)
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def new_first_directory_does_not_hide_the_metadata_log(checks: Results, binary: str, work: Path) -> None:
     enter_new_installation(binary, work)
     setup("--user", "nobody", "--log-dirs", "/srv/old").check_returncode()
@@ -202,7 +202,7 @@ def new_first_directory_does_not_hide_the_metadata_log(checks: Results, binary: 
         checks.check("kcat produces and consumes", kcat_round_trip("localhost:9092", "orders"), broker.log())
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def edited_log_directory_does_not_start_a_new_cluster(checks: Results, binary: str, work: Path) -> None:
     enter_new_installation(binary, work)
     broker = Process([*AS_NOBODY, RINGMAIN, "start", str(CONFIG)], Path("/tmp/service"))
@@ -222,7 +222,7 @@ def edited_log_directory_does_not_start_a_new_cluster(checks: Results, binary: s
     checks.check("so is a new start, with a blank in the list", values("log.dirs") == ["/srv/c,/srv/d"], done)
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def secured_node_gets_no_defaults_in_place_of_its_configuration(checks: Results, binary: str, work: Path) -> None:
     enter_new_installation(binary, work)
     run(RINGMAIN, "secure", "localhost", "--directory", "/tmp/security").check_returncode()
@@ -242,7 +242,7 @@ def secured_node_gets_no_defaults_in_place_of_its_configuration(checks: Results,
     checks.check("the restored file is accepted", setup().returncode == 0)
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def new_directory_that_the_service_cannot_use_is_refused(checks: Results, binary: str, work: Path) -> None:
     enter_new_installation(binary, work)
     Path("/home/large").mkdir(parents=True)
@@ -255,7 +255,7 @@ def new_directory_that_the_service_cannot_use_is_refused(checks: Results, binary
         checks.check(line, done.returncode == 1 and reason in done.stderr, done)
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def log_directory_is_not_created_in_place_of_its_drive(checks: Results, binary: str, work: Path) -> None:
     enter_new_installation(binary, work)
     for drive, directory in (("/srv/a", "/srv/a/ringmain"), ("/srv/b", "/srv/b")):
@@ -283,7 +283,7 @@ def other_keys_survive_any_line_ends(checks: Results, binary: str, work: Path) -
         checks.check(f"with {end!r}", done.returncode == 0 and CONFIG.read_text() == expected, (done.stderr, CONFIG.read_text()))
 
 
-@test(Tier.ALL)
+@test(Tier.DEPLOYMENT)
 def configuration_that_is_a_symbolic_link_stays_one(checks: Results, binary: str, work: Path) -> None:
     enter_new_installation(binary, work)
     target = Path("/srv/managed/broker.properties")
@@ -320,7 +320,7 @@ def invalid_answers_change_nothing(checks: Results, binary: str, work: Path) -> 
     refuses(["--address", "kafka1"], "Change them there")
 
 
-@test(Tier.ALL)
+@test(Tier.CI)
 def advice_gives_the_service_the_data_of_another_user(checks: Results, binary: str, work: Path) -> None:
     enter_new_installation(binary, work)
     with Process([RINGMAIN, "start", str(CONFIG), "--override", "log.dirs=/srv/data"], Path("/tmp/root")) as broker:

@@ -49,7 +49,7 @@ def query(desk: Container, expression: str) -> list[str]:
     return [series["value"][1] for series in json.loads(done.stdout)["data"]["result"]] if done.returncode == 0 else []
 
 
-@test(Tier.ALL, prepare=make_root)
+@test(Tier.DEPLOYMENT, prepare=make_root)
 def deploy_page_leads_to_a_secured_and_monitored_cluster(checks: Results, binary: str, work: Path) -> None:
     """The two commands that build the package are replaced by a package of the binary under test."""
     blocks = [block.splitlines() for block in re.findall(r"```sh\n(.*?)```", (TOP / "docs/deploy.md").read_text(), re.S)]
@@ -93,7 +93,7 @@ def first_packaged_release() -> str:
     return os.environ.get("RINGMAIN_PACKAGED") or build_release(FIRST_PACKAGED_RELEASE)
 
 
-@test(Tier.ALL, prepare=lambda: (make_root(), first_packaged_release()))
+@test(Tier.DEPLOYMENT, prepare=lambda: (make_root(), first_packaged_release()))
 def upgrade_restarts_the_broker_and_restricts_its_configuration(checks: Results, binary: str, work: Path) -> None:
     earlier = first_packaged_release()
     run("git", "-C", TOP, "archive", "--prefix=source/", "--output", work / "source.tar", FIRST_PACKAGED_RELEASE).check_returncode()
@@ -114,7 +114,7 @@ def upgrade_restarts_the_broker_and_restricts_its_configuration(checks: Results,
         checks.check("a purge stops it", machine.attempt("pgrep -x ringmain").returncode == 1)
 
 
-@test(Tier.ALL, prepare=make_root)
+@test(Tier.DEPLOYMENT, prepare=make_root)
 def upgrade_restarts_a_broker_that_is_still_starting(checks: Results, binary: str, work: Path) -> None:
     """The first start does not end, like a long recovery."""
     package = package_of(binary, work)
@@ -129,7 +129,7 @@ def upgrade_restarts_a_broker_that_is_still_starting(checks: Results, binary: st
         checks.check("it runs the new binary", machine.show("MainPID") not in (process, "0"), machine.journal())
 
 
-@test(Tier.ALL, prepare=make_root)
+@test(Tier.DEPLOYMENT, prepare=make_root)
 def mirror_unit_restarts_unless_its_file_is_invalid(checks: Results, binary: str, work: Path) -> None:
     unit, file, package = "ringmain-mirror@site-a", "/etc/ringmain/mirrors/site-a.properties", package_of(binary, work)
     with machines(work, "old", "new") as (source, machine):
@@ -159,7 +159,7 @@ def mirror_unit_restarts_unless_its_file_is_invalid(checks: Results, binary: str
         checks.check("and disables it", machine.run("find /etc/systemd/system -name 'ringmain-mirror*'") == "")
 
 
-@test(Tier.ALL, prepare=make_root)
+@test(Tier.DEPLOYMENT, prepare=make_root)
 def service_outlasts_late_names_late_secrets_and_retired_drives(checks: Results, binary: str, work: Path) -> None:
     def recovers(what: str, repair: str) -> None:
         machine.attempt(RESTART)
@@ -188,7 +188,7 @@ def service_outlasts_late_names_late_secrets_and_retired_drives(checks: Results,
         checks.check("an invalid configuration is not retried", (machine.show("ActiveState"), machine.show("ExecMainStatus")) == ("failed", "2"))
 
 
-@test(Tier.ALL, prepare=make_root)
+@test(Tier.DEPLOYMENT, prepare=make_root)
 def service_waits_for_a_drive_that_is_not_in_fstab(checks: Results, binary: str, work: Path) -> None:
     package, mount = package_of(binary, work), "mount --bind /srv/drive /var/lib/ringmain"
     with machines(work, "server") as (machine,):
@@ -211,7 +211,7 @@ def service_waits_for_a_drive_that_is_not_in_fstab(checks: Results, binary: str,
         checks.check("the drive can be retired", machine.run(CONSUME) == "hello")
 
 
-@test(Tier.ALL, prepare=make_root)
+@test(Tier.DEPLOYMENT, prepare=make_root)
 def service_waits_for_its_drive_without_setup(checks: Results, binary: str, work: Path) -> None:
     package, mount = package_of(binary, work), "mount --bind /srv/drive /var/lib/ringmain"
     without_drive = "systemctl stop ringmain; umount /var/lib/ringmain; systemctl start ringmain"
@@ -233,7 +233,7 @@ def service_waits_for_its_drive_without_setup(checks: Results, binary: str, work
         checks.check("the drive can be retired", machine.show("ActiveState") == "active", machine.journal())
 
 
-@test(Tier.ALL, prepare=make_root)
+@test(Tier.DEPLOYMENT, prepare=make_root)
 def advice_makes_a_log_directory_writable(checks: Results, binary: str, work: Path) -> None:
     package = package_of(binary, work)
     with machines(work, "server") as (machine,):
@@ -246,7 +246,7 @@ def advice_makes_a_log_directory_writable(checks: Results, binary: str, work: Pa
         checks.check("the directory has the topic", "greetings-0" in machine.run("ls /srv/data"), machine.journal())
 
 
-@test(Tier.ALL, prepare=make_root)
+@test(Tier.DEPLOYMENT, prepare=make_root)
 def edits_of_the_unit_apply_after_setup(checks: Results, binary: str, work: Path) -> None:
     package = package_of(binary, work)
     with machines(work, "kafka1") as (machine,):
@@ -261,7 +261,7 @@ def edits_of_the_unit_apply_after_setup(checks: Results, binary: str, work: Path
         checks.check("it has the edited user", machine.run("ps -o user= -C ringmain") == "nobody")
 
 
-@test(Tier.ALL, prepare=make_root)
+@test(Tier.DEPLOYMENT, prepare=make_root)
 def clients_log_in_to_the_service_with_kerberos(checks: Results, binary: str, work: Path) -> None:
     def settings(principal: str) -> str:
         module = jaas("GSSAPI", useKeyTab="true", keyTab=f"/srv/realm/{principal.split('/')[0]}.keytab", principal=f"{principal}@TEST")
@@ -290,7 +290,7 @@ def describe_tuned_machine(machine: Container) -> Machine:
     return small_guest(machine.root / "srv/described")
 
 
-@test(Tier.ALL, prepare=make_root)
+@test(Tier.DEPLOYMENT, prepare=make_root)
 def tune_service_applies_and_undoes_a_profile(checks: Results, binary: str, work: Path) -> None:
     """Every command of the unit gets --root, and the container's own /proc/sys and /sys are read-only."""
     package = package_of(binary, work)

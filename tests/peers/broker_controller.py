@@ -21,7 +21,7 @@ def image(broker: Node) -> list[Fields]:
     return [*topics, *sorted(brokers, key=lambda each: each["BrokerId"])]
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def kafka_replays_our_metadata_log(stage: Stage) -> None:
     ours, other, theirs = stage.cast("Rbc,Rb,Abc", dynamic=1)
     stage.up(ours, other)
@@ -43,7 +43,7 @@ def kafka_replays_our_metadata_log(stage: Stage) -> None:
     within(next(e.answered for e in beats if e.answer["ShouldShutDown"]) - beats[0].asked, 0, 2.5)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def large_topic_is_created_atomically(stage: Stage) -> None:
     *controllers, broker = stage.cast("Rc,Rc,Rc,Ab")
     stage.up()
@@ -66,7 +66,7 @@ def large_topic_is_created_atomically(stage: Stage) -> None:
     broker.kill()
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def acknowledged_isr_change_survives_failover(stage: Stage) -> None:
     *controllers, leader, follower = stage.cast("Rc,Rc,Rc,Ab,Rb")
     stage.up()
@@ -83,7 +83,7 @@ def acknowledged_isr_change_survives_failover(stage: Stage) -> None:
     same((stage.control.codes("AlterPartition"), topic.state(follower)["IsrNodes"]), ([0], [leader.id, follower.id]))
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def cancelled_reassignment_leaves_nothing(stage: Stage) -> None:
     leader, quick, slow = stage.cast("Rbc,Ab,Rb")
     stage.up()
@@ -100,7 +100,7 @@ def cancelled_reassignment_leaves_nothing(stage: Stage) -> None:
     until(lambda: not any((node.data / "t-0").exists() for node in (quick, slow)), 15)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def fenced_old_broker_blocks_a_feature_upgrade(stage: Stage) -> None:
     (controller,) = stage.cast("Rc")
     controller.lose_disk()
@@ -114,7 +114,7 @@ def fenced_old_broker_blocks_a_feature_upgrade(stage: Stage) -> None:
     assert leads(controller)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def leadership_returns_to_the_preferred_replica(stage: Stage) -> None:
     ours, theirs = stage.cast("Rbc,Ab", {"leader.imbalance.check.interval.seconds": "2"})
     stage.up()
@@ -139,7 +139,7 @@ def node_that_drops_its_broker_role_is_fenced_at_once(stage: Stage) -> None:
     until(lambda: topic.state(other)["LeaderId"] == other.id, 4)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def drain_through_a_broker_with_late_metadata_keeps_the_replication_factor(stage: Stage) -> None:
     first, late, drained = stage.cast("Rbc,Rb,Rb")
     stage.up()

@@ -92,7 +92,7 @@ def open_transaction_moves_with_the_leader(stage: Stage) -> None:
         same(committed_view(topic, new), (aborted[-1] + 4, aborted))
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def markers_reach_a_restarted_broker_and_a_deleted_topic(stage: Stage) -> None:
     theirs, ours = pair(stage, "Abc,Rb")
     topic = Topic(stage, ours)
@@ -145,7 +145,7 @@ def kafka_verifies_writes_to_us(stage: Stage) -> None:
     refuse_late_writes(stage, *pair(stage, "Abc,Rb"))
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def thousand_groups_move_between_the_kinds(stage: Stage) -> None:
     theirs, ours = pair(stage, "Abc,Rb")
     offsets, topic = Topic(stage, theirs, ours, name="__consumer_offsets", configs=COMPACT), Topic(stage, ours)

@@ -12,7 +12,7 @@ from topic import EARLIEST, SHORT_SESSIONS, UNCLEAN, Topic, call
 from tests.harness.wire import Code
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def follower_below_the_log_start_offset_truncates_fully(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb", SHORT_SESSIONS)
     stage.up()
@@ -28,7 +28,7 @@ def follower_below_the_log_start_offset_truncates_fully(stage: Stage) -> None:
     same(topic.offset(ours, EARLIEST)["Offset"], 35)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def idle_partition_changes_its_leader(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb")
     stage.up()
@@ -82,7 +82,7 @@ def response_of_an_earlier_epoch_is_dropped(stage: Stage) -> None:
     same([(batch.offset, batch.epoch) for batch in log_of(ours, topic.name)], [(0, 0), (1, 2)])
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def deletion_waits_for_the_follower(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb")
     stage.up()

@@ -14,7 +14,7 @@ from tests.harness.frames import batch
 from tests.harness.wire import Code
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def full_fetch_responses_list_every_partition(stage: Stage) -> None:
     ours, theirs = stage.cast("Rbc,Ab")
     stage.up()
@@ -33,7 +33,7 @@ def full_fetch_responses_list_every_partition(stage: Stage) -> None:
     within(len(stage.data.seen("Fetch", theirs.id, began)), 4, 10)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def follower_knows_of_the_new_leader_first(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb")
     stage.up()
@@ -49,7 +49,7 @@ def follower_knows_of_the_new_leader_first(stage: Stage) -> None:
     topic.in_step(ours, theirs)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def slow_follower_leaves_the_isr_and_returns(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb", {"replica.lag.time.max.ms": "6000", "replica.fetch.max.bytes": "1"})
     stage.up()
@@ -105,7 +105,7 @@ def latest_offset_never_falls(stage: Stage) -> None:
     until(lambda: topic.offset(ours)["Offset"] == 5)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def follower_catches_up_with_a_thousand_segments(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb")
     del ours.settings["advertised.listeners"]  # a tap would keep the gigabyte
@@ -119,7 +119,7 @@ def follower_catches_up_with_a_thousand_segments(stage: Stage) -> None:
     assert all(path.read_bytes() == (theirs.data / "t-0" / path.name).read_bytes() for path in paths)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def retry_at_the_next_leader_is_deduplicated(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb")
     stage.up()

@@ -39,7 +39,7 @@ def clients_are_not_served_before_unfencing(stage: Stage) -> None:
     until(lambda: stage.alive() == [broker.id], 5)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def broker_id_belongs_to_one_process_at_a_time(stage: Stage) -> None:
     _, broker, twin = stage.cast("Ac,Rb,Rb")
     stage.up(*stage.nodes[:2])
@@ -61,7 +61,7 @@ def broker_id_belongs_to_one_process_at_a_time(stage: Stage) -> None:
     same(set(stage.control.codes("BrokerRegistration", broker.id, began)), {Code.DUPLICATE_BROKER_REGISTRATION, 0})
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def only_a_clean_stop_keeps_a_broker_eligible(stage: Stage) -> None:
     _, leader, follower = stage.cast("Ac,Rb,Rb", SHORT_SESSIONS)
     stage.up()
@@ -80,7 +80,7 @@ def only_a_clean_stop_keeps_a_broker_eligible(stage: Stage) -> None:
         topic.in_step(leader, follower)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def paused_leader_acknowledges_nothing(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb", SHORT_SESSIONS)
     stage.up()
@@ -97,7 +97,7 @@ def paused_leader_acknowledges_nothing(stage: Stage) -> None:
     same((len(log_of(ours, topic.name)), stage.control.codes("BrokerRegistration", ours.id).count(0)), (2, 1))
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def change_of_the_isr_outlives_the_controller(stage: Stage) -> None:
     *controllers, leader, follower = stage.cast("Ac,Ac,Ac,Rb,Rb")
     stage.up()
@@ -114,7 +114,7 @@ def change_of_the_isr_outlives_the_controller(stage: Stage) -> None:
     same(topic.state(leader)["LeaderEpoch"], 0)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def controller_authorizes_the_client_of_a_forwarded_request(stage: Stage) -> None:
     """Without security all are ANONYMOUS; the rule tells them apart by their addresses."""
     controller, broker = stage.cast("Ac,Rb")
@@ -132,7 +132,7 @@ def controller_authorizes_the_client_of_a_forwarded_request(stage: Stage) -> Non
     same(wire.Codec("DefaultPrincipalData", 0).decode(principal), {"Type": "User", "Name": "ANONYMOUS", "TokenAuthenticated": False})
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def failed_directory_takes_only_its_partitions(stage: Stage) -> None:
     theirs, ours = stage.cast("Abc,Rb")
     ours.settings |= {"log.dirs": f"{ours.data},{ours.folder}/more", "log.flush.offset.checkpoint.interval.ms": "500"}
@@ -156,7 +156,7 @@ def failed_directory_takes_only_its_partitions(stage: Stage) -> None:
     topic.write(ours, Index=min(set(range(6)) - lost))
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def unregistered_broker_says_what_to_do(stage: Stage) -> None:
     _, broker = stage.cast("Ac,Rb", SHORT_SESSIONS)
     stage.up()

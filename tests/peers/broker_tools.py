@@ -63,7 +63,7 @@ def printed(stage: Stage, plans: str) -> list[str]:
     return lines
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def tools_print_the_same(stage: Stage) -> None:
     with Stage(stage.binary, "A") as other:
         theirs = printed(other, "Abc,Abc,Abc")

@@ -22,7 +22,7 @@ def refuses_to_start(node: Node) -> None:
     node.process = None
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def we_take_over_kafkas_files(stage: Stage) -> None:
     (node,) = stage.cast("Ac", QUIET | SNAPSHOTS, dynamic=1)
     node.lose_disk()
@@ -53,7 +53,7 @@ def kafka_takes_over_our_files(stage: Stage) -> None:
     same((epoch(node), log_of(node)[: len(log)]), (before + 1, log))
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def first_batch_names_the_voters(stage: Stage) -> None:
     (node,) = stage.cast("Rc", dynamic=1)
     for kind in "RA":
@@ -143,7 +143,7 @@ def restart_resumes_the_stored_quorum_state(stage: Stage) -> None:
             refuses_to_start(node)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def both_kinds_delete_old_metadata(stage: Stage) -> None:
     tiny = {"metadata.max.retention.bytes": "1", "metadata.log.segment.ms": "2000"}
     ours, theirs = stage.cast("Rc,Ac", SNAPSHOTS | tiny)

@@ -34,7 +34,7 @@ from tests.harness.scheduler import Mode
 from tests.harness.wire import Code
 
 
-@test(Tier.ALL, Mode.APART)
+@test(Tier.PRODUCT, Mode.APART)
 def observer_finds_the_leader_and_follows_quietly(stage: Stage) -> None:
     leader, observer = stage.cast("Ac,Rb", dynamic=1)
     led_by(stage, leader)
@@ -58,7 +58,7 @@ def observer_finds_the_leader_and_follows_quietly(stage: Stage) -> None:
     until(lambda: epoch(observer) == epoch(leader), 5)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def uncommitted_records_are_not_applied(stage: Stage) -> None:
     leader, other, broker = stage.cast("Ac,Rc,Rb", PATIENT)
     led_by(stage, leader, other, broker)
@@ -108,7 +108,7 @@ def snapshot_is_fetched_in_chunks_and_restarted(stage: Stage) -> None:
     same(load_snapshot_twice(stage, leader, empty).answer["ErrorCode"], Code.UNKNOWN_SERVER_ERROR)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def killed_voter_has_what_was_committed(stage: Stage) -> None:
     leader, ours, _ = stage.cast("Ac,Rc,Ac", PATIENT)
     led_by(stage, leader, ours)
@@ -129,7 +129,7 @@ def killed_voter_has_what_was_committed(stage: Stage) -> None:
     writer.result()
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def killed_leader_is_replaced(stage: Stage) -> None:
     leader, ours, other = stage.cast("Ac,Rc,Ac")
     led_by(stage, leader, ours, other)
@@ -140,7 +140,7 @@ def killed_leader_is_replaced(stage: Stage) -> None:
     same(sum(LEADER_CHANGE in batch.controls() for batch in log_of(ours) if batch.epoch == now), 1)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def follower_stays_with_its_leader(stage: Stage) -> None:
     leader, ours = stage.cast("Ac,Rc")
     led_by(stage, leader, ours)
@@ -181,7 +181,7 @@ def records_of_a_diverging_epoch_are_truncated(stage: Stage) -> None:
     assert any(e.answer["DivergingEpoch"]["Epoch"] > 0 for e in stage.control.seen("Fetch", ours.id) if e.reply)
 
 
-@test(Tier.ALL, Mode.APART)
+@test(Tier.PRODUCT, Mode.APART)
 def second_successor_lets_the_first_go_ahead(stage: Stage) -> None:
     node, *absent = stage.cast("Rc,Ac,Ac", PATIENT | {"controller.quorum.election.timeout.ms": "20000"})
     play(stage, *absent)
@@ -196,7 +196,7 @@ def second_successor_lets_the_first_go_ahead(stage: Stage) -> None:
     within(first.asked - began, 0.49, 1)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def peer_without_pre_vote_gets_a_standard_vote_request(stage: Stage) -> None:
     node, *absent = stage.cast("Rc,Ac,Ac")
     play(stage, *absent, vote_version=1)

@@ -18,7 +18,7 @@ from tests.harness.scheduler import Mode
 from tests.harness.wire import Code
 
 
-@test(Tier.ALL, Mode.TIMED)
+@test(Tier.PRODUCT, Mode.TIMED)
 def kafka_follows_and_absent_voters_get_begin_quorum_epoch(stage: Stage) -> None:
     leader, follower, absent = stage.cast("Rc,Ac,Ac", QUIET)
     play(stage, absent)
@@ -38,7 +38,7 @@ def kafka_follows_and_absent_voters_get_begin_quorum_epoch(stage: Stage) -> None
     same((dump.count("| offset:"), "Error" in dump), (log_of(leader)[-1].end, False))
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def only_a_majority_commits(stage: Stage) -> None:
     leader, slow, _ = stage.cast("Rc,Ac,Ac", QUIET)
     leader.settings |= PATIENT
@@ -62,7 +62,7 @@ def only_a_majority_commits(stage: Stage) -> None:
     in_step(leader, slow)
 
 
-@test(Tier.ALL, Mode.TIMED)
+@test(Tier.PRODUCT, Mode.TIMED)
 def leader_without_followers_resigns(stage: Stage) -> None:
     leader, follower, _ = stage.cast("Rc,Ac,Ac")
     led_by(stage, leader, follower)
@@ -77,7 +77,7 @@ def leader_without_followers_resigns(stage: Stage) -> None:
     same(votes[0].request["ReplicaEpoch"], before + 2)
 
 
-@test(Tier.ALL, Mode.APART)
+@test(Tier.PRODUCT, Mode.APART)
 def leader_that_stops_hands_over(stage: Stage) -> None:
     leader, follower, _ = stage.cast("Rc,Ac,Ac", QUIET)
     led_by(stage, leader, follower)
@@ -120,7 +120,7 @@ def kafka_loads_our_snapshot(stage: Stage) -> None:
     stage.create("after", replicas=1)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def peers_that_fetch_without_pause_cost_little(stage: Stage) -> None:
     """Apache's broker, and beside it the test, up to a thousand times a second on one connection."""
     node, _, _, broker = stage.cast("Rc,Ac,Ac,Ab", {"initial.broker.registration.timeout.ms": "200000"})
@@ -140,7 +140,7 @@ def peers_that_fetch_without_pause_cost_little(stage: Stage) -> None:
     broker.kill()
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def kafkas_broker_outlives_our_only_controller(stage: Stage) -> None:
     controller, broker = stage.cast("Rc,Ab")
     stage.up()

@@ -25,7 +25,7 @@ def remove(leader: Node, who: Fields) -> int:
     return int(tell(leader, "RemoveRaftVoter", **who)["ErrorCode"])
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def leader_is_never_named_without_its_address(stage: Stage) -> None:
     leader, ours, broker = stage.cast("Ac,Rc,Ab", dynamic=1)
     broker.settings["controller.quorum.bootstrap.servers"] = stage.taps[ours.id, "CONTROLLER"].address
@@ -79,7 +79,7 @@ def we_add_kafkas_voter_and_leave(stage: Stage) -> None:
     add_and_remove(stage, *stage.cast("Rc,Ac", dynamic=1))
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def wiped_voters_come_back_as_new_ones(stage: Stage) -> None:
     leader, *others = stage.cast("Rc,Ac,Rc", {"controller.quorum.auto.join.enable": "true"}, dynamic=3)
     led_by(stage, leader, *others)
@@ -92,7 +92,7 @@ def wiped_voters_come_back_as_new_ones(stage: Stage) -> None:
     same([len(voters) for voters in voter_sets(leader)], [3, 2, 3, 2, 3])
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def voter_on_another_port_says_so(stage: Stage) -> None:
     leader, ours, other = stage.cast("Ac,Rc,Rc", dynamic=3)
     led_by(stage, leader, ours, other)
@@ -122,17 +122,17 @@ def upgrade_to_dynamic(stage: Stage, leader: Node, *others: Node) -> None:
     same(members(until(lambda: leader_among(*others))), {node.id: directory_of(node) for node in stage.nodes})
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def kafka_makes_a_static_quorum_dynamic(stage: Stage) -> None:
     upgrade_to_dynamic(stage, *stage.cast("Ac,Rc,Ac"))
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def we_make_a_static_quorum_dynamic(stage: Stage) -> None:
     upgrade_to_dynamic(stage, *stage.cast("Rc,Ac,Ac"))
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def voters_of_truncated_records_no_longer_count(stage: Stage) -> None:
     ours, second, third = stage.cast("Rc,Ac,Ac", dynamic=3)
     led_by(stage, ours, second, third)
@@ -152,7 +152,7 @@ def voters_of_truncated_records_no_longer_count(stage: Stage) -> None:
     same(len(members(ours)), 3)
 
 
-@test(Tier.ALL)
+@test(Tier.PRODUCT)
 def three_controllers_are_replaced_and_back(stage: Stage) -> None:
     """By other nodes with empty disks, with Kafka's tool, while topics are made."""
     *controllers, broker = stage.cast("Ac,Ac,Ac,Rc,Rc,Rc,Rb", dynamic=3)

@@ -53,7 +53,8 @@ def cases(binary: str, is_oracle: bool = False, restarts: bool = False) -> list[
     runner.import_all([*HERE.glob("quorum_*.py"), *HERE.glob("broker_*.py")])
     run_test = functools.partial(run, binary=binary, is_oracle=is_oracle, restarts=restarts)
     return [
-        runner.Case(runner.name_of(function), tier, (Need.KAFKA,), SECONDS, functools.partial(run_test, function), "peers", mode=mode)
+        runner.Case(runner.name_of(function), tier, (Need.KAFKA,), SECONDS, functools.partial(run_test, function), "peers", mode=mode,
+                    sources=(runner.file_of(function), "tests/peers/run.py"))
         for function, tier, mode in TESTS
     ]
 

@@ -1,8 +1,9 @@
 #!/bin/bash
 # What `make sim` runs: the deterministic simulations of one broker, of clusters and of Raft, and the walks that inject one fault
 # at each step. By default it runs a quarter of the seeds and steps; "sample" is a few seeds and no walk.
-# The rotation has the rest: 2, 3 and 4 are the other quarters of the seeds, and "walks" is all steps.
-# usage: run_sim.sh BUILD-FOLDER [all|sample|2|3|4|walks]
+# The product run has the rest: 2, 3 and 4 are the other quarters of the seeds, "walks" is all steps, and "from SEED" is as many
+# seeds as a quarter has.
+# usage: run_sim.sh BUILD-FOLDER [all|sample|2|3|4|walks|from SEED]
 set -u
 cd "$(dirname "$0")/../.." || exit
 sim=$1/tests/sim/sim raft=$1/tests/raft/raft
@@ -24,10 +25,10 @@ if [ "${2:-}" = sample ]; then
     exit
 fi
 
-seeds() { # QUARTER
-    local quarter=$1
-    simulate() { run "$1" 600 "$sim" "${@:3}" --first $(((quarter - 1) * $2 + 1)) --seeds "$2"; } # NAME SEEDS OPTION...
-    run raft 600 "$raft" --from $(((quarter - 1) * ${RAFT_SEEDS:-5000} + 1)) --seeds "${RAFT_SEEDS:-5000}"
+seeds() { # QUARTER [FIRST SEED]
+    local skipped_quarters=$(($1 - 1)) first=${2:-1} raft_seeds=${RAFT_SEEDS:-5000}
+    simulate() { run "$1" 600 "$sim" "${@:3}" --first $((first + skipped_quarters * $2)) --seeds "$2"; } # NAME SEEDS OPTION...
+    run raft 600 "$raft" --from $((first + skipped_quarters * raft_seeds)) --seeds "$raft_seeds"
     simulate simulation "${SIM_SEEDS:-125}"
     simulate simulated-clusters "${CLUSTER_SEEDS:-125}" --cluster
     simulate simulated-tiering "${TIERED_SEEDS:-75}" --cluster --tiered
@@ -57,24 +58,6 @@ walks() { # PART: 4 for a quarter of the steps
 fixed_cases() {
     run stalls 600 "$raft" --stalls
     run search 600 "$raft" --search
-    # The last offset of a leader's batch is corrupt while a follower checks the records behind it.
-    run corrupt-last-offset 600 "$sim" --cluster --scrub --first 335 --seeds 1
-    run two-corrupt-ranges 600 "$sim" --cluster --scrub --limited --first 3426 --seeds 1
-    # In these seeds a leader is fenced while its metadata log is stalled. Its waiting producers must get an error.
-    run fenced-leader 600 "$sim" --cluster --registry --first 60906 --seeds 1
-    run fenced-leader-large 600 "$sim" --cluster --large --first 90124 --seeds 1
-    # A second crash follows an accepted loss that has left a gap in a compacted log.
-    run crash-after-accepted-loss 600 "$sim" --operator --large --first 1007 --seeds 1
-    # An eligible replica reports its log as missing before another one is elected.
-    run missing-eligible-replica 600 "$sim" --shapes --first 1062 --seeds 1
-    # A follower with a hung disk fetches the same records once more, just before it would be removed.
-    run refetch-from-hung-disk 600 "$sim" --cluster --racks --first 117 --seeds 1
-    # The coordinator of the mirror's group loses power in a rebalance, while two partitions have no owner.
-    run lost-mirror-coordinator 600 "$sim" --cluster --mirror --first 443 --seeds 1
-    # Two brokers exchange their addresses, and a mirror lists the end of another process's partition at the wrong one.
-    run mirror-lists-at-wrong-broker 600 "$sim" --cluster --mirror --first 1553 --seeds 1
-    # A mirror loses a partition and gets it back, while its earlier runs still wait for a broker that hangs.
-    run mirror-regains-partition 600 "$sim" --cluster --mirror --first 1095 --seeds 1
     run costs 600 "$sim" --costs
     run shard-groups 600 "$sim" --shard-groups
     run replication 600 "$sim" --replication
@@ -85,7 +68,8 @@ case ${2:-} in
 "") seeds 1; walks 4; fixed_cases ;;
 [234]) seeds "$2" ;;
 walks) walks 1 ;;
+from) echo "The seeds begin at $3."; seeds 1 "$3" ;;
 all) for quarter in 1 2 3 4; do seeds $quarter; done; walks 1; fixed_cases ;;
-*) echo "usage: run_sim.sh BUILD-FOLDER [all|sample|2|3|4|walks]" >&2 ;;
+*) echo "usage: run_sim.sh BUILD-FOLDER [all|sample|2|3|4|walks|from SEED]" >&2 ;;
 esac
 finish sim

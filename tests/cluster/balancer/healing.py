@@ -41,7 +41,7 @@ def a_broker_joins_fills_dies_and_is_replaced(cluster: Cluster) -> list[str]:
     return load.stop()
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA, Need.KCAT], nodes="Rbc,Rbc,Rbc", settings=ON)
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA, Need.KCAT], nodes="Rbc,Rbc,Rbc", settings=ON)
 def transactions_continue_while_partitions_and_coordinators_move(cluster: Cluster) -> list[str]:
     load = start_load(cluster)
     clients = [Transactions(cluster, "first", 3000)]
@@ -62,7 +62,7 @@ def transactions_continue_while_partitions_and_coordinators_move(cluster: Cluste
     return problems + load.stop()
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc,Rb", settings=balancer.OFF | {THRESHOLD: "60000", THROTTLE: "20000", balancer.INTERVAL: "1000"})
+@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc,Rb", settings=balancer.OFF | {THRESHOLD: "60000", THROTTLE: "20000", balancer.INTERVAL: "1000"})
 def a_rolling_restart_does_not_wait_for_running_moves(cluster: Cluster) -> list[str]:
     balancer.fill(cluster, "orders", [1, 2, 3], 4, 3000)
     must(cluster, "cluster", "balancer", "on")
@@ -80,7 +80,7 @@ def a_rolling_restart_does_not_wait_for_running_moves(cluster: Cluster) -> list[
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb,Rb", settings={"ringmain.shards": "1", "ringmain.journal.bytes": "0"})
+@scenario(Tier.PRODUCT, nodes="Rbc,Rb,Rb,Rb", settings={"ringmain.shards": "1", "ringmain.journal.bytes": "0"})
 def a_restarted_broker_catches_up_during_a_throttled_drain(cluster: Cluster) -> list[str]:
     """With its share of the throttle it would need a minute."""
     first, second = cluster.nodes[:2]

@@ -22,7 +22,7 @@ def replace_controller(cluster: Cluster, kind: str) -> None:
     controller.start()
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Ab", settings=SETTINGS, seconds=600)
+@scenario(Tier.PRODUCT, nodes="Rc,Rb,Ab", settings=SETTINGS, seconds=600)
 def replicas_move_both_ways_and_an_apache_controller_finishes_the_moves(cluster: Cluster) -> list[str]:
     fill(cluster, "ours", [2], 4, 4000)
     fill(cluster, "theirs", [3], 4, 4000)
@@ -54,7 +54,7 @@ def replicas_move_both_ways_and_an_apache_controller_finishes_the_moves(cluster:
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.PREVIOUS_RELEASE], nodes="Rbc,Rb", start=False, prepare=programs.previous_release)
+@scenario(Tier.PRODUCT, needs=[Need.PREVIOUS_RELEASE], nodes="Rbc,Rb", start=False, prepare=programs.previous_release)
 def a_controller_of_the_previous_release_is_reported(cluster: Cluster) -> list[str]:
     cluster.node(1).binary = programs.previous_release()
     cluster.start()
@@ -66,7 +66,7 @@ def a_controller_of_the_previous_release_is_reported(cluster: Cluster) -> list[s
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab", settings=SETTINGS | {THROTTLE: "100000"}, seconds=600)
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab", settings=SETTINGS | {THROTTLE: "100000"}, seconds=600)
 def apache_kafka_enforces_the_throttles_with_leading_zeros(cluster: Cluster) -> list[str]:
     """Only Kafka limits the rate: as the follower of one topic, and as the leader of the other."""
     fill(cluster, "ours", [1], 4, 3000)

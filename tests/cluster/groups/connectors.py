@@ -143,7 +143,7 @@ def compare(where: str, ids: list[int], count: int) -> list[str]:
             for verb, wrong in (("lacks", wanted - found), ("repeats", found - wanted)) if wrong]
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", needs=[Need.KAFKA, Need.NAMESPACES, Need.POSTGRESQL], seconds=1800, prepare=plugins)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc", needs=[Need.KAFKA, Need.NAMESPACES, Need.POSTGRESQL], seconds=1800, prepare=plugins)
 def debezium_and_iceberg_copy_each_row_once_through_a_killed_broker(cluster: Cluster) -> list[str]:
     cluster.create(TOPIC, partitions=3)
     cluster.create("control-iceberg")

@@ -36,7 +36,7 @@ def start_three_clients(group: Group) -> None:
     group.start("franz-go", FRANZ, group.cluster.brokers[0].address, "g", "t")
 
 
-@scenario(Tier.ALL, needs=CLIENTS, nodes="Rbc", settings=SINGLE | {"group.coordinator.rebalance.protocols": "classic"}, prepare=prepare)
+@scenario(Tier.PRODUCT, needs=CLIENTS, nodes="Rbc", settings=SINGLE | {"group.coordinator.rebalance.protocols": "classic"}, prepare=prepare)
 def franz_go_falls_back_to_the_classic_protocol(cluster: Cluster) -> list[str]:
     group = Group(cluster)
     cluster.create("t", partitions=PARTITIONS, replicas=1)
@@ -46,7 +46,7 @@ def franz_go_falls_back_to_the_classic_protocol(cluster: Cluster) -> list[str]:
     return difference("a heartbeat of the consumer protocol", response["ErrorCode"], Code.UNSUPPORTED_VERSION)
 
 
-@scenario(Tier.ALL, needs=CLIENTS, nodes="Rbc", settings=SINGLE | {"auto.create.topics.enable": "false"}, prepare=prepare, seconds=900)
+@scenario(Tier.PRODUCT, needs=CLIENTS, nodes="Rbc", settings=SINGLE | {"auto.create.topics.enable": "false"}, prepare=prepare, seconds=900)
 def consumers_follow_a_topic_that_is_created_grown_and_replaced(cluster: Cluster) -> list[str]:
     group = Group(cluster)
     start_three_clients(group)
@@ -110,7 +110,7 @@ NO_MIGRATION = SETTINGS | {"group.consumer.migration.policy": "disabled"}
 
 
 @scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", settings=NO_MIGRATION)
-@scenario(Tier.ALL, nodes="Abc", settings=NO_MIGRATION)
+@scenario(Tier.PRODUCT, nodes="Abc", settings=NO_MIGRATION)
 def without_migration_a_group_with_members_keeps_its_protocol(cluster: Cluster) -> list[str]:
     def join_consumer(group: str) -> int:
         return int(ask(cluster, group, "ConsumerGroupHeartbeat", join("a", SubscribedTopicNames=["orders"]))["ErrorCode"])
@@ -131,7 +131,7 @@ TRANSACTIONS = {f"transaction.state.log.{key}": "1" for key in ("num.partitions"
 
 
 @scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", settings=SETTINGS | TRANSACTIONS)
-@scenario(Tier.ALL, nodes="Abc", settings=SETTINGS | TRANSACTIONS)
+@scenario(Tier.PRODUCT, nodes="Abc", settings=SETTINGS | TRANSACTIONS)
 def a_fenced_consumer_cannot_commit_in_a_transaction(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     producer: Fields = {"TransactionalId": "x"}
@@ -234,7 +234,7 @@ def wait_for_compaction(cluster: Cluster) -> None:
     wait_until(lambda: not has_tombstones(), "compaction removes all tombstones")
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab", settings=SETTINGS | {"log.cleaner.backoff.ms": "200"}, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab", settings=SETTINGS | {"log.cleaner.backoff.ms": "200"}, seconds=900)
 def groups_of_all_types_load_from_a_compacted_log(cluster: Cluster) -> list[str]:
     """Apache Kafka writes and compacts the log for Ringmain, and then Ringmain for Apache Kafka and for itself."""
     ours, theirs = cluster.brokers

@@ -7,7 +7,7 @@ from tests.harness.nodes import Cluster
 from tests.harness.scenario import Need, Tier, scenario
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA, Need.GO], settings=TIMING, prepare=prepare, seconds=900)
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA, Need.GO], settings=TIMING, prepare=prepare, seconds=900)
 def three_clients_share_a_consumer_group(cluster: Cluster) -> list[str]:
     group = Group(cluster)
     cluster.create("t", partitions=PARTITIONS)

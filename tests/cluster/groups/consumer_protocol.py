@@ -181,7 +181,7 @@ def compare_migration(cluster: Cluster) -> list[str]:
     return [] if views[0] == views[1] and views[0][1] == ("Stable", [[("t0", [0, 1, 2])]]) else [f"after a migration: {views}"]
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab", settings=UNTIMED | {"offsets.topic.num.partitions": "2"}, seconds=600)
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab", settings=UNTIMED | {"offsets.topic.num.partitions": "2"}, seconds=600)
 def consumer_groups_respond_as_in_apache_kafka(cluster: Cluster) -> list[str]:
     split_coordinators(cluster)
     topics = create_topics(cluster)

@@ -40,7 +40,7 @@ def transaction_state(cluster: Cluster, transactional_id: str) -> str:
     return str(answer[0]["state"]) if answer else ""
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA, Need.KCAT])
+@scenario(Tier.CI, needs=[Need.LIBRDKAFKA, Need.KCAT])
 def transactions_while_nodes_are_killed(cluster: Cluster) -> list[str]:
     work = Transactions(cluster, "dying", 3000)
     for topic in (TRANSACTIONS, GROUPS, work.out):
@@ -55,7 +55,7 @@ def transactions_while_nodes_are_killed(cluster: Cluster) -> list[str]:
     return work.end()
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA, Need.KCAT])
+@scenario(Tier.CI, needs=[Need.LIBRDKAFKA, Need.KCAT])
 def transactions_during_a_rolling_restart(cluster: Cluster) -> list[str]:
     work = Transactions(cluster, "rolled", 3000)
     for node in cluster.brokers:
@@ -66,7 +66,7 @@ def transactions_during_a_rolling_restart(cluster: Cluster) -> list[str]:
     return work.end()
 
 
-@scenario(Tier.ALL)
+@scenario(Tier.CI)
 def topic_deleted_during_a_commit(cluster: Cluster) -> list[str]:
     """Its leader is silent, so the marker waits; then there is nothing that could take it."""
     leader = cluster.brokers[-1]
@@ -95,7 +95,7 @@ def topic_deleted_during_a_commit(cluster: Cluster) -> list[str]:
     return problems
 
 
-@scenario(Tier.ALL, needs=[Need.KCAT], settings={"transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000"})
+@scenario(Tier.CI, needs=[Need.KCAT], settings={"transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000"})
 def abandoned_transaction_is_aborted_after_a_failover(cluster: Cluster) -> list[str]:
     """The producer and the coordinator are killed together, and no producer contacts the new coordinator."""
     cluster.create("abandoned", partitions=1)
@@ -117,7 +117,7 @@ def abandoned_transaction_is_aborted_after_a_failover(cluster: Cluster) -> list[
     return [] if is_readable else [f"read_committed consumers are blocked; the transaction is {state}"]
 
 
-@scenario(Tier.ALL)
+@scenario(Tier.PRODUCT)
 def offsets_survive_coordinator_failover(cluster: Cluster) -> list[str]:
     cluster.create("grouped", partitions=1)
     cluster.run("produce", "grouped", text="x\n" * 100)

@@ -89,7 +89,7 @@ def the_tools_show_groups_of_all_types(cluster: Cluster) -> list[str]:
     return problems + check_share_offsets(cluster, members["share"])
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA, Need.CHROMIUM], nodes="Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, needs=[Need.KAFKA, Need.CHROMIUM], nodes="Rbc", settings=SETTINGS, start=False)
 def the_console_shows_groups_of_all_types(cluster: Cluster) -> list[str]:
     join_all_types(cluster, MARKUP)
     with Browser() as browser:
@@ -138,7 +138,7 @@ def compare_histories(cluster: Cluster, kind: str, seed: int) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab", settings=SETTINGS | {"offsets.topic.num.partitions": "2", "group.streams.num.standby.replicas": "2"})
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab", settings=SETTINGS | {"offsets.topic.num.partitions": "2", "group.streams.num.standby.replicas": "2"})
 def share_and_streams_members_are_told_what_apache_kafka_tells_them(cluster: Cluster) -> list[str]:
     for topic in ("orders", "keyed", "totals"):
         cluster.create(topic, partitions=5, replicas=1)

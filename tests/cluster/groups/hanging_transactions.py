@@ -41,7 +41,7 @@ def refusal(cluster: Cluster, reason: str) -> list[str]:
     return difference(f"abort-hanging says '{reason}'", (done.returncode, reason in done.stderr), (1, True))
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA, Need.LIBRDKAFKA], nodes="Rbc,Rb", settings=SETTINGS)
+@scenario(Tier.CI, needs=[Need.KAFKA, Need.LIBRDKAFKA], nodes="Rbc,Rb", settings=SETTINGS)
 def only_a_transaction_that_no_coordinator_ends_hangs(cluster: Cluster) -> list[str]:
     leader, coordinator = cluster.nodes
     cluster.assign("__transaction_state", [coordinator.id], "--config", "cleanup.policy=compact", "--config", "min.insync.replicas=1")

@@ -62,7 +62,7 @@ def spark() -> tuple[Path, list[Path]]:
     return programs.python_with("spark", "pyspark==4.3.0"), [programs.maven_file(name) for name in SPARK_JARS]
 
 
-@scenario(Tier.ALL, nodes="Rbc", needs=[Need.KAFKA, Need.NAMESPACES], start=False, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc", needs=[Need.KAFKA, Need.NAMESPACES], start=False, seconds=900)
 def kafka_streams_recipe(cluster: Cluster) -> list[str]:
     return follow(cluster, "Totals.java", "java", [*JAVA, "Totals.java"])
 
@@ -77,12 +77,12 @@ def flink_command(cluster: Cluster, *options: str) -> list[str]:
             "-Dexecution.target=local", *options, "-f", "totals.sql"]
 
 
-@scenario(Tier.ALL, nodes="Rbc", needs=[Need.KAFKA, Need.NAMESPACES], start=False, seconds=1800, prepare=flink)
+@scenario(Tier.PRODUCT, nodes="Rbc", needs=[Need.KAFKA, Need.NAMESPACES], start=False, seconds=1800, prepare=flink)
 def flink_recipe(cluster: Cluster) -> list[str]:
     return follow(cluster, "totals.sql", "sql", flink_command(cluster), FLINK_CONF_DIR=str(cluster.folder))
 
 
-@scenario(Tier.ALL, nodes="Rbc", needs=[Need.KAFKA, Need.NAMESPACES], start=False, seconds=1800, prepare=spark)
+@scenario(Tier.PRODUCT, nodes="Rbc", needs=[Need.KAFKA, Need.NAMESPACES], start=False, seconds=1800, prepare=spark)
 def spark_recipe(cluster: Cluster) -> list[str]:
     home, jars = spark()
     command = [str(home / "bin/spark-submit"), "--driver-java-options", "-XX:TieredStopAtLevel=1",

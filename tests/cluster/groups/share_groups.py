@@ -147,7 +147,7 @@ def a_share_group_goes_on_without_the_node_that_held_its_state(cluster: Cluster)
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=ONE_REPLICA)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=ONE_REPLICA)
 def consume_exit_fails_while_a_partition_is_offline(cluster: Cluster) -> list[str]:
     first, second = cluster.nodes
     for name in ("__consumer_offsets", STATE_TOPIC):
@@ -226,7 +226,7 @@ def check_locks(cluster: Cluster, java: Client, other: Client) -> None:
         other.ask("acknowledge next accept")
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA, Need.GO], nodes="Rbc", settings=SETTINGS, prepare=prepare_clients, seconds=900)
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA, Need.GO], nodes="Rbc", settings=SETTINGS, prepare=prepare_clients, seconds=900)
 def share_consumers_of_three_libraries(cluster: Cluster) -> list[str]:
     with client(cluster, "java") as java, client(cluster, "franz-go") as go, client(cluster, "librdkafka") as rdkafka:
         for name, program in {"java": java, "go": go, "rdkafka": rdkafka}.items():
@@ -245,7 +245,7 @@ def move(cluster: Cluster, topic: str, to: Node) -> None:
     require_equal(f"moving {topic}: {done.stderr}", (done.returncode, cluster.wait_for_replicas(topic, [to.id])), (0, True))
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab", seconds=900, settings=SETTINGS | {
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab", seconds=900, settings=SETTINGS | {
     "offsets.topic.replication.factor": "1",
     "share.coordinator.state.topic.replication.factor": "1",
     "share.coordinator.state.topic.min.isr": "1",
@@ -271,7 +271,7 @@ def share_state_moves_between_ringmain_and_apache_kafka(cluster: Cluster) -> lis
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA], settings=SETTINGS, seconds=900)
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA], settings=SETTINGS, seconds=900)
 def java_follows_a_share_partitions_leader_and_kafkas_tool_manages_the_offsets(cluster: Cluster) -> list[str]:
     def tool(*words: str) -> str:
         done = cluster.kafka("consumer.group.ShareGroupCommand", "--group", "jobs", *words, seconds=PATIENCE_S)
@@ -361,7 +361,7 @@ def dead_letters_are_copied_from_remote_storage(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Ab", settings=ONE_REPLICA | CREATES | STABLE_LEADERS, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rc,Rb,Ab", settings=ONE_REPLICA | CREATES | STABLE_LEADERS, seconds=900)
 def dead_letters_of_a_java_consumer_equal_apache_kafkas(cluster: Cluster) -> list[str]:
     with client(cluster, "java") as java:
         for node in cluster.brokers:
@@ -381,7 +381,7 @@ def dead_letters_of_a_java_consumer_equal_apache_kafkas(cluster: Cluster) -> lis
     return differences({"the settings of a created queue": (theirs, ours)})
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab,Rb,Rb", settings=ONE_IN_SYNC | STABLE_LEADERS, start=False, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab,Rb,Rb", settings=ONE_IN_SYNC | STABLE_LEADERS, start=False, seconds=900)
 def dead_letters_pass_between_ringmain_and_apache_kafka_on_a_secured_cluster(cluster: Cluster) -> list[str]:
     """Each writes to a queue that the other leads, and then completes the dead letters that the other has left."""
     secure(cluster, brokers="SASL_SSL/SCRAM-SHA-512", controllers="SSL")

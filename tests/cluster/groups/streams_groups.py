@@ -129,7 +129,7 @@ def check_descriptions(cluster: Cluster, counts: WordCounts) -> list[str]:
     return problems
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, seconds=900)
 def a_streams_application_scales_out_and_outlives_its_coordinator(cluster: Cluster) -> list[str]:
     counts = WordCounts(cluster)
     counts.create_topics("app")
@@ -161,7 +161,7 @@ def a_streams_application_scales_out_and_outlives_its_coordinator(cluster: Clust
     return problems + [f"{name}: {failure}" for name in ("one", "two") if (failure := counts.ask(f"failure {name}")) != "none"]
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=SETTINGS, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc", settings=SETTINGS, seconds=900)
 def a_streams_application_learns_why_it_must_stop(cluster: Cluster) -> list[str]:
     counts = WordCounts(cluster)
     counts.ask("start early absent at_least_once")
@@ -181,7 +181,7 @@ def a_streams_application_learns_why_it_must_stop(cluster: Cluster) -> list[str]
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=SETTINGS | STATIC, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc", settings=SETTINGS | STATIC, seconds=900)
 def a_static_streams_instance_restarts_without_a_rebalance(cluster: Cluster) -> list[str]:
     def describe() -> dict[str, Any]:
         return dict(cluster.query("group", "describe", "app")[0])
@@ -212,7 +212,7 @@ def a_static_streams_instance_restarts_without_a_rebalance(cluster: Cluster) -> 
     return problems + [f"{name}: {failure}" for name in names if (failure := counts.ask(f"failure {name}")) != "none"]
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab", settings={**SETTINGS, "offsets.topic.replication.factor": "2"}, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab", settings={**SETTINGS, "offsets.topic.replication.factor": "2"}, seconds=900)
 def a_live_streams_group_moves_between_apache_kafka_and_ringmain(cluster: Cluster) -> list[str]:
     counts, problems = WordCounts(cluster), []
     counts.create_topics("app")

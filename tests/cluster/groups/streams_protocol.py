@@ -139,7 +139,7 @@ class Twins:
         self.ask(DESCRIBE, {"IncludeTopologyDescription": self.random.random() < 0.5}, self.random.randrange(2))
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab", settings=TWO_COORDINATORS, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab", settings=TWO_COORDINATORS, seconds=900)
 def streams_groups_respond_as_in_apache_kafka(cluster: Cluster) -> list[str]:
     prepare(cluster)
     errors: Counter[int] = Counter()
@@ -160,7 +160,7 @@ def streams_groups_respond_as_in_apache_kafka(cluster: Cluster) -> list[str]:
     return problems + difference(UPDATE, updates[0], updates[1])
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab", settings=TWO_COORDINATORS | PLUGIN, seconds=600)
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab", settings=TWO_COORDINATORS | PLUGIN, seconds=600)
 def apache_kafka_still_has_a_topology_description_after_a_move_to_ringmain_and_back(cluster: Cluster) -> list[str]:
     ringmain, kafka = cluster.brokers
 

@@ -101,8 +101,8 @@ def elect(cluster: Cluster, replicas: list[int]) -> None:
     wait_until(is_elected, f"broker {replicas[0]} leads")
 
 
-@scenario(Tier.ALL, nodes="Abc,Ab", needs=NEEDS, settings=SETTINGS, prepare=build_clients, seconds=900)
-@scenario(Tier.ALL, nodes="Rbc,Rb", needs=NEEDS, settings=SETTINGS, prepare=build_clients, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Abc,Ab", needs=NEEDS, settings=SETTINGS, prepare=build_clients, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rb", needs=NEEDS, settings=SETTINGS, prepare=build_clients, seconds=900)
 def groups_move_after_many_elections(source: Cluster) -> list[str]:
     """The groups have committed with leader epochs far above the destination's, and have records left to read."""
     source.assign(TOPIC, [1, 2], partitions=PARTITIONS)
@@ -127,7 +127,7 @@ def groups_move_after_many_elections(source: Cluster) -> list[str]:
     return [line for name in CLIENTS for line in difference(name, sorted(before.records(name) + after.records(name)), expected)]
 
 
-@scenario(Tier.ALL, nodes="Rbc", needs=NEEDS, settings=SETTINGS, prepare=build_clients)
+@scenario(Tier.PRODUCT, nodes="Rbc", needs=NEEDS, settings=SETTINGS, prepare=build_clients)
 def clients_do_not_retry_a_produce_to_a_mirrored_topic(source: Cluster) -> list[str]:
     """A client that retries gives up after two minutes at the earliest. Only Java shows the broker's message."""
     source.create(TOPIC, replicas=1)
@@ -145,8 +145,8 @@ def clients_do_not_retry_a_produce_to_a_mirrored_topic(source: Cluster) -> list[
     return problems + difference("the copy", must(mirror.destination, "consume", TOPIC, "--exit"), "copied\n")
 
 
-@scenario(Tier.ALL, nodes="Abc", settings=SETTINGS | streams_groups.SETTINGS, seconds=900)
-@scenario(Tier.ALL, nodes="Rbc", needs=[Need.KAFKA], settings=SETTINGS | streams_groups.SETTINGS, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Abc", settings=SETTINGS | streams_groups.SETTINGS, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc", needs=[Need.KAFKA], settings=SETTINGS | streams_groups.SETTINGS, seconds=900)
 def an_exactly_once_streams_application_moves_with_its_state(source: Cluster) -> list[str]:
     """It is closed while records arrive, and restores its store from the copied changelog."""
     before = streams_groups.WordCounts(source)
@@ -196,7 +196,7 @@ class FlinkJob:
         return self.completed()[-1].parent
 
 
-@scenario(Tier.ALL, nodes="Rbc", needs=[Need.KAFKA, Need.NAMESPACES], settings=SETTINGS, seconds=1800, prepare=recipes.flink)
+@scenario(Tier.PRODUCT, nodes="Rbc", needs=[Need.KAFKA, Need.NAMESPACES], settings=SETTINGS, seconds=1800, prepare=recipes.flink)
 def a_flink_job_resumes_from_its_checkpoint(source: Cluster) -> list[str]:
     orders = ['{"customer":"a","cents":1}'] * 10
     source.create(TOPIC, partitions=PARTITIONS, replicas=1)
@@ -218,7 +218,7 @@ def a_flink_job_resumes_from_its_checkpoint(source: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc", needs=NEEDS, settings=SETTINGS, prepare=build_clients, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc", needs=NEEDS, settings=SETTINGS, prepare=build_clients, seconds=900)
 def apache_kafka_serves_the_promoted_copy(source: Cluster) -> list[str]:
     """Also after it has recovered the logs from their start."""
     source.create(TOPIC, partitions=PARTITIONS, replicas=1)

@@ -98,8 +98,8 @@ def reads_of(client: str, logs: Sequence[CoveredLog]) -> list[Read]:
     return [read for read in reads if read.is_supported()]
 
 
-@scenario(Tier.ALL, nodes="Abc", needs=NEEDS, settings=SETTINGS, start=False, prepare=offset_readers.install, seconds=900)
-@scenario(Tier.ALL, nodes="Rbc", needs=NEEDS, settings=SETTINGS, start=False, prepare=offset_readers.install, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Abc", needs=NEEDS, settings=SETTINGS, start=False, prepare=offset_readers.install, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc", needs=NEEDS, settings=SETTINGS, start=False, prepare=offset_readers.install, seconds=900)
 def nine_clients_read_past_covered_offsets(cluster: Cluster) -> list[str]:
     proxy, is_apache = FetchCounter(cluster.node(1)), cluster.node(1).plan.kind == "A"
     cluster.start()
@@ -137,8 +137,8 @@ def take_shared(client: share_groups.Client, member: str, offsets: Sequence[int]
     return difference(member, taken, [f"{value_at(offset)}/1" for offset in offsets])
 
 
-@scenario(Tier.ALL, nodes="Abc", needs=[Need.GO], settings=SETTINGS, prepare=share_groups.prepare_clients, seconds=900)
-@scenario(Tier.ALL, nodes="Rbc", needs=[Need.KAFKA, Need.GO], settings=SETTINGS, prepare=share_groups.prepare_clients, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Abc", needs=[Need.GO], settings=SETTINGS, prepare=share_groups.prepare_clients, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc", needs=[Need.KAFKA, Need.GO], settings=SETTINGS, prepare=share_groups.prepare_clients, seconds=900)
 def share_consumers_read_past_covered_offsets(cluster: Cluster) -> list[str]:
     """Apache Kafka is not given the widest batches, behind which Java's share consumer gets no record from it (docs/migration.md)."""
     is_apache = cluster.node(1).plan.kind == "A"
@@ -167,7 +167,7 @@ def prepare_gap_clients() -> None:
     share_groups.prepare_clients()
 
 
-@scenario(Tier.ALL, nodes="Rbc", needs=[Need.KAFKA, Need.GO], settings=SETTINGS, prepare=prepare_gap_clients, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc", needs=[Need.KAFKA, Need.GO], settings=SETTINGS, prepare=prepare_gap_clients, seconds=900)
 def clients_pass_the_gap_of_a_failover(source: Cluster) -> list[str]:
     """They start before it, at its first offset and within it. The consumers reach its end before a record follows."""
     old, new, starts = range(3), range(GAP_END, GAP_END + 2), (0, 3, 1500, GAP_END - 1)

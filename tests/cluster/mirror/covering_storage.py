@@ -108,7 +108,7 @@ def wait_until_equal(cluster: Cluster, topic: str) -> None:
     cluster.wait_for_isr(topic, 3)
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA], settings=SETTINGS | {"auto.leader.rebalance.enable": "false"})
+@scenario(Tier.CI, needs=[Need.KAFKA], settings=SETTINGS | {"auto.leader.rebalance.enable": "false"})
 def covered_offsets_are_replicated(cluster: Cluster) -> list[str]:
     """One replica loses its whole log, and one a segment that begins with an empty batch."""
     log = mirrored(cluster, "t", LAYOUT + " | 0+2 3 0+1 | 3 0+1", "--config", "segment.ms=30000")
@@ -127,7 +127,7 @@ def covered_offsets_are_replicated(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA], settings=SETTINGS | {"auto.leader.rebalance.enable": "false"})
+@scenario(Tier.CI, needs=[Need.KAFKA], settings=SETTINGS | {"auto.leader.rebalance.enable": "false"})
 def scrubbing_repairs_a_log_with_covered_offsets(cluster: Cluster) -> list[str]:
     log = mirrored(cluster, "t", LAYOUT)
     wait_until_equal(cluster, "t")
@@ -146,7 +146,7 @@ def scrubbing_repairs_a_log_with_covered_offsets(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc", needs=[Need.KAFKA], settings=SETTINGS | {"log.cleaner.backoff.ms": "100"})
+@scenario(Tier.CI, nodes="Rbc", needs=[Need.KAFKA], settings=SETTINGS | {"log.cleaner.backoff.ms": "100"})
 def a_log_with_covered_offsets_is_compacted(cluster: Cluster) -> list[str]:
     log = mirrored(cluster, "t", LAYOUT, "--config", "cleanup.policy=compact", "--config", "min.cleanable.dirty.ratio=0")
     del log.offsets[:-6]  # each of the three keys remains in the active segment, and once before it
@@ -159,7 +159,7 @@ def a_log_with_covered_offsets_is_compacted(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc", needs=[Need.KAFKA, Need.MINIO], settings=SETTINGS | tiered.SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc", needs=[Need.KAFKA, Need.MINIO], settings=SETTINGS | tiered.SETTINGS, start=False)
 def covered_offsets_are_read_from_tiered_storage(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     with Minio(cluster.folder) as store:

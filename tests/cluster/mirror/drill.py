@@ -197,7 +197,7 @@ class Drill:
         wait_until(lambda: manual.forth.command("describe").returncode == 0, "nothing needs attention")
 
 
-@mirror_scenario(Tier.ALL, needs=[Need.KAFKA, Need.KCAT], settings=SETTINGS, start=False, prepare=flink_libraries, seconds=1800)
+@mirror_scenario(Tier.PRODUCT, needs=[Need.KAFKA, Need.KCAT], settings=SETTINGS, start=False, prepare=flink_libraries, seconds=1800)
 def applications_lose_their_site_and_return(cluster: Cluster) -> list[str]:
     drill = Drill(cluster)
     drill.start_applications()

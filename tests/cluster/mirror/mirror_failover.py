@@ -54,7 +54,7 @@ def no_lost_offset_is_used_again(source: Cluster) -> list[str]:
     return difference("what a reader gets from a lost offset on", (len(resumed), offsets(mirror.destination, "orders")), (8, [2 * GAP + 8]))
 
 
-@mirror_scenario(Tier.ALL, needs=[Need.KCAT, Need.LIBRDKAFKA])
+@mirror_scenario(Tier.CI, needs=[Need.KCAT, Need.LIBRDKAFKA])
 def a_gap_is_appended_while_the_process_copies(source: Cluster) -> list[str]:
     create(source, "orders", partitions=6, count=0)
     mirror = start_mirror(source, second_cluster(source, THREE))
@@ -90,19 +90,19 @@ def interrupt_gaps(source: Cluster) -> Mirror:
     return mirror
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def a_topic_with_an_offline_partition_waits_for_its_gap(source: Cluster) -> list[str]:
     mirror = interrupt_gaps(source)
     require_equal("the ends, which are those below the gaps", ends_of(mirror.failover("--gap")), [10, 10])
     return difference("the ends", sorted(offsets(mirror.destination, "orders")), [2 * GAP, 12 * GAP])
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def a_repetition_without_a_gap_reports_the_ends_of_the_records(source: Cluster) -> list[str]:
     return difference("the ends", ends_of(interrupt_gaps(source).failover()), [10, 10])
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def the_memory_of_a_failover_does_not_grow_with_its_attempts(source: Cluster) -> list[str]:
     """Each attempt reads the metadata of all partitions, of which 2,000 take about 300 KB."""
     def peak_mib(timeout_ms: int) -> int:
@@ -125,7 +125,7 @@ def the_memory_of_a_failover_does_not_grow_with_its_attempts(source: Cluster) ->
     return [f"the peak grows from {brief_mib} to {long_mib} MiB"] if long_mib > brief_mib + 8 else []
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def a_failover_reports_topics_without_a_copy(source: Cluster) -> list[str]:
     """A client has created one of them in the standby, so the group's output is missing there."""
     copy = second_cluster(source)
@@ -168,13 +168,13 @@ def failover_tells_a_repetition_from_the_wrong_cluster(source: Cluster) -> list[
     return difference("the own settings of the mirror", [key for key in settings_of(source, "orders") if SETTING in key], [])
 
 
-@mirror_scenario(Tier.ALL, nodes="Abc")
+@mirror_scenario(Tier.PRODUCT, nodes="Abc")
 def apache_kafka_is_the_wrong_cluster_for_a_failover(source: Cluster) -> list[str]:
     create(source, "orders")
     return difference("the exit status", source.run("mirror", "failover", "site-a").returncode, 1)
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def failover_names_no_time_if_a_copy_has_stopped(source: Cluster) -> list[str]:
     """It also takes another login than the file's, which cannot be read here."""
     for topic in ("orders", "payments"):
@@ -190,7 +190,7 @@ def failover_names_no_time_if_a_copy_has_stopped(source: Cluster) -> list[str]:
     return difference("the result", (done.returncode, sorted(json.loads(done.stdout))), (0, ["partitions", "problems", "warnings"]))
 
 
-@mirror_scenario(Tier.ALL, settings=WITH_ACLS)
+@mirror_scenario(Tier.CI, settings=WITH_ACLS)
 def no_cleanup_after_a_switch_lets_acls_be_copied_again(source: Cluster) -> list[str]:
     copy = second_cluster(source, settings=WITH_ACLS)
     for topic in ("orders", "payments"):
@@ -227,7 +227,7 @@ def no_cleanup_after_a_switch_lets_acls_be_copied_again(source: Cluster) -> list
     return []
 
 
-@mirror_scenario(Tier.ALL, settings=WITH_ACLS)
+@mirror_scenario(Tier.CI, settings=WITH_ACLS)
 def acls_follow_each_reversal(source: Cluster) -> list[str]:
     create(source, "orders")
     old, new = source, second_cluster(source, settings=WITH_ACLS)

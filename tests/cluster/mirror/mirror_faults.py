@@ -36,7 +36,7 @@ def require_halted(mirror: Mirror, topic: str, state: str, pattern: str, kept: l
 
 
 @mirror_scenario(Tier.CI)
-@mirror_scenario(Tier.ALL, nodes="Abc")
+@mirror_scenario(Tier.PRODUCT, nodes="Abc")
 def a_deleted_or_replaced_topic_keeps_its_copy(source: Cluster) -> list[str]:
     create(source, "orders")
     mirror = start_mirror(source)
@@ -54,7 +54,7 @@ def a_deleted_or_replaced_topic_keeps_its_copy(source: Cluster) -> list[str]:
     return []
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def a_topic_that_is_replaced_between_two_refreshes_is_not_appended(source: Cluster) -> list[str]:
     create(source, "orders")
     mirror = start_mirror(source, settings={"mirror.metadata.refresh.interval.ms": "3600000"})
@@ -70,7 +70,7 @@ def a_topic_that_is_replaced_between_two_refreshes_is_not_appended(source: Clust
     return []
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def another_cluster_at_the_same_address_is_not_copied(source: Cluster) -> list[str]:
     create(source, "orders")
     mirror = start_mirror(source)
@@ -93,7 +93,7 @@ def another_cluster_at_the_same_address_is_not_copied(source: Cluster) -> list[s
 
 
 @mirror_scenario(Tier.CI, nodes="Rbc,Rb,Rb")
-@mirror_scenario(Tier.ALL, nodes="Rbc,Ab,Rb")
+@mirror_scenario(Tier.PRODUCT, nodes="Rbc,Ab,Rb")
 def an_unclean_election_stops_the_partition(source: Cluster) -> list[str]:
     """The source loses offsets 10 to 19. It is shorter at first, and then has other records there."""
     _, short, whole = source.brokers
@@ -128,7 +128,7 @@ def a_corrupt_batch_stops_its_partition(source: Cluster) -> list[str]:
     return []
 
 
-@mirror_scenario(Tier.ALL, nodes="Rbc,Rb", settings=ONE_NODE | STABLE_LEADERS)
+@mirror_scenario(Tier.CI, nodes="Rbc,Rb", settings=ONE_NODE | STABLE_LEADERS)
 def an_unreachable_advertised_address_delays_only_its_partitions(source: Cluster) -> list[str]:
     far = source.node(2)
     source.assign("__consumer_offsets", [1])
@@ -149,7 +149,7 @@ def an_unreachable_advertised_address_delays_only_its_partitions(source: Cluster
     return []
 
 
-@mirror_scenario(Tier.ALL, nodes="Rbc,Rb", settings=ONE_NODE | STABLE_LEADERS, timed=True)
+@mirror_scenario(Tier.CI, nodes="Rbc,Rb", settings=ONE_NODE | STABLE_LEADERS, timed=True)
 def a_stalled_broker_does_not_delay_other_topics(source: Cluster) -> list[str]:
     for topic, number in (("orders", 1), ("stalled", 2)):
         source.assign(topic, [number])
@@ -169,7 +169,7 @@ def a_stalled_broker_does_not_delay_other_topics(source: Cluster) -> list[str]:
     return problems
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def the_process_outlasts_both_clusters(source: Cluster) -> list[str]:
     create(source, "orders")
     mirror = Mirror(source, second_cluster(source))

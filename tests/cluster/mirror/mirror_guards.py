@@ -35,7 +35,7 @@ def start_reversal(mirror: Mirror) -> subprocess.Popen[bytes]:
     return subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=end_with_parent)
 
 
-@mirror_scenario(Tier.ALL, needs=PROXIED)
+@mirror_scenario(Tier.CI, needs=PROXIED)
 def settings_that_arrive_after_the_records_lose_none_or_are_reported(source: Cluster) -> list[str]:
     """The copy's former retention.ms must not delete old records that the source keeps."""
     create(source, "orders", count=0)
@@ -78,7 +78,7 @@ def a_topic_that_a_client_has_created_in_the_standby_is_reported(source: Cluster
     return []
 
 
-@mirror_scenario(Tier.ALL, nodes="Rbc,Rb")
+@mirror_scenario(Tier.CI, nodes="Rbc,Rb")
 def promote_notices_a_group_without_a_coordinator(source: Cluster) -> list[str]:
     source.assign("__consumer_offsets", [2])
     source.assign("orders", [1])
@@ -94,7 +94,7 @@ def promote_notices_a_group_without_a_coordinator(source: Cluster) -> list[str]:
     return difference("the offsets", committed(mirror.destination, "billing"), {"orders-0": 9})
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def promote_notices_a_group_that_runs_in_the_destination_and_is_behind(source: Cluster) -> list[str]:
     for topic in ("orders", "payments"):
         create(source, topic)
@@ -108,7 +108,7 @@ def promote_notices_a_group_that_runs_in_the_destination_and_is_behind(source: C
     return difference("the offset", committed(mirror.destination, "billing")["orders-0"], 9)
 
 
-@mirror_scenario(Tier.ALL, needs=PROXIED)
+@mirror_scenario(Tier.CI, needs=PROXIED)
 def a_group_that_has_moved_is_not_rewound(source: Cluster) -> list[str]:
     """ListGroups also fails or leaves the group out, as when its coordinator hangs or changes."""
     create(source, "orders")
@@ -129,7 +129,7 @@ def a_group_that_has_moved_is_not_rewound(source: Cluster) -> list[str]:
     return difference("the offsets", committed(copy, "billing"), {"orders-0": 8})
 
 
-@mirror_scenario(Tier.ALL, needs=PROXIED)
+@mirror_scenario(Tier.CI, needs=PROXIED)
 def clients_may_use_a_topic_before_the_switch_has_returned(source: Cluster) -> list[str]:
     copy = second_cluster(source, start=False)
     traffic = start_behind_proxy(copy)
@@ -150,7 +150,7 @@ def clients_may_use_a_topic_before_the_switch_has_returned(source: Cluster) -> l
     return []
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def failover_reports_the_ends_although_a_broker_hangs(source: Cluster) -> list[str]:
     create(source, "orders", partitions=3, count=30)
     mirror = start_mirror(source, second_cluster(source, THREE))
@@ -177,7 +177,7 @@ def a_killed_reversal_is_reported_and_can_be_repeated(source: Cluster) -> list[s
     return difference("the end", ends_of(mirror.promote("--reverse")), [20])
 
 
-@mirror_scenario(Tier.ALL, settings=ONE_NODE | CLEANING)
+@mirror_scenario(Tier.PRODUCT, settings=ONE_NODE | CLEANING)
 def interrupted_reversals_with_a_process_for_each_direction(source: Cluster) -> list[str]:
     def state(cluster: Cluster) -> object:
         latest = {record.key: record.payload for record in read(cluster, "table")}

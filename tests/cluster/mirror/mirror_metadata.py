@@ -19,7 +19,7 @@ OWN_RETENTION = "ringmain.mirror.retention"
 
 
 @mirror_scenario(Tier.CI)
-@mirror_scenario(Tier.ALL, nodes="Abc")
+@mirror_scenario(Tier.PRODUCT, nodes="Abc")
 def topics_partitions_and_settings_follow(source: Cluster) -> list[str]:
     copy = second_cluster(source)
     for topic in ("orders-archive", "app-private", "app-local"):
@@ -43,7 +43,7 @@ def topics_partitions_and_settings_follow(source: Cluster) -> list[str]:
     return difference("the topics", set(copy.query("topic", "list")) - {groups.GROUPS}, {"app-local", "app-new", "clock", "orders"})
 
 
-@mirror_scenario(Tier.ALL, settings=ONE_NODE | {"log.retention.ms": "-1"})
+@mirror_scenario(Tier.CI, settings=ONE_NODE | {"log.retention.ms": "-1"})
 def the_defaults_of_the_source_brokers_apply_to_the_copy(source: Cluster) -> list[str]:
     create(source, "orders")
     defaults = {"message.max.bytes": "100000", "log.message.timestamp.type": "LogAppendTime", "log.cleaner.delete.retention.ms": "1000"}
@@ -78,8 +78,8 @@ def offsets_are_copied_up_to_the_end_of_the_copy(source: Cluster) -> list[str]:
     return difference("the groups", {each["group"] for each in copy.query("group", "list")}, expected)
 
 
-@mirror_scenario(Tier.ALL, needs=[Need.KCAT, Need.KAFKA], settings=ONE_NODE | groups.SETTINGS)
-@mirror_scenario(Tier.ALL, nodes="Abc", settings=ONE_NODE | groups.SETTINGS)
+@mirror_scenario(Tier.CI, needs=[Need.KCAT, Need.KAFKA], settings=ONE_NODE | groups.SETTINGS)
+@mirror_scenario(Tier.PRODUCT, nodes="Abc", settings=ONE_NODE | groups.SETTINGS)
 def offsets_of_every_type_of_group_are_copied(source: Cluster) -> list[str]:
     create(source, "orders", partitions=2, count=50)
     groups.assign_classic(source, "classic", "orders", [0, 1], {0: 0, 1: 5})
@@ -102,7 +102,7 @@ def offsets_of_every_type_of_group_are_copied(source: Cluster) -> list[str]:
 
 
 @mirror_scenario(Tier.CI)
-@mirror_scenario(Tier.ALL, nodes="Abc")
+@mirror_scenario(Tier.PRODUCT, nodes="Abc")
 def the_log_start_follows_and_missed_records_are_reported(source: Cluster) -> list[str]:
     create(source, "orders", count=1100)
     mirror = start_mirror(source)
@@ -143,7 +143,7 @@ def a_standby_that_ignores_deletions_keeps_its_records(source: Cluster) -> list[
     return difference("the settings that are not copied", absent, {"retention.bytes", "retention.ms"})
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def a_standby_that_ignores_deletions_follows_only_what_keeps_more(source: Cluster) -> list[str]:
     keys, problems = ("cleanup.policy", "retention.ms", "retention.bytes"), []
     cases: dict[str, tuple[str, str, list[str | None]]] = {  # the source's settings at first and later, and then the copy's

@@ -62,13 +62,13 @@ def offsets_wait_for_the_output(source: Cluster) -> list[str]:
     return hold_behind_a_transaction(source, 1)
 
 
-@mirror_scenario(Tier.ALL)
-@mirror_scenario(Tier.ALL, nodes="Abc")
+@mirror_scenario(Tier.CI)
+@mirror_scenario(Tier.PRODUCT, nodes="Abc")
 def offsets_wait_for_the_output_that_another_process_copies(source: Cluster) -> list[str]:
     return hold_behind_a_transaction(source, 2)
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def offsets_wait_for_a_new_topic_and_do_not_need_a_refresh(source: Cluster) -> list[str]:
     """The destination refuses the new topic at first."""
     create(source, "orders")
@@ -85,7 +85,7 @@ def offsets_wait_for_a_new_topic_and_do_not_need_a_refresh(source: Cluster) -> l
     return difference("the output", offsets(mirror.destination, "invoices"), offsets(source, "invoices"))
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.PRODUCT)
 def offsets_move_while_a_throttled_copy_stays_behind(source: Cluster) -> list[str]:
     create(source, "orders", count=5000)
     create(source, "invoices", count=0)
@@ -107,7 +107,7 @@ def offsets_move_while_a_throttled_copy_stays_behind(source: Cluster) -> list[st
     return []
 
 
-@mirror_scenario(Tier.ALL, needs=[Need.KCAT, Need.KAFKA], start=False)
+@mirror_scenario(Tier.CI, needs=[Need.KCAT, Need.KAFKA], start=False)
 def stale_metadata_does_not_let_offsets_pass_their_output(source: Cluster) -> list[str]:
     def hide(response: Fields) -> None:
         for topic in response["Topics"]:
@@ -129,7 +129,7 @@ def stale_metadata_does_not_let_offsets_pass_their_output(source: Cluster) -> li
     return difference("the offset", committed(mirror.destination, "billing"), {"orders-0": 2})
 
 
-@mirror_scenario(Tier.ALL, needs=[Need.KCAT, Need.KAFKA])
+@mirror_scenario(Tier.CI, needs=[Need.KCAT, Need.KAFKA])
 def a_log_start_waits_for_a_commit_that_fails(source: Cluster) -> list[str]:
     create(source, "orders")
     commit_offset(source, "billing", "orders", 2)
@@ -148,7 +148,7 @@ def a_log_start_waits_for_a_commit_that_fails(source: Cluster) -> list[str]:
     return difference("the offset", committed(copy, "billing"), {"orders-0": 9})
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def a_stopped_partition_of_another_process_does_not_hold_the_offsets(source: Cluster) -> list[str]:
     for topic in ("invoices", "orders"):
         create(source, topic)
@@ -163,7 +163,7 @@ def a_stopped_partition_of_another_process_does_not_hold_the_offsets(source: Clu
     return []
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def a_consumer_without_membership_is_not_rewound_after_its_move(source: Cluster) -> list[str]:
     create(source, "orders", count=20)
     for group in ("moved", "reset", "tried"):
@@ -187,8 +187,8 @@ def a_consumer_without_membership_is_not_rewound_after_its_move(source: Cluster)
     return difference("the offsets", [committed(copy, group)["orders-0"] for group in ("moved", "reset", "tried")], [15, 1, 7])
 
 
-@mirror_scenario(Tier.ALL, needs=[Need.KCAT, Need.KAFKA], settings=ONE_NODE | groups.SETTINGS)
-@mirror_scenario(Tier.ALL, nodes="Abc", settings=ONE_NODE | groups.SETTINGS)
+@mirror_scenario(Tier.CI, needs=[Need.KCAT, Need.KAFKA], settings=ONE_NODE | groups.SETTINGS)
+@mirror_scenario(Tier.PRODUCT, nodes="Abc", settings=ONE_NODE | groups.SETTINGS)
 def only_the_subscribers_of_a_topic_block_its_promotion(source: Cluster) -> list[str]:
     for topic in ("orders", "other"):
         create(source, topic, partitions=2, count=0)

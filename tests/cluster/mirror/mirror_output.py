@@ -96,7 +96,7 @@ def compact_the_output(source: Cluster, process_count: int) -> tuple[Mirror, flo
     return mirror, acknowledged_ms, traffic.after.clear
 
 
-@mirror_scenario(Tier.ALL, needs=PROXY, settings=COMPACTING, start=False)
+@mirror_scenario(Tier.PRODUCT, needs=PROXY, settings=COMPACTING, start=False)
 def offsets_wait_for_the_record_that_replaces_a_compacted_one(source: Cluster) -> list[str]:
     mirror, _, release = compact_the_output(source, 1)
     time.sleep(2)
@@ -107,7 +107,7 @@ def offsets_wait_for_the_record_that_replaces_a_compacted_one(source: Cluster) -
     return difference("the values", [each.payload for each in read(mirror.destination, "t") if each.key == "account"], ["latest"])
 
 
-@mirror_scenario(Tier.ALL, needs=PROXY, settings=COMPACTING, start=False)
+@mirror_scenario(Tier.CI, needs=PROXY, settings=COMPACTING, start=False)
 def two_processes_name_no_time_after_compacted_output(source: Cluster) -> list[str]:
     """Only the process that copies the partition sees the compaction, so the other one may commit the offset."""
     mirror, acknowledged_ms, _ = compact_the_output(source, 2)
@@ -129,22 +129,22 @@ def truncate_the_output(source: Cluster, process_count: int, restarts: bool = Fa
     return require_no_claim(mirror, acknowledged_ms)
 
 
-@mirror_scenario(Tier.ALL, nodes="Rbc,Rb,Rb")
+@mirror_scenario(Tier.CI, nodes="Rbc,Rb,Rb")
 def offsets_wait_while_the_source_is_shorter(source: Cluster) -> list[str]:
     return truncate_the_output(source, 1)
 
 
-@mirror_scenario(Tier.ALL, nodes="Rbc,Rb,Rb")
+@mirror_scenario(Tier.CI, nodes="Rbc,Rb,Rb")
 def offsets_wait_while_the_source_of_another_process_is_shorter(source: Cluster) -> list[str]:
     return truncate_the_output(source, 2)
 
 
-@mirror_scenario(Tier.ALL, nodes="Rbc,Rb,Rb")
+@mirror_scenario(Tier.CI, nodes="Rbc,Rb,Rb")
 def offsets_wait_if_the_source_is_shorter_at_the_start(source: Cluster) -> list[str]:
     return truncate_the_output(source, 1, restarts=True)
 
 
-@mirror_scenario(Tier.ALL, nodes="Rbc,Rb,Rb", needs=PROXY)
+@mirror_scenario(Tier.CI, nodes="Rbc,Rb,Rb", needs=PROXY)
 def offsets_wait_for_a_shorter_source_if_the_copy_cannot_be_listed(source: Cluster) -> list[str]:
     def refuse(response: Fields) -> None:
         for partition in partitions_of(response):
@@ -163,7 +163,7 @@ def offsets_wait_for_a_shorter_source_if_the_copy_cannot_be_listed(source: Clust
     return difference("the group's offset", committed(mirror.destination, "billing"), {"orders-0": 2})
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def two_processes_name_no_time_after_the_output_in_a_new_topic(source: Cluster) -> list[str]:
     """On a busy machine the partition has been stopped for ten seconds by then, and the offset moves on."""
     create(source, "t")

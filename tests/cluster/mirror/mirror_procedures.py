@@ -155,7 +155,7 @@ def take_steps_1_to_3(site_a: Cluster) -> tuple[Manual, Clients]:
 
 
 @mirror_scenario(Tier.CI, needs=NEEDS)
-@mirror_scenario(Tier.ALL, needs=NEEDS, nodes="Abc")
+@mirror_scenario(Tier.PRODUCT, needs=NEEDS, nodes="Abc")
 def move_from_another_cluster(site_a: Cluster) -> list[str]:
     manual, clients = take_steps_1_to_3(site_a)
     site_b = manual.forth.destination

@@ -46,12 +46,12 @@ def two_kills_under_transactional_load(source: Cluster) -> list[str]:
     return kill_under_load(source, 2)
 
 
-@mirror_scenario(Tier.ALL, seconds=900)
+@mirror_scenario(Tier.CI, seconds=900)
 def many_kills_under_transactional_load(source: Cluster) -> list[str]:
     return kill_under_load(source, 20)
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.PRODUCT)
 def processes_share_the_partitions_and_replace_each_other(source: Cluster) -> list[str]:
     create(source, "orders", partitions=6)
     mirror, load = Mirror(source, second_cluster(source)), TransactionalLoad(source, "orders")
@@ -102,7 +102,7 @@ def a_process_that_was_paused_across_a_failover_changes_nothing(source: Cluster)
     return difference("the group's offsets", set(committed(copy, "billing").values()), {9})
 
 
-@mirror_scenario(Tier.ALL, needs=[Need.KCAT, Need.KAFKA])
+@mirror_scenario(Tier.CI, needs=[Need.KCAT, Need.KAFKA])
 def requests_that_arrive_after_a_failover_are_refused(source: Cluster) -> list[str]:
     copy = second_cluster(source, start=False)
     traffic = start_behind_proxy(copy)
@@ -127,7 +127,7 @@ def requests_that_arrive_after_a_failover_are_refused(source: Cluster) -> list[s
     return []
 
 
-@mirror_scenario(Tier.ALL, needs=[Need.KCAT, Need.LIBRDKAFKA], nodes=THREE, settings=THREE_NODES, seconds=900)
+@mirror_scenario(Tier.PRODUCT, needs=[Need.KCAT, Need.LIBRDKAFKA], nodes=THREE, settings=THREE_NODES, seconds=900)
 def leaders_change_in_both_clusters_under_load(source: Cluster) -> list[str]:
     create(source, "orders", partitions=6, count=0)
     create(source, "idle", count=100)

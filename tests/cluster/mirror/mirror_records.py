@@ -29,7 +29,7 @@ COMPACTING = ONE_NODE | {"log.cleaner.backoff.ms": "100", "log.cleaner.dedupe.bu
 
 
 @mirror_scenario(Tier.CI)
-@mirror_scenario(Tier.ALL, nodes="Abc")
+@mirror_scenario(Tier.PRODUCT, nodes="Abc")
 def batches_reach_every_replica_unchanged(source: Cluster) -> list[str]:
     topics = ("CreateTime", "LogAppendTime")
     for topic in topics:
@@ -49,7 +49,7 @@ def batches_reach_every_replica_unchanged(source: Cluster) -> list[str]:
     return difference("the process's files", sorted(path.name for path in mirror.folder.iterdir()), ["log", mirror.file.name])
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def a_batch_larger_than_a_fetch_is_copied(source: Cluster) -> list[str]:
     create(source, "orders", "max.message.bytes=30000000", "segment.bytes=30000000")
     (source.folder / "record").write_text("x" * 20000000)
@@ -61,7 +61,7 @@ def a_batch_larger_than_a_fetch_is_copied(source: Cluster) -> list[str]:
 
 
 @mirror_scenario(Tier.CI)
-@mirror_scenario(Tier.ALL, nodes="Abc")
+@mirror_scenario(Tier.PRODUCT, nodes="Abc")
 def only_committed_transactions_are_copied(source: Cluster) -> list[str]:
     create(source, "orders", count=0)
     Transaction(source, "orders").write(5, "aborted").abort()
@@ -84,7 +84,7 @@ def only_committed_transactions_are_copied(source: Cluster) -> list[str]:
 
 
 @mirror_scenario(Tier.CI, settings=COMPACTING)
-@mirror_scenario(Tier.ALL, settings=COMPACTING, nodes="Abc")
+@mirror_scenario(Tier.PRODUCT, settings=COMPACTING, nodes="Abc")
 def a_compacted_topic_keeps_its_gaps(source: Cluster) -> list[str]:
     """Only the source compacts, also the batch with which the restarted process compares."""
 
@@ -141,7 +141,7 @@ def a_log_starts_where_the_source_starts(source: Cluster) -> list[str]:
     return difference("the first offsets", {topic: read(mirror.destination, topic)[0].offset for topic in starts}, starts)
 
 
-@mirror_scenario(Tier.ALL, needs=[Need.KCAT, Need.KAFKA, Need.MINIO])
+@mirror_scenario(Tier.PRODUCT, needs=[Need.KCAT, Need.KAFKA, Need.MINIO])
 def a_chain_of_three_clusters_is_tiered_in_the_middle(source: Cluster) -> list[str]:
     with Minio(source.folder) as store:
         create(source, "orders", "segment.ms=200")
@@ -160,7 +160,7 @@ def a_chain_of_three_clusters_is_tiered_in_the_middle(source: Cluster) -> list[s
         return difference("the last copy's settings", set(settings_of(second.destination, "orders")), {*ESSENTIAL, SETTING, "segment.ms"})
 
 
-@mirror_scenario(Tier.ALL, needs=[Need.KCAT, Need.KAFKA, Need.MINIO])
+@mirror_scenario(Tier.CI, needs=[Need.KCAT, Need.KAFKA, Need.MINIO])
 def records_without_timestamps_do_not_expire_in_a_tiered_copy(source: Cluster) -> list[str]:
     """Their segment begins with the empty batch that covers the offsets below the log start."""
     untimed = bytearray(frames.batch())
@@ -203,7 +203,7 @@ def schemas_keep_their_ids(source: Cluster) -> list[str]:
     return difference("the next id", new.register("refunds-value", avro_record("Refund", id="long")), max(ids) + 1)
 
 
-@mirror_scenario(Tier.ALL, needs=[Need.KCAT, Need.KAFKA], start=False, timed=True)
+@mirror_scenario(Tier.PRODUCT, needs=[Need.KCAT, Need.KAFKA], start=False, timed=True)
 def the_throttle_is_reached_over_a_round_trip_of_100_ms(source: Cluster) -> list[str]:
     rate, batch, rounds = 2000000, frames.random_batch(20000), 40
     traffic = start_behind_proxy(source)

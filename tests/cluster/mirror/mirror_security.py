@@ -95,22 +95,22 @@ def copy_with_password(source: Cluster, mechanism: str) -> list[str]:
     return copy_with_login(source, mechanism, {"sasl.jaas.config": server}, {"sasl.jaas.config": client})
 
 
-@mirror_scenario(Tier.ALL, start=False, timed=True)
+@mirror_scenario(Tier.CI, start=False, timed=True)
 def logs_in_with_plain(source: Cluster) -> list[str]:
     return copy_with_password(source, "PLAIN")
 
 
-@mirror_scenario(Tier.ALL, start=False, timed=True)
+@mirror_scenario(Tier.CI, start=False, timed=True)
 def logs_in_with_scram_sha_256(source: Cluster) -> list[str]:
     return copy_with_password(source, "SCRAM-SHA-256")
 
 
-@mirror_scenario(Tier.ALL, start=False, timed=True, nodes="Abc")
+@mirror_scenario(Tier.PRODUCT, start=False, timed=True, nodes="Abc")
 def logs_in_with_scram_sha_512(source: Cluster) -> list[str]:
     return copy_with_password(source, "SCRAM-SHA-512")
 
 
-@mirror_scenario(Tier.ALL, start=False, timed=True)
+@mirror_scenario(Tier.PRODUCT, start=False, timed=True)
 def logs_in_with_oauth(source: Cluster) -> list[str]:
     os.environ["no_proxy"] = sasl.HOST
     identity = issue(source.folder / "provider", "/CN=provider", names=f"IP:{sasl.HOST}")
@@ -123,7 +123,7 @@ def logs_in_with_oauth(source: Cluster) -> list[str]:
         return copy_with_login(source, "OAUTHBEARER", server, client)
 
 
-@mirror_scenario(Tier.ALL, start=False, timed=True, needs=[Need.KCAT, Need.KERBEROS])
+@mirror_scenario(Tier.CI, start=False, timed=True, needs=[Need.KCAT, Need.KERBEROS])
 def logs_in_with_kerberos(source: Cluster) -> list[str]:
     def login(name: str) -> dict[str, str]:
         keytab = source.folder / f"{name.split('/')[0]}.keytab"
@@ -162,7 +162,7 @@ def acls_of(cluster: Cluster) -> set[str]:
     return {" ".join(row.values()) for row in cluster.query("acl", "list")}
 
 
-@mirror_scenario(Tier.ALL, start=False)
+@mirror_scenario(Tier.PRODUCT, start=False)
 def a_missing_acl_delays_only_its_topic(source: Cluster) -> list[str]:
     old, new = start_secured(source, "SASL_PLAINTEXT/PLAIN", "SASL_PLAINTEXT/PLAIN")
     copy = new.cluster
@@ -193,7 +193,7 @@ def a_missing_acl_delays_only_its_topic(source: Cluster) -> list[str]:
 
 
 @mirror_scenario(Tier.CI, settings=WITH_ACLS)
-@mirror_scenario(Tier.ALL, settings=WITH_ACLS, nodes="Abc")
+@mirror_scenario(Tier.PRODUCT, settings=WITH_ACLS, nodes="Abc")
 def acls_follow_until_a_topic_is_writable(source: Cluster) -> list[str]:
     copy = second_cluster(source, settings=WITH_ACLS)
     create(source, "orders")

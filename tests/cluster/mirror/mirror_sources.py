@@ -60,7 +60,7 @@ def start_with_zookeeper(cluster: Cluster) -> None:
     wait_until(lambda: cluster.alive() == [1], "the broker is registered")
 
 
-@mirror_scenario(Tier.ALL, nodes="Abc", kafka="2.8.2", start=False)
+@mirror_scenario(Tier.PRODUCT, nodes="Abc", kafka="2.8.2", start=False)
 def kafka_with_zookeeper_and_old_message_formats(source: Cluster) -> list[str]:
     """The process starts again at the end of each format, where it compares a converted batch."""
     start_with_zookeeper(source)
@@ -85,7 +85,7 @@ def kafka_with_zookeeper_and_old_message_formats(source: Cluster) -> list[str]:
     return move(mirror)
 
 
-@mirror_scenario(Tier.ALL, needs=[Need.KCAT, Need.PREVIOUS_RELEASE], start=False, prepare=release_without_mirrors)
+@mirror_scenario(Tier.PRODUCT, needs=[Need.KCAT, Need.PREVIOUS_RELEASE], start=False, prepare=release_without_mirrors)
 def ringmain_without_mirrors_is_a_source_but_no_destination(source: Cluster) -> list[str]:
     source.node(1).binary = release_without_mirrors()
     source.start()
@@ -120,7 +120,7 @@ def mock_of_redpanda_with_control_batches_and_a_lower_end(source: Cluster) -> li
     return move(mirror) + difference("the versions of Fetch", {exchange.version for exchange in redpanda.traffic.seen("Fetch")}, {11})
 
 
-@mirror_scenario(Tier.ALL, needs=[Need.KCAT, Need.KAFKA], start=False)
+@mirror_scenario(Tier.PRODUCT, needs=[Need.KCAT, Need.KAFKA], start=False)
 def mock_of_redpanda_replaces_a_topic_that_has_no_id(source: Cluster) -> list[str]:
     Redpanda(source)
     create(source, "orders")
@@ -133,7 +133,7 @@ def mock_of_redpanda_replaces_a_topic_that_has_no_id(source: Cluster) -> list[st
     return []
 
 
-@mirror_scenario(Tier.ALL, needs=[Need.KCAT, Need.KAFKA], start=False, settings=WITH_ACLS)
+@mirror_scenario(Tier.CI, needs=[Need.KCAT, Need.KAFKA], start=False, settings=WITH_ACLS)
 def mock_of_redpanda_denies_a_role(source: Cluster) -> list[str]:
     redpanda = Redpanda(source)
     create(source, "orders")

@@ -41,7 +41,7 @@ def the_process_follows_valid_changes_of_its_file(source: Cluster) -> list[str]:
     return difference("the starts", mirror.log().count("the mirror has started"), 2)
 
 
-@mirror_scenario(Tier.ALL, start=False)
+@mirror_scenario(Tier.PRODUCT, start=False)
 def the_process_takes_up_a_password_and_a_certificate(source: Cluster) -> list[str]:
     old, new = start_secured(source, "SASL_SSL/SCRAM-SHA-512", "SSL")
     secret, store = source.folder / "secret", source.folder / "trusted.pem"
@@ -69,7 +69,7 @@ def the_process_takes_up_a_password_and_a_certificate(source: Cluster) -> list[s
     return leaks(mirror)
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def a_hung_process_is_not_healthy(source: Cluster) -> list[str]:
     create(source, "orders")
     mirror = start_mirror(source)

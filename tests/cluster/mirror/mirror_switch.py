@@ -38,7 +38,7 @@ def ends_of(report: Report) -> list[int]:
 
 
 @mirror_scenario(Tier.CI)
-@mirror_scenario(Tier.ALL, nodes="Abc")
+@mirror_scenario(Tier.PRODUCT, nodes="Abc")
 def promote_waits_and_copies_the_offsets_once_more(source: Cluster) -> list[str]:
     for topic in ("orders", "other"):
         create(source, topic, partitions=2)
@@ -70,7 +70,7 @@ def promote_waits_and_copies_the_offsets_once_more(source: Cluster) -> list[str]
     return difference("the offsets after a second promote", committed(mirror.destination, "billing"), position)
 
 
-@mirror_scenario(Tier.ALL, needs=[Need.KCAT, Need.KAFKA])
+@mirror_scenario(Tier.CI, needs=[Need.KCAT, Need.KAFKA])
 def promote_fails_if_the_source_is_written_meanwhile(source: Cluster) -> list[str]:
     create(source, "orders")
     destination = second_cluster(source, start=False)
@@ -87,7 +87,7 @@ def promote_fails_if_the_source_is_written_meanwhile(source: Cluster) -> list[st
     return difference("the ends", [offsets(cluster, "orders") for cluster in (source, destination)], [[20], [10]])
 
 
-@mirror_scenario(Tier.ALL, nodes="Rbc,Rb", needs=[Need.KCAT, Need.KAFKA])
+@mirror_scenario(Tier.CI, nodes="Rbc,Rb", needs=[Need.KCAT, Need.KAFKA])
 def promote_copies_the_offsets_if_a_source_broker_dies_after_the_switch(source: Cluster) -> list[str]:
     """That broker has no partition, but it is asked for its groups as long as it is listed."""
     for topic in ("orders", "__consumer_offsets"):
@@ -138,7 +138,7 @@ def promote_with_reverse_changes_the_direction_without_copying_again(source: Clu
     return difference("the records", len(read(source, "orders")), 70)
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def a_refused_reversal_lets_the_transaction_end(source: Cluster) -> list[str]:
     create(source, "orders")
     mirror = start_mirror(source)
@@ -183,7 +183,7 @@ def failover_needs_no_source_and_is_not_undone(source: Cluster) -> list[str]:
     return []
 
 
-@mirror_scenario(Tier.ALL)
+@mirror_scenario(Tier.CI)
 def a_producer_id_of_the_source_can_be_used_again(source: Cluster) -> list[str]:
     def append(cluster: Cluster, value: bytes, sequence: int) -> None:
         def is_stored() -> bool:
@@ -210,7 +210,7 @@ def a_producer_id_of_the_source_can_be_used_again(source: Cluster) -> list[str]:
     return []
 
 
-@mirror_scenario(Tier.ALL, needs=[Need.KCAT, Need.LIBRDKAFKA], seconds=900)
+@mirror_scenario(Tier.PRODUCT, needs=[Need.KCAT, Need.LIBRDKAFKA], seconds=900)
 def a_failover_survives_a_killed_leader_or_controller(source: Cluster) -> list[str]:
     mirror = start_mirror(source, second_cluster(source, THREE))
     copy, problems = mirror.destination, []

@@ -22,7 +22,7 @@ def wait_for_switches(cluster: Cluster, value: str) -> None:
     wait_until(lambda: all(switches_at(node) == [value] for node in cluster.brokers), f"every broker has the switches '{value}'")
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA, Need.PREVIOUS_RELEASE], nodes="Rbc,Rb", prepare=programs.latest_release)
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA, Need.PREVIOUS_RELEASE], nodes="Rbc,Rb", prepare=programs.latest_release)
 def a_forwarded_switch_is_remembered_across_a_downgrade_until_it_is_removed(cluster: Cluster) -> list[str]:
     cluster.create("orders", *COPY, replicas=2)
     cluster.create("payments", *COPY, replicas=2)

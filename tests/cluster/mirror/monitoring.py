@@ -69,7 +69,7 @@ def the_lag_grows_without_a_process_and_ends_with_a_failover(source: Cluster) ->
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=ONE_NODE)
+@scenario(Tier.CI, nodes="Rbc", settings=ONE_NODE)
 def empty_batches_are_no_lag_in_seconds(source: Cluster) -> list[str]:
     """librdkafka commits the offset after the last record. That is a copied marker in one topic, and a gap in the other."""
     destination = second_cluster(source, start=False)
@@ -170,7 +170,7 @@ def stop_halfway(mirror: Mirror) -> None:
     mirror.stop()
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM, Need.NPM], nodes="Rbc", settings=ONE_NODE, prepare=axe.script)
+@scenario(Tier.PRODUCT, needs=[Need.CHROMIUM, Need.NPM], nodes="Rbc", settings=ONE_NODE, prepare=axe.script)
 def the_console_shows_the_lag_and_warns_of_a_dead_mirror(source: Cluster) -> list[str]:
     mirror = start_mirror(source)
     with Browser() as browser:
@@ -210,7 +210,7 @@ def send_status(node: Node, mirror: str, **status: int) -> None:
         require(b"{}" in frames.call(connection, DESCRIBE_CLUSTER, 0, b"\0\0\3" + tags), "the status is stored")
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc,Rb", start=False)
+@scenario(Tier.CI, needs=[Need.CHROMIUM], nodes="Rbc,Rb", start=False)
 def the_console_warns_of_what_processes_report_to_any_broker(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
     cluster.start()

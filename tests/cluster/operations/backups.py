@@ -60,12 +60,12 @@ def restore_all_nodes(cluster: Cluster) -> list[str]:
     return problems + (["a topic that was created after the backup exists"] if "later" in topics else [])
 
 
-@scenario(Tier.ALL, nodes="Rbc")
+@scenario(Tier.CI, nodes="Rbc")
 def single_node_is_restored(cluster: Cluster) -> list[str]:
     return restore_all_nodes(cluster)
 
 
-@scenario(Tier.ALL)
+@scenario(Tier.CI)
 def whole_cluster_is_restored(cluster: Cluster) -> list[str]:
     return restore_all_nodes(cluster) + compare(cluster, "orders")
 
@@ -110,7 +110,7 @@ def backups_that_were_taken_in_turn_are_restored(cluster: Cluster) -> list[str]:
     return problems + check_restored(cluster)
 
 
-@scenario(Tier.ALL)
+@scenario(Tier.CI)
 def node_from_an_old_backup_catches_up(cluster: Cluster) -> list[str]:
     cluster.create("orders")
     assert produce(cluster, "orders", "before\n")

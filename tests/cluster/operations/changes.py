@@ -63,7 +63,7 @@ def values_without_their_full_effect_are_accepted_with_a_warning(cluster: Cluste
     return problems + difference("the limit", metrics(node)["ringmain_replica_limit"], 100000)
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA], nodes="Rc,Rb,Rb")
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA], nodes="Rc,Rb,Rb")
 def kafka_configs_sets_the_root_logger(cluster: Cluster) -> list[str]:
     def configs(node: int, *words: str) -> str:
         return cluster.kafka("ConfigCommand", "--broker-logger", str(node), *words).stdout

@@ -151,7 +151,7 @@ FLOODS: list[tuple[Callable[[Cluster, str, list[Client]], Row], str]] = [
 
 
 @scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS)
-@scenario(Tier.ALL, nodes="Rbc", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc", settings=SETTINGS)
 def client_list_puts_each_flood_above_an_ordinary_client(cluster: Cluster) -> list[str]:
     """Earlier floods stay in the table for a minute, so each is compared with the clients that do not flood."""
     cluster.assign("orders", [node.id for node in cluster.brokers])
@@ -267,7 +267,7 @@ def expect_unreported(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab")
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab")
 def client_list_names_an_apache_kafka_broker(cluster: Cluster) -> list[str]:
     cluster.assign("orders", [1, 2])
     wait_until(lambda: any("fetcher" in (row["client_id"] or "") for row in listed(cluster, "--nodes")), "the follower fetches")
@@ -275,7 +275,7 @@ def client_list_names_an_apache_kafka_broker(cluster: Cluster) -> list[str]:
     return expect_unreported(cluster)
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SMALL, start=False, prepare=programs.previous_release)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL, start=False, prepare=programs.previous_release)
 def client_list_names_an_older_release(cluster: Cluster) -> list[str]:
     for node in cluster.nodes:
         node.binary = programs.previous_release()
@@ -308,7 +308,7 @@ def troubleshooting_leads_to_the_client_and_its_quota(cluster: Cluster) -> list[
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc,Rb", settings=SETTINGS, start=False)
+@scenario(Tier.CI, needs=[Need.CHROMIUM], nodes="Rbc,Rb", settings=SETTINGS, start=False)
 def the_console_adds_up_the_clients_of_all_brokers(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
     cluster.start()

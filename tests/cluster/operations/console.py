@@ -169,7 +169,7 @@ def records_are_refused_to_other_machines(cluster: Cluster) -> list[str]:
     return [] if statuses == [200, 403, 404, 404, 404, 200] else [f"the statuses are {statuses}"]
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SMALL, mode=Mode.ALONE)
+@scenario(Tier.PRODUCT, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SMALL, mode=Mode.ALONE)
 def the_console_opens_within_a_second_with_10000_partitions(cluster: Cluster) -> list[str]:
     """Needs an idle machine."""
     node = cluster.nodes[0]
@@ -190,7 +190,7 @@ def the_console_opens_within_a_second_with_10000_partitions(cluster: Cluster) ->
         return browser.errors + ([] if min(seconds) < 1 else [f"the console took {seconds} s"])
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab", start=False, settings=SMALL)
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab", start=False, settings=SMALL)
 def records_of_an_apache_kafka_broker_are_shown(cluster: Cluster) -> list[str]:
     node = cluster.nodes[0]
     open_metrics_ports(cluster)

@@ -108,7 +108,7 @@ def console_actions_have_the_viewers_acls_and_are_audited(cluster: Cluster) -> l
     return [] if node.stop() else ["the node does not stop cleanly after actions"]
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", start=False, settings=SMALL | STABLE_LEADERS | ACTIONS | LOGIN)
+@scenario(Tier.CI, nodes="Rbc,Rb", start=False, settings=SMALL | STABLE_LEADERS | ACTIONS | LOGIN)
 def the_console_names_a_rejected_record_type_only_to_a_reader_of_the_schemas(cluster: Cluster) -> list[str]:
     secure(cluster, "SASL_PLAINTEXT/PLAIN", "PLAINTEXT")
     start(cluster)
@@ -159,7 +159,7 @@ def console_actions_are_off_by_default_and_refuse_invalid_requests(cluster: Clus
     return []
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb", start=False, settings=SMALL | ACTIONS)
+@scenario(Tier.CI, nodes="Rc,Rb", start=False, settings=SMALL | ACTIONS)
 def a_node_stops_while_console_actions_wait_for_the_controller(cluster: Cluster) -> list[str]:
     controller, broker = cluster.nodes
     start(cluster)
@@ -267,12 +267,12 @@ def check_sites(cluster: Cluster, login: str) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SMALL | ACTIONS)
+@scenario(Tier.PRODUCT, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SMALL | ACTIONS)
 def no_other_site_starts_a_console_action_without_a_login(cluster: Cluster) -> list[str]:
     return check_sites(cluster, "")
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SMALL | ACTIONS | LOGIN)
+@scenario(Tier.PRODUCT, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SMALL | ACTIONS | LOGIN)
 def no_other_site_starts_a_console_action_after_a_login(cluster: Cluster) -> list[str]:
     secure(cluster, "SASL_PLAINTEXT/PLAIN", "PLAINTEXT")
     cluster.settings["super.users"] += ";User:alice"

@@ -24,7 +24,7 @@ def count_records(steps: list[dict[str, Any]]) -> int:
     return sum(len(step.get("records", [])) for step in steps)
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", start=False, settings=SMALL | STABLE_LEADERS | {"broker.session.timeout.ms": "60000"})
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", start=False, settings=SMALL | STABLE_LEADERS | {"broker.session.timeout.ms": "60000"})
 def a_leader_that_hangs_delays_a_read_of_many_partitions_only_once(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     open_metrics_ports(cluster)

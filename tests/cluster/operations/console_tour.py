@@ -170,7 +170,7 @@ def the_main_console_pages_pass_axe_and_keep_the_focus(cluster: Cluster) -> list
     return check_pages(cluster, [page for page in PAGES if page[0] in ("overview", "topic", "group-without-offset", "acls")])
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rbc", start=False, settings=SETTINGS, prepare=axe.script)
+@scenario(Tier.PRODUCT, needs=NEEDS, nodes="Rbc", start=False, settings=SETTINGS, prepare=axe.script)
 def every_console_page_passes_axe_and_keeps_the_focus(cluster: Cluster) -> list[str]:
     return check_pages(cluster, PAGES)
 
@@ -185,7 +185,7 @@ def save_page(browser: Browser, path: Path, width: int) -> None:
     browser.screenshot(path)
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, settings=SETTINGS | {"ringmain.slow.request.ms": "100"}, prepare=axe.script, seconds=900)
+@scenario(Tier.PRODUCT, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, settings=SETTINGS | {"ringmain.slow.request.ms": "100"}, prepare=axe.script, seconds=900)
 def console_screenshots(cluster: Cluster) -> list[str]:
     """Saves NAME-WIDTH.png of each page and dialog, and console.png for docs/, in $RINGMAIN_SCREENSHOTS or build/screenshots."""
     folder = Path(os.environ.get("RINGMAIN_SCREENSHOTS", TOP / "build/screenshots"))

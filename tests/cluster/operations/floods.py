@@ -22,32 +22,32 @@ def others_go_on_beside_a_short_flood_of_producer_ids(cluster: Cluster) -> list[
     return measure(cluster, "producer-ids", 3).problems()
 
 
-@scenario(Tier.ALL, nodes=NODES, start=False)
+@scenario(Tier.PRODUCT, nodes=NODES, start=False)
 def others_go_on_beside_a_flood_of_producer_ids(cluster: Cluster) -> list[str]:
     return measure(cluster, "producer-ids", LONG_S).problems()
 
 
-@scenario(Tier.ALL, nodes=NODES, start=False)
+@scenario(Tier.PRODUCT, nodes=NODES, start=False)
 def others_go_on_beside_a_flood_of_topics(cluster: Cluster) -> list[str]:
     return measure(cluster, "topics", LONG_S).problems()
 
 
-@scenario(Tier.ALL, nodes=NODES, start=False)
+@scenario(Tier.PRODUCT, nodes=NODES, start=False)
 def others_go_on_beside_a_flood_of_groups(cluster: Cluster) -> list[str]:
     return measure(cluster, "groups", LONG_S).problems()
 
 
-@scenario(Tier.ALL, nodes=NODES, start=False)
+@scenario(Tier.PRODUCT, nodes=NODES, start=False)
 def others_go_on_beside_a_flood_of_unread_responses(cluster: Cluster) -> list[str]:
     return measure(cluster, "unread-responses", LONG_S).problems()
 
 
-@scenario(Tier.ALL, nodes=NODES, start=False)
+@scenario(Tier.PRODUCT, nodes=NODES, start=False)
 def others_go_on_beside_a_flood_of_connections(cluster: Cluster) -> list[str]:
     return measure(cluster, "connections", LONG_S).problems()
 
 
-@scenario(Tier.ALL, nodes=NODES, start=False)
+@scenario(Tier.PRODUCT, nodes=NODES, start=False)
 def others_go_on_beside_a_flood_of_handshakes(cluster: Cluster) -> list[str]:
     return measure(cluster, "handshakes", LONG_S).problems()
 

@@ -85,7 +85,7 @@ def identity_empty_nodes_wait_for_the_one_with_data(cluster: Cluster) -> list[st
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def identity_initial_voter_votes_before_its_first_fetch(cluster: Cluster) -> list[str]:
     """The third node meets the others one after the other, and is killed before they elect a controller."""
     first, second, third = cluster.nodes
@@ -119,7 +119,7 @@ def expect_to_wait_for(first: Node, others: list[Node]) -> None:
     expect_records(first.cluster, 1)
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS)
 def identity_discarded_log_does_not_help_a_lagging_voter_win(cluster: Cluster) -> list[str]:
     first, lagging, third = cluster.nodes
     lagging.stop()
@@ -130,7 +130,7 @@ def identity_discarded_log_does_not_help_a_lagging_voter_win(cluster: Cluster) -
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def identity_single_voter_grows_by_two_as_the_manual_says(cluster: Cluster) -> list[str]:
     first, *new = cluster.nodes
     first.settings = {"controller.quorum.voters": f"1@{first.host}:{first.controller_port}"}
@@ -272,7 +272,7 @@ def identity_successor_uses_the_new_address_of_the_previous_leader(cluster: Clus
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def identity_search_for_a_stopped_voter_blames_no_other_node(cluster: Cluster) -> list[str]:
     """Two of four voters keep asking for votes, and look for the missing ones at each other's address."""
     cluster.settings["controller.quorum.bootstrap.servers"] = ",".join(f"{node.host}:9093" for node in cluster.nodes)
@@ -309,7 +309,7 @@ def overrides_of(page: str, heading: str) -> dict[str, str]:
     return dict(re.findall(r"--override ([\w.]+)=([^\s`]+)", section))
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def identity_two_static_survivors_continue_as_the_manual_says(cluster: Cluster) -> list[str]:
     other, forced, *lost = cluster.nodes
     start(cluster.nodes, "--cluster", cluster.hosts)
@@ -336,7 +336,7 @@ def identity_two_static_survivors_continue_as_the_manual_says(cluster: Cluster) 
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def identity_one_of_two_voters_is_removed_as_the_manual_says(cluster: Cluster) -> list[str]:
     first, second, third = found(cluster)
     upgrade_voters(cluster)
@@ -377,7 +377,7 @@ def identity_joining_brokers_get_one_id_each(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS, start=False)
 def identity_only_voter_does_not_lead_its_followers_as_a_single_node(cluster: Cluster) -> list[str]:
     first, second = cluster.nodes
     start([first], "--cluster", first.host)
@@ -394,7 +394,7 @@ def identity_only_voter_does_not_lead_its_followers_as_a_single_node(cluster: Cl
 
 
 @scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS, start=False)
-@scenario(Tier.ALL, nodes="Abc,Rb", start=False)
+@scenario(Tier.PRODUCT, nodes="Abc,Rb", start=False)
 def identity_join_takes_the_listener_names(cluster: Cluster) -> list[str]:
     first, second = cluster.nodes
     listeners = f"INTERNAL://{first.address},CONTROLLER://{first.host}:{first.controller_port}"
@@ -455,7 +455,7 @@ def identity_follower_of_an_idle_cluster_writes_snapshots(cluster: Cluster) -> l
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=SETTINGS)
 def identity_a_paused_broker_exits_after_it_was_replaced(cluster: Cluster) -> list[str]:
     _, old, new = cluster.nodes
     new.stop()

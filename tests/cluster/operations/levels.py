@@ -152,7 +152,7 @@ def levels_a_leader_stops_when_it_commits_an_unknown_level(cluster: Cluster) -> 
     return []
 
 
-@scenario(Tier.ALL, nodes="Ac,Rb", start=False)
+@scenario(Tier.PRODUCT, nodes="Ac,Rb", start=False)
 def levels_nodes_stop_until_a_later_kafka_is_downgraded(cluster: Cluster) -> list[str]:
     """Level 34 is an unstable level of Apache Kafka 4.4."""
     leader, broker = cluster.nodes
@@ -210,7 +210,7 @@ def levels_are_upgraded_on_a_controller_of_the_previous_release(cluster: Cluster
     return []
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb", start=False)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", start=False)
 def levels_an_upgrade_keeps_the_min_insync_replicas_of_the_brokers(cluster: Cluster) -> list[str]:
     for node in cluster.nodes:
         node.settings["min.insync.replicas"] = "2" if node in cluster.brokers else "1"
@@ -228,7 +228,7 @@ def levels_an_upgrade_keeps_the_min_insync_replicas_of_the_brokers(cluster: Clus
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc", start=False)
+@scenario(Tier.CI, nodes="Rbc", start=False)
 def levels_are_the_first_records_of_a_new_cluster(cluster: Cluster) -> list[str]:
     """A registration before them would have the newest record version, which an older Kafka cannot read."""
     node = cluster.node(1)
@@ -270,8 +270,8 @@ def levels_a_first_snapshot_without_voters_starts_no_cluster(cluster: Cluster) -
     return []
 
 
-@scenario(Tier.ALL, nodes="Abc", start=False)
-@scenario(Tier.ALL, nodes="Abc", start=False, kafka=PREVIOUS_KAFKA)
+@scenario(Tier.PRODUCT, nodes="Abc", start=False)
+@scenario(Tier.PRODUCT, nodes="Abc", start=False, kafka=PREVIOUS_KAFKA)
 def levels_and_users_of_our_format_are_read_by_kafka(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     use_dynamic_quorum(cluster)
@@ -312,7 +312,7 @@ def start_and_stop_an_observer(cluster: Cluster) -> None:
 
 
 @scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rc,Rb,Rc,Rc", start=False)
-@scenario(Tier.ALL, nodes="Ac,Rb,Rc,Rc", start=False)
+@scenario(Tier.PRODUCT, nodes="Ac,Rb,Rc,Rc", start=False)
 def levels_a_controller_stays_unregistered(cluster: Cluster) -> list[str]:
     witness = cluster.node(4)
     witness.settings |= SNAPSHOTS
@@ -328,7 +328,7 @@ def levels_a_controller_stays_unregistered(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rc,Ac", start=False)
+@scenario(Tier.PRODUCT, nodes="Rc,Rb,Rc,Ac", start=False)
 def levels_kafkas_tool_unregisters_a_controller(cluster: Cluster) -> list[str]:
     start_and_stop_an_observer(cluster)
     done = cluster.kafka("ClusterTool", "unregister-controller", "--id", "3")

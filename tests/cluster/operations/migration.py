@@ -204,7 +204,7 @@ def round_trip(cluster: Cluster, level: str, *format_options: str) -> list[str]:
 
 
 @scenario(Tier.CI, nodes="Abc", settings=SETTINGS, start=False)
-@scenario(Tier.ALL, nodes="Abc", settings=SETTINGS, start=False, kafka=PREVIOUS_KAFKA)
+@scenario(Tier.PRODUCT, nodes="Abc", settings=SETTINGS, start=False, kafka=PREVIOUS_KAFKA)
 def apache_describes_the_same_after_ringmain(cluster: Cluster) -> list[str]:
     return round_trip(cluster, "modern")
 
@@ -214,7 +214,7 @@ def apache_describes_the_same_at_an_old_metadata_version(cluster: Cluster) -> li
     return round_trip(cluster, "old", "--release-version", "3.6")
 
 
-@scenario(Tier.ALL, nodes="Abc", settings=SETTINGS, start=False, kafka=OLDEST_KAFKA)
+@scenario(Tier.PRODUCT, nodes="Abc", settings=SETTINGS, start=False, kafka=OLDEST_KAFKA)
 def apache_3_describes_the_same_after_ringmain(cluster: Cluster) -> list[str]:
     return round_trip(cluster, "old")
 
@@ -275,7 +275,7 @@ def without_static_settings(lines: set[str]) -> set[str]:
     return {line for line in lines if not line.endswith((" DEFAULT_CONFIG", " STATIC_BROKER_CONFIG"))}
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", settings=THREE_NODES, start=False, seconds=1800)
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", settings=THREE_NODES, start=False, seconds=1800)
 def secured_cluster_keeps_its_cidr_rules_and_dead_letter_queue(cluster: Cluster) -> list[str]:
     """At Apache Kafka's default levels, node by node to Ringmain and back, under load and with unchanged settings."""
     security = secure(cluster, "SASL_SSL/SCRAM-SHA-512", "SSL")
@@ -303,13 +303,13 @@ def secured_cluster_keeps_its_cidr_rules_and_dead_letter_queue(cluster: Cluster)
     return problems + changes(before, after) + load.stop() + security.leaks()
 
 
-@scenario(Tier.ALL, nodes="Abc,Rb")
+@scenario(Tier.PRODUCT, nodes="Abc,Rb")
 def preflight_accepts_a_plain_cluster(cluster: Cluster) -> list[str]:
     cluster.create("plain", "--config", "retention.ms=1000000", replicas=2)
     return check_preflight(cluster, {})
 
 
-@scenario(Tier.ALL, nodes="Abc", start=False, kafka=OLDEST_KAFKA)
+@scenario(Tier.PRODUCT, nodes="Abc", start=False, kafka=OLDEST_KAFKA)
 def preflight_reports_security_settings_that_apache_does_not_apply(cluster: Cluster) -> list[str]:
     node, dynamic = cluster.node(1), "listener.name.sasl_plaintext.plain.sasl.jaas.config"
     upper_case = "listener.name.SASL_PLAINTEXT.plain.sasl.jaas.config"
@@ -328,7 +328,7 @@ def preflight_reports_security_settings_that_apache_does_not_apply(cluster: Clus
     return check_preflight(cluster, expected) + difference("the hosts that preflight reports", reported, list(hosts[3:]))
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab", kafka=OLDEST_KAFKA)
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab", kafka=OLDEST_KAFKA)
 def preflight_reports_a_stopped_broker_through_kafka_3(cluster: Cluster) -> list[str]:
     stopped = cluster.add(Plan("R", "b"))
     stopped.format()
@@ -341,7 +341,7 @@ def preflight_reports_a_stopped_broker_through_kafka_3(cluster: Cluster) -> list
     return check_preflight(cluster, {"unchecked": ["3 This broker is fenced"]})
 
 
-@scenario(Tier.ALL, nodes="Ac,Rb")
+@scenario(Tier.PRODUCT, nodes="Ac,Rb")
 def invalid_broker_settings_do_not_reach_apaches_controller(cluster: Cluster) -> list[str]:
     """It would store them, and its brokers would then ignore all dynamic settings."""
     node, problems = cluster.node(2), []
@@ -358,7 +358,7 @@ def invalid_broker_settings_do_not_reach_apaches_controller(cluster: Cluster) ->
     return problems + difference("the error for a null value", code, wire.Code.INVALID_REQUEST)
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb", start=False)
+@scenario(Tier.CI, nodes="Rc,Rb", start=False)
 def describe_says_why_an_old_metadata_version_hides_the_balancer(cluster: Cluster) -> list[str]:
     cluster.format_options = ["--release-version", "3.6"]
     cluster.start()
@@ -366,7 +366,7 @@ def describe_says_why_an_old_metadata_version_hides_the_balancer(cluster: Cluste
     return [] if "Below metadata.version 3.7-IV0" in shown else [f"cluster describe prints {shown}"]
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Ab", start=False)
+@scenario(Tier.PRODUCT, nodes="Rc,Rb,Ab", start=False)
 def apache_broker_runs_under_our_controller_at_the_oldest_metadata_version(cluster: Cluster) -> list[str]:
     for node in cluster.nodes:
         node.format("--release-version", "3.3")
@@ -384,7 +384,7 @@ def apache_broker_runs_under_our_controller_at_the_oldest_metadata_version(clust
     return [] if records == ["record"] * 2 else [f"the topic has {records}"]
 
 
-@scenario(Tier.ALL, nodes="Abc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, nodes="Abc", settings=SETTINGS, start=False)
 def apache_finds_its_remote_segments_after_ringmain(cluster: Cluster) -> list[str]:
     node, remote = cluster.node(1), cluster.folder / "remote"
     remote.mkdir()

@@ -71,7 +71,7 @@ def health_checks_respond_while_the_start_blocks_on_a_disk(cluster: Cluster) -> 
     return problems + expect_state(node, "ok", 200, 3)
 
 
-@scenario(Tier.ALL, nodes="Rbc", start=False, settings=SMALL)
+@scenario(Tier.CI, nodes="Rbc", start=False, settings=SMALL)
 def a_stuck_shard_fails_the_liveness_check(cluster: Cluster) -> list[str]:
     ptrace_seize, ptrace_interrupt, ptrace_detach = 0x4206, 0x4207, 17
     node, libc = cluster.nodes[0], ctypes.CDLL(None)
@@ -87,7 +87,7 @@ def a_stuck_shard_fails_the_liveness_check(cluster: Cluster) -> list[str]:
     return ([] if is_reported else ["/live does not report the shard"]) + expect_state(node, "ok", 200, 3)
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", start=False, settings=SMALL | STABLE_LEADERS)
+@scenario(Tier.CI, nodes="Rbc,Rb", start=False, settings=SMALL | STABLE_LEADERS)
 def a_topics_counters_do_not_fall_when_a_replica_leaves(cluster: Cluster) -> list[str]:
     """Prometheus would take that for a restart, and count all that is left as new traffic."""
     node, name = cluster.node(1), 'kafka_server_brokertopicmetrics_messagesin_total{topic="events"}'

@@ -12,7 +12,7 @@ SETTINGS = {"offsets.topic.num.partitions": "1", "offsets.topic.replication.fact
 
 
 @scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", settings=SETTINGS)
-@scenario(Tier.ALL, nodes="Abc", settings=SETTINGS)
+@scenario(Tier.PRODUCT, nodes="Abc", settings=SETTINGS)
 def the_newest_request_versions_get_kafkas_errors(cluster: Cluster) -> list[str]:
     address = (cluster.node(1).host, cluster.node(1).port)
 

@@ -111,7 +111,7 @@ def wrong_settings(node: Node) -> list[tuple[Settings, str, Settings]]:
     ]
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc", settings=SETTINGS, start=False)
 def refused_settings_start_once_they_follow_the_advice(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     for wrong, advice, change in wrong_settings(node):
@@ -123,7 +123,7 @@ def refused_settings_start_once_they_follow_the_advice(cluster: Cluster) -> list
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="Rbc", settings=SETTINGS, start=False)
 def refused_files_and_places_start_once_they_follow_the_advice(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     private, temporary = node.folder / "systemd-private-1", node.folder / "tmp"
@@ -196,7 +196,7 @@ def wrong_directories(node: Node, first: Path, second: Path) -> list[tuple[Calla
     ]
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc", settings=SETTINGS, start=False)
 def refused_directories_start_once_they_follow_the_advice(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     first, second = node.data / "first", node.data / "second drive"
@@ -220,7 +220,7 @@ def refused_directories_start_once_they_follow_the_advice(cluster: Cluster) -> l
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS, start=False)
 def refused_brokers_start_after_the_printed_command(cluster: Cluster) -> list[str]:
     first, node = cluster.nodes
     metadata = node.folder / "metadata"
@@ -255,7 +255,7 @@ def discard_as_printed(node: Node) -> None:
             subprocess.run(["sh", "-c", command], check=True)
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def a_voter_with_a_corrupt_quorum_state_starts_after_the_printed_command(cluster: Cluster) -> list[str]:
     node = cluster.node(3)
     for each in cluster.nodes:
@@ -269,7 +269,7 @@ def a_voter_with_a_corrupt_quorum_state_starts_after_the_printed_command(cluster
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, nodes="Rbc", settings=SETTINGS, start=False)
 def only_a_removed_directory_with_replicas_is_reported(cluster: Cluster) -> list[str]:
     node, warning = cluster.node(1), "its partitions are offline"
     first, second = node.data / "first", node.data / "second"
@@ -329,7 +329,7 @@ def restore_voter_as_advised(cluster: Cluster) -> None:
     expect_healthy(cluster)
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def a_dynamic_voter_gets_a_new_metadata_drive_with_any_number_of_servers(cluster: Cluster) -> list[str]:
     node = cluster.node(3)
     start_dynamic_voters(cluster)
@@ -348,7 +348,7 @@ def a_dynamic_voter_gets_a_new_metadata_drive_with_any_number_of_servers(cluster
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc", settings=SETTINGS, start=False)
 def one_of_two_voters_gets_a_new_metadata_drive(cluster: Cluster) -> list[str]:
     node = cluster.node(2)
     node.settings = {"metadata.log.dir": str(node.folder / "metadata drive")}
@@ -365,7 +365,7 @@ def one_of_two_voters_gets_a_new_metadata_drive(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def dynamic_voters_move_their_metadata_logs_one_after_the_other(cluster: Cluster) -> list[str]:
     start_dynamic_voters(cluster)
     for node in cluster.nodes:
@@ -376,7 +376,7 @@ def dynamic_voters_move_their_metadata_logs_one_after_the_other(cluster: Cluster
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def voters_that_all_have_outdated_logs_name_their_newer_copies(cluster: Cluster) -> list[str]:
     for node in cluster.nodes:
         node.settings = {"metadata.log.dir": str(node.folder / "metadata")}
@@ -400,7 +400,7 @@ def voters_that_all_have_outdated_logs_name_their_newer_copies(cluster: Cluster)
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rc", settings=SETTINGS, start=False)
 def an_only_voter_with_a_new_metadata_drive_is_told_to_restore_it(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     metadata = node.folder / "metadata"
@@ -422,7 +422,7 @@ def an_only_voter_with_a_new_metadata_drive_is_told_to_restore_it(cluster: Clust
 # ---- clusters ---------------------------------------------------------------------------------------------------------
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rbc", settings=SETTINGS, start=False)
 def refused_joins_start_once_they_follow_the_advice(cluster: Cluster) -> list[str]:
     first, node, foreign = cluster.nodes
     cluster.excluded, foreign.settings = [foreign], {"node.id": "1"}
@@ -454,7 +454,7 @@ def refused_joins_start_once_they_follow_the_advice(cluster: Cluster) -> list[st
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def refused_host_lists_start_once_they_follow_the_advice(cluster: Cluster) -> list[str]:
     first, node, foreign = cluster.nodes
     cluster.excluded, foreign.settings = [foreign], {"node.id": "1"}
@@ -477,7 +477,7 @@ def refused_host_lists_start_once_they_follow_the_advice(cluster: Cluster) -> li
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings={"ringmain.shards": "1"}, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings={"ringmain.shards": "1"}, start=False)
 def refused_duplicate_starts_once_the_other_process_has_stopped(cluster: Cluster) -> list[str]:
     first, node, twin = cluster.nodes
     twin.settings = {"node.id": "2"}
@@ -494,7 +494,7 @@ def refused_duplicate_starts_once_the_other_process_has_stopped(cluster: Cluster
     return []
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rc,Rb", settings=SETTINGS, start=False)
 def refused_link_starts_once_it_has_credentials(cluster: Cluster) -> list[str]:
     controller, node = cluster.nodes
     key = "listener.name.controller.plain.sasl.jaas.config"
@@ -513,7 +513,7 @@ def refused_link_starts_once_it_has_credentials(cluster: Cluster) -> list[str]:
 # ---- what is not refused ----------------------------------------------------------------------------------------------
 
 
-@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="Rbc", settings=SETTINGS | {"ringmain.memory.bytes": str(128 << 20)}, start=False)
+@scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="Rbc", settings=SETTINGS | {"ringmain.memory.bytes": str(128 << 20)}, start=False)
 def the_default_reserve_suits_a_small_volume(cluster: Cluster) -> list[str]:
     with drives(cluster, [256]) as (drive,):
         cluster.start()

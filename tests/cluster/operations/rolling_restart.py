@@ -125,7 +125,7 @@ def what_cannot_outlast_a_stop_gives_only_a_warning(cluster: Cluster) -> list[st
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", start=False, settings=SETTINGS)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc", start=False, settings=SETTINGS)
 def a_controller_that_has_lost_its_vote_is_not_in_sync(cluster: Cluster) -> list[str]:
     node = cluster.nodes[2]
     open_metrics_ports(cluster)
@@ -161,7 +161,7 @@ def a_controller_that_has_just_stopped_is_not_counted(cluster: Cluster) -> list[
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Abc,Rbc", start=False, settings={"min.insync.replicas": "2"})
+@scenario(Tier.PRODUCT, nodes="Rbc,Abc,Rbc", start=False, settings={"min.insync.replicas": "2"})
 def a_rolling_restart_is_paced_beside_apache_kafka(cluster: Cluster) -> list[str]:
     ours = [node for node in cluster.nodes if node.plan.kind == "R"]
     for node in ours:

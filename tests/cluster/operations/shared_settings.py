@@ -45,7 +45,7 @@ def restart(node: Node, *options: str) -> None:
 
 
 @scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS, start=False)
-@scenario(Tier.ALL, nodes="Abc,Rb", start=False)
+@scenario(Tier.PRODUCT, nodes="Abc,Rb", start=False)
 def join_adopts_the_shared_settings_and_keeps_them(cluster: Cluster) -> list[str]:
     first, second = cluster.nodes
     first.settings = dict(SHARED)
@@ -69,7 +69,7 @@ def join_adopts_the_shared_settings_and_keeps_them(cluster: Cluster) -> list[str
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS, start=False)
 def a_joined_broker_restarts_without_space_for_its_settings(cluster: Cluster) -> list[str]:
     first, second = cluster.nodes
     first.settings = dict(SHARED)
@@ -81,7 +81,7 @@ def a_joined_broker_restarts_without_space_for_its_settings(cluster: Cluster) ->
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS, start=False)
 def a_joined_broker_keeps_its_retention_without_its_first_log_directory(cluster: Cluster) -> list[str]:
     first, second = cluster.nodes
     first.settings = dict(SHARED)
@@ -115,7 +115,7 @@ def a_restart_follows_the_cluster_but_never_shortens_retention(cluster: Cluster)
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.PREVIOUS_RELEASE], nodes="Rbc,Rb", settings=SETTINGS, start=False)
+@scenario(Tier.CI, needs=[Need.PREVIOUS_RELEASE], nodes="Rbc,Rb", settings=SETTINGS, start=False)
 def a_broker_that_joined_under_the_previous_release_is_reported_and_then_adopts(cluster: Cluster) -> list[str]:
     first, second = cluster.nodes
     first.settings, first.binary, second.binary = dict(SHARED), programs.previous_release(), programs.previous_release()
@@ -157,7 +157,7 @@ def join_is_refused_without_the_authorizer_and_the_bucket(cluster: Cluster) -> l
 
 
 @scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS)
-@scenario(Tier.ALL, nodes="Rbc,Ab", settings=SETTINGS)
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab", settings=SETTINGS)
 def commands_give_nothing_to_a_broker_whose_own_file_differs(cluster: Cluster) -> list[str]:
     balancer.fill(cluster, "orders", [1], 4, 10)
     require_equal("differences", problems(cluster, "settings_differ"), [])
@@ -178,7 +178,7 @@ def commands_give_nothing_to_a_broker_whose_own_file_differs(cluster: Cluster) -
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings=SETTINGS | {"ringmain.balancer.interval.ms": "300", "ringmain.balancer.disk.max.load": "1"}, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=SETTINGS | {"ringmain.balancer.interval.ms": "300", "ringmain.balancer.disk.max.load": "1"}, start=False)
 def a_broker_that_has_its_share_takes_repairs_whatever_its_retention(cluster: Cluster) -> list[str]:
     cluster.node(2).settings = {"log.retention.hours": "1"}
     cluster.start()
@@ -194,7 +194,7 @@ def a_broker_that_has_its_share_takes_repairs_whatever_its_retention(cluster: Cl
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings=SETTINGS | balancer.OFF, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=SETTINGS | balancer.OFF, start=False)
 def new_topics_do_not_expose_old_ones_to_a_shorter_retention(cluster: Cluster) -> list[str]:
     cluster.node(2).settings = {"log.retention.hours": "1"}
     cluster.start()
@@ -207,7 +207,7 @@ def new_topics_do_not_expose_old_ones_to_a_shorter_retention(cluster: Cluster) -
     return []
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb,Rb", settings=SETTINGS | balancer.OFF)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb,Rb", settings=SETTINGS | balancer.OFF)
 def a_broker_with_a_shorter_retention_is_reported_but_leads_and_gets_new_topics(cluster: Cluster) -> list[str]:
     balancer.fill(cluster, "orders", [2, 3, 4], 1, 10)
     short = cluster.node(3)
@@ -256,7 +256,7 @@ def a_leader_without_the_clients_listener_is_not_taken_for_a_stopped_one(cluster
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab", settings=SETTINGS | SHARED | AUTHORIZER, start=False)
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab", settings=SETTINGS | SHARED | AUTHORIZER, start=False)
 def apache_kafka_with_the_same_secured_file_does_not_differ(cluster: Cluster) -> list[str]:
     for node in cluster.nodes:
         listeners = f"PLAINTEXT://{node.address},CLIENT://{node.host}:{free_port(node.host)}"
@@ -282,7 +282,7 @@ def a_minimum_isr_that_the_first_start_has_stored_is_reported(cluster: Cluster) 
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def join_at_the_address_of_a_lost_controller_says_how_to_replace_it(cluster: Cluster) -> list[str]:
     hosts, lost = ",".join(node.host for node in cluster.nodes), cluster.node(3)
     start(cluster.nodes, "--cluster", hosts)
@@ -294,7 +294,7 @@ def join_at_the_address_of_a_lost_controller_says_how_to_replace_it(cluster: Clu
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def join_knows_the_ids_of_a_dynamic_quorum(cluster: Cluster) -> list[str]:
     hosts, voter = ",".join(node.host for node in cluster.nodes), cluster.node(3)
     start(cluster.nodes, "--cluster", hosts)

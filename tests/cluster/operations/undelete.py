@@ -70,7 +70,7 @@ def a_topic_is_undeleted_from_the_only_replica_that_was_in_sync_and_has_its_file
     return []
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb,Ab", settings=SETTINGS)
+@scenario(Tier.PRODUCT, nodes="Rc,Rb,Rb,Ab", settings=SETTINGS)
 def an_undelete_is_refused_while_apache_kafka_runs_which_reads_its_records(cluster: Cluster) -> list[str]:
     first, second, apache = cluster.brokers
     cluster.assign("orders", [first.id, second.id, apache.id])
@@ -85,7 +85,7 @@ def an_undelete_is_refused_while_apache_kafka_runs_which_reads_its_records(clust
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=SETTINGS)
+@scenario(Tier.PRODUCT, nodes="Rbc", settings=SETTINGS)
 def a_controller_of_apache_kafka_replays_deleted_and_undeleted_topics(cluster: Cluster) -> list[str]:
     (node,) = cluster.nodes
     for name in ("orders", "other"):
@@ -101,7 +101,7 @@ def a_controller_of_apache_kafka_replays_deleted_and_undeleted_topics(cluster: C
     return []
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb,Rb", settings=SETTINGS | {"transaction.state.log.num.partitions": "1"})
+@scenario(Tier.PRODUCT, nodes="Rc,Rb,Rb,Rb", settings=SETTINGS | {"transaction.state.log.num.partitions": "1"})
 def every_replica_of_an_undeleted_topic_has_its_open_transaction_aborted(cluster: Cluster) -> list[str]:
     def require_committed(when: str) -> None:
         words = ("consume", "orders", "--beginning", "--isolation", "committed", "--exit")

@@ -8,7 +8,7 @@ from tests.harness.numbered_topic import create, write
 from tests.harness.scenario import Need, Tier, scenario
 
 
-@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="Rbc", start=False)
+@scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="Rbc", start=False)
 def a_tmpfs_without_a_size_is_not_full(cluster: Cluster) -> list[str]:
     with drives(cluster, [0]):
         cluster.start()

@@ -89,12 +89,12 @@ def rolling_upgrade_under_load(cluster: Cluster) -> list[str]:
     return workload.verify()
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, seconds=900)
+@scenario(Tier.PRODUCT, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, seconds=900)
 def rolling_upgrade_and_downgrade_under_load(cluster: Cluster) -> list[str]:
     return upgrade_and_downgrade(cluster, programs.previous_release())
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, seconds=900, prepare=programs.latest_release)
+@scenario(Tier.PRODUCT, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, seconds=900, prepare=programs.latest_release)
 def latest_release_is_upgraded_and_downgraded_under_load(cluster: Cluster) -> list[str]:
     return upgrade_and_downgrade(cluster, programs.latest_release())
 
@@ -103,7 +103,7 @@ def release_with_journals_per_shard() -> str:
     return programs.build_release("2f663b6")  # 0.4
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, seconds=900, prepare=release_with_journals_per_shard)
+@scenario(Tier.PRODUCT, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, seconds=900, prepare=release_with_journals_per_shard)
 def journals_per_shard_are_upgraded_and_downgraded_under_load(cluster: Cluster) -> list[str]:
     return upgrade_and_downgrade(cluster, release_with_journals_per_shard())
 
@@ -125,12 +125,12 @@ def release_without_mirrors() -> str:
     return programs.build_release("92c1fe1")  # 0.6
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, seconds=900, prepare=release_without_mirrors)
+@scenario(Tier.PRODUCT, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, seconds=900, prepare=release_without_mirrors)
 def release_without_mirrors_is_upgraded_and_downgraded_under_load(cluster: Cluster) -> list[str]:
     return upgrade_and_downgrade(cluster, release_without_mirrors())
 
 
-@scenario(Tier.ALL, needs=[Need.PREVIOUS_RELEASE], nodes="Rbc,Rb", start=False, prepare=release_without_mirrors)
+@scenario(Tier.PRODUCT, needs=[Need.PREVIOUS_RELEASE], nodes="Rbc,Rb", start=False, prepare=release_without_mirrors)
 def topics_are_mirrored_only_while_every_node_supports_it(cluster: Cluster) -> list[str]:
     old, new = release_without_mirrors(), cluster.binary
     setting = ("--config", "ringmain.mirror=site-a/source/" + "A" * 22)

@@ -24,7 +24,7 @@ def tells_level(node: Node) -> bool:
         return b"kraft.version" in s.recv(65536)
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA])
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA])
 def static_voters_become_dynamic(cluster: Cluster) -> list[str]:
     """kraft.version 1; then one of them leaves the quorum, and the others go on without it."""
     if sum(n.is_controller for n in cluster.nodes) < 3:

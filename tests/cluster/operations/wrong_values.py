@@ -89,7 +89,7 @@ def require_no_leadership(cluster: Cluster, node: Node, count: int) -> None:
     require(node.id not in leaders(cluster, "orders") | leaders(cluster, f"new-{count}"), "the others still lead")
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA, Need.KCAT], start=False, settings=SETTINGS, seconds=900)
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA, Need.KCAT], start=False, settings=SETTINGS, seconds=900)
 def a_wrong_value_stops_at_the_first_node(cluster: Cluster) -> list[str]:
     security = start(cluster)
     other, _, node = cluster.nodes
@@ -119,7 +119,7 @@ def a_wrong_value_stops_at_the_first_node(cluster: Cluster) -> list[str]:
     return load.stop()
 
 
-@scenario(Tier.ALL, nodes="Rc,Rc,Rc,Rb", start=False, settings={"ringmain.shards": "1"})
+@scenario(Tier.PRODUCT, nodes="Rc,Rc,Rc,Rb", start=False, settings={"ringmain.shards": "1"})
 def a_controller_that_refuses_the_others_is_not_in_sync(cluster: Cluster) -> list[str]:
     secure(cluster, brokers="SASL_SSL/PLAIN", controllers="SSL")
     open_metrics_ports(cluster)
@@ -135,7 +135,7 @@ def a_controller_that_refuses_the_others_is_not_in_sync(cluster: Cluster) -> lis
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", start=False, settings={"ringmain.shards": "1"})
+@scenario(Tier.PRODUCT, nodes="Rbc,Rb", start=False, settings={"ringmain.shards": "1"})
 def the_only_controller_is_not_in_sync_after_it_has_fenced_the_others(cluster: Cluster) -> list[str]:
     secure(cluster, brokers="SASL_SSL/PLAIN", controllers="SSL")
     open_metrics_ports(cluster)
@@ -183,17 +183,17 @@ def upgrade_with_mistake(cluster: Cluster, release: str) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.PREVIOUS_RELEASE], start=False, settings=SETTINGS, prepare=lambda: programs.build_release(RELEASE_0_7))
+@scenario(Tier.PRODUCT, needs=[Need.PREVIOUS_RELEASE], start=False, settings=SETTINGS, prepare=lambda: programs.build_release(RELEASE_0_7))
 def a_wrong_value_stops_an_upgrade_from_0_7(cluster: Cluster) -> list[str]:
     return upgrade_with_mistake(cluster, RELEASE_0_7)
 
 
-@scenario(Tier.ALL, needs=[Need.PREVIOUS_RELEASE], start=False, settings=SETTINGS, prepare=lambda: programs.build_release(RELEASE_0_6))
+@scenario(Tier.PRODUCT, needs=[Need.PREVIOUS_RELEASE], start=False, settings=SETTINGS, prepare=lambda: programs.build_release(RELEASE_0_6))
 def a_wrong_value_stops_an_upgrade_from_0_6(cluster: Cluster) -> list[str]:
     return upgrade_with_mistake(cluster, RELEASE_0_6)
 
 
-@scenario(Tier.ALL, needs=[Need.PREVIOUS_RELEASE, Need.NAMESPACES], start=False, settings=SETTINGS,
+@scenario(Tier.PRODUCT, needs=[Need.PREVIOUS_RELEASE, Need.NAMESPACES], start=False, settings=SETTINGS,
           prepare=lambda: programs.build_release(RELEASE_0_6))
 def an_upgrade_from_0_6_waits_for_dns_caches(cluster: Cluster) -> list[str]:
     """Like a pod, the node finds its own name in /etc/hosts, while the others still have its previous address."""

@@ -248,7 +248,7 @@ def check_bad_schemas(registry: Registry) -> Iterator[str]:
 
 
 @scenario(Tier.CI, nodes="Rbc", settings=SMALL, start=False)
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings=SMALL, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=SMALL, start=False)
 def routes_behave_as_confluent_documents_them(cluster: Cluster) -> list[str]:
     registries = start_registries(cluster)
     problems = list(check_ids(registries[0]))
@@ -259,7 +259,7 @@ def routes_behave_as_confluent_documents_them(cluster: Cluster) -> list[str]:
     return [*problems, *check_groups(registry), *check_client_expectations(registry)]
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Rbc", settings={"ringmain.shards": "1"}, start=False, timed=True, mode=Mode.ALONE)
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA], nodes="Rbc", settings={"ringmain.shards": "1"}, start=False, timed=True, mode=Mode.ALONE)
 def bad_schemas_do_not_delay_produce(cluster: Cluster) -> list[str]:
     registry = start_registries(cluster)[0]
     cluster.create("orders", replicas=1)

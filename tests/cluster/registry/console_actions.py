@@ -114,7 +114,7 @@ def check_resending(cluster: Cluster, console: Console) -> None:
         require(send_both_ways(cluster, dialog, "copy") == source | {"partition": 0}, f"record {offset} is copied exactly")
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS)
+@scenario(Tier.PRODUCT, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS)
 def the_console_produces_and_resends_records(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
     registry = start_registries(cluster)[0]
@@ -130,7 +130,7 @@ def the_console_produces_and_resends_records(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS)
+@scenario(Tier.CI, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS)
 def the_console_says_whether_a_failed_record_may_be_stored(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
     cluster.start()
@@ -171,7 +171,7 @@ def check_losses(cluster: Cluster, browser: Browser) -> None:
         dialog.submit(warning).submit(warning)
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS)
+@scenario(Tier.CI, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS)
 def the_console_creates_a_topic_and_asks_before_a_setting_deletes_records(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
     cluster.settings["ssl.key.password"] = "not-for-viewers"
@@ -206,7 +206,7 @@ def offsets_of(cluster: Cluster, group: str) -> list[int]:
     return [row["was"] for row in sorted(rows, key=lambda row: row["partition"])]
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS | {"log.retention.ms": "-1"})
+@scenario(Tier.CI, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS | {"log.retention.ms": "-1"})
 def the_console_resets_the_offsets_that_it_has_previewed(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
     cluster.start()

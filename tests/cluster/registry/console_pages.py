@@ -236,7 +236,7 @@ def the_console_applies_the_acls_of_subjects(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS | {"ringmain.http.listener.name": "BROKER"})
+@scenario(Tier.CI, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS | {"ringmain.http.listener.name": "BROKER"})
 def charts_name_the_permission_that_they_need(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
     start_registries(cluster, secure(cluster, "SASL_PLAINTEXT/PLAIN", "PLAINTEXT"))
@@ -250,7 +250,7 @@ def charts_name_the_permission_that_they_need(cluster: Cluster) -> list[str]:
         return browser.errors
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS | {"ringmain.http.listener.name": "BROKER"})
+@scenario(Tier.CI, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS | {"ringmain.http.listener.name": "BROKER"})
 def odd_names_fit_the_console_and_its_commands_run(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
     security = secure(cluster, "SASL_PLAINTEXT/PLAIN", "PLAINTEXT")
@@ -306,7 +306,7 @@ def odd_names_fit_the_console_and_its_commands_run(cluster: Cluster) -> list[str
         return browser.errors
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS)
+@scenario(Tier.PRODUCT, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS)
 def the_console_reads_compacted_large_and_corrupt_records(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     open_metrics_ports(cluster)
@@ -356,7 +356,7 @@ def the_console_reads_compacted_large_and_corrupt_records(cluster: Cluster) -> l
         return browser.errors
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM, Need.MINIO], nodes="Rbc", start=False, settings=SETTINGS | ACTIONS)
+@scenario(Tier.PRODUCT, needs=[Need.CHROMIUM, Need.MINIO], nodes="Rbc", start=False, settings=SETTINGS | ACTIONS)
 def the_console_searches_tiered_storage(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     open_metrics_ports(cluster)
@@ -380,7 +380,7 @@ def the_console_searches_tiered_storage(cluster: Cluster) -> list[str]:
         return browser.errors
 
 
-@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="")
+@scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="")
 def the_demo_names_its_console_only_if_it_has_the_port(cluster: Cluster) -> list[str]:
     def line_about_the_console() -> str:
         with subprocess.Popen([cluster.binary, "demo"], cwd=cluster.folder, stdout=subprocess.PIPE, text=True) as demo:

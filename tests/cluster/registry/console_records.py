@@ -284,14 +284,14 @@ def the_console_filters_follows_and_exports_records(cluster: Cluster) -> list[st
         return browser.errors
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS)
+@scenario(Tier.PRODUCT, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS)
 def one_order_among_a_million_is_found_and_sent_again(cluster: Cluster) -> list[str]:
     with Browser() as browser:
         check_one_order(cluster, open_console(cluster, browser), 1_000_000)
         return browser.errors
 
 
-@scenario(Tier.ALL, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS)
+@scenario(Tier.PRODUCT, needs=[Need.CHROMIUM], nodes="Rbc", start=False, settings=SETTINGS)
 def a_topic_of_300_partitions_is_listed_with_few_requests_and_followed(cluster: Cluster) -> list[str]:
     with Browser() as browser:
         console = open_console(cluster, browser)

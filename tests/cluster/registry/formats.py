@@ -87,7 +87,7 @@ def avro_verdicts_and_texts_equal_those_of_apache_avro(cluster: Cluster) -> list
         return [problem for problems in pool.map(check, range(len(pairs))) for problem in problems]
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=SMALL, start=False, prepare=python_clients)
+@scenario(Tier.PRODUCT, nodes="Rbc", settings=SMALL, start=False, prepare=python_clients)
 def jsonschema_finds_no_value_that_a_compatible_reader_refuses(cluster: Cluster) -> list[str]:
     registry = start_registries(cluster)[0]
     generator = JsonPairs(seed=1)

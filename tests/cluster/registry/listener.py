@@ -103,7 +103,7 @@ def port_bounds_requests_and_keeps_thousands_of_connections(cluster: Cluster) ->
     return check_many_clients(cluster, registry, 2000)
 
 
-@scenario(Tier.ALL, nodes="Rb,Rc", settings=ONE_BROKER, start=False, timed=True)
+@scenario(Tier.PRODUCT, nodes="Rb,Rc", settings=ONE_BROKER, start=False, timed=True)
 def many_clients_with_tls_and_scram_do_not_get_the_broker_fenced(cluster: Cluster) -> list[str]:
     registry = start_registries(cluster, secure(cluster, "SASL_SSL/SCRAM-SHA-512", "SSL"))[0]
     registry.must("POST", VERSIONS, BODY)
@@ -190,7 +190,7 @@ def certificate_is_a_login(cluster: Cluster) -> list[str]:
     return difference("without a certificate", Registry(url, security.context(False)).attempt("GET", VERSIONS).status, 0)
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=SMALL, start=False)
+@scenario(Tier.CI, nodes="Rbc", settings=SMALL, start=False)
 def simultaneous_handshakes_all_succeed(cluster: Cluster) -> list[str]:
     security, node, output = secure(cluster, "SSL", "SSL"), cluster.node(1), ssl.MemoryBIO()
     registry = start_registries(cluster, security)[0]
@@ -257,7 +257,7 @@ def demo_takes_the_next_port_if_8081_is_busy(cluster: Cluster) -> list[str]:
     return difference("on node 3", Registry("http://127.0.0.3:8082").get(f"/schemas/ids/{number}/schema"), "int") + stop_demo(cluster)
 
 
-@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="")
+@scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="")
 def secure_demo_has_a_closed_registry(cluster: Cluster) -> list[str]:
     require_equal("the URL", url := start_demo(cluster, "--secure"), "https://127.0.0.1:8081")
     folder = cluster.folder / "ringmain-demo/security"

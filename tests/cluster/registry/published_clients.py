@@ -32,7 +32,7 @@ def run_client(cluster: Cluster, records: object, *command: str | Path) -> Any:
     return json.loads(done.stdout)
 
 
-@scenario(Tier.ALL, needs=[Need.GO, Need.NPM], nodes="Rbc,Rb,Rb", settings=SMALL, start=False, seconds=1200, prepare=prepare)
+@scenario(Tier.PRODUCT, needs=[Need.GO, Need.NPM], nodes="Rbc,Rb,Rb", settings=SMALL, start=False, seconds=1200, prepare=prepare)
 def python_node_and_go_read_each_others_records(cluster: Cluster) -> list[str]:
     first, second, third = start_registries(cluster)
     for kind in KINDS:

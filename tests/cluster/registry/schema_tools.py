@@ -441,7 +441,7 @@ def gateway_users_have_only_their_own_subjects(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc", settings=SETTINGS, start=False)
 def removed_acl_ends_the_use_of_a_cached_schema(cluster: Cluster) -> list[str]:
     with gateway_that_has_granted_alice(cluster) as gateway:
         must(cluster, "acl", "remove", "--subject", "t-", "--resource-pattern-type", "prefixed")

@@ -342,7 +342,7 @@ def another_registry_writes_too(cluster: Cluster) -> list[str]:
     )
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SMALL, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL, start=False)
 def forwarded_write_is_audited_as_its_user(cluster: Cluster) -> list[str]:
     security, leader = (
         secure(cluster, "SASL_SSL/SCRAM-SHA-512", "SSL"),
@@ -383,7 +383,7 @@ def forwarded_write_is_audited_as_its_user(cluster: Cluster) -> list[str]:
 
 
 @scenario(
-    Tier.ALL,
+    Tier.CI,
     nodes="Rbc,Rb",
     settings=SMALL | {"transaction.state.log.replication.factor": "1"},
     start=False,
@@ -418,7 +418,7 @@ def write_waits_for_records_that_it_cannot_read_yet(cluster: Cluster) -> list[st
 
 
 @scenario(
-    Tier.ALL,
+    Tier.PRODUCT,
     nodes="Rbc",
     settings=SMALL | {"ringmain.memory.bytes": str(256 << 20)},
     start=False,
@@ -526,7 +526,7 @@ def writer_is_killed(cluster: Cluster) -> list[str]:
 
 
 @scenario(
-    Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=FAILOVER, start=False, namespaces=True
+    Tier.PRODUCT, nodes="Rbc,Rbc,Rbc", settings=FAILOVER, start=False, namespaces=True
 )
 def writer_is_killed_paused_and_isolated(cluster: Cluster) -> list[str]:
     return register_during(
@@ -541,7 +541,7 @@ def writer_is_killed_paused_and_isolated(cluster: Cluster) -> list[str]:
 
 
 @scenario(
-    Tier.ALL,
+    Tier.CI,
     nodes="Rbc,Rb",
     settings=FAILOVER | {"log.cleaner.backoff.ms": "50"},
     start=False,
@@ -577,7 +577,7 @@ def missing_replica_of_the_topic_is_reported_and_added(cluster: Cluster) -> list
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=FAILOVER | {"transaction.state.log.replication.factor": "1"}, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=FAILOVER | {"transaction.state.log.replication.factor": "1"}, start=False)
 def topic_grows_with_the_cluster_and_refuses_transactions(cluster: Cluster) -> list[str]:
     registries = [add_listener(node) for node in cluster.nodes]
     for number, (node, registry) in enumerate(zip(cluster.nodes, registries, strict=True), 1):
@@ -591,7 +591,7 @@ def topic_grows_with_the_cluster_and_refuses_transactions(cluster: Cluster) -> l
     return difference("the next id", registries[1].register("u", avro_record("u")), 3)
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings=FAILOVER, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=FAILOVER, start=False)
 def topic_has_no_unclean_election(cluster: Cluster) -> list[str]:
     registry, (_, leader, lagging) = start_registries(cluster)[0], cluster.nodes
     for topic in (TOPIC, "ordinary"):
@@ -608,7 +608,7 @@ def topic_has_no_unclean_election(cluster: Cluster) -> list[str]:
     return difference("the next id", registry.register("t", avro_record("b")), number + 1)
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings=FAILOVER | {"min.insync.replicas": "1"}, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=FAILOVER | {"min.insync.replicas": "1"}, start=False)
 def lost_id_is_not_assigned_again_after_unclean_elections(cluster: Cluster) -> list[str]:
     """Each replica acknowledges an id alone and loses it, the second one together with its own skip."""
     _, leader, lagging = cluster.nodes
@@ -633,7 +633,7 @@ def lost_id_is_not_assigned_again_after_unclean_elections(cluster: Cluster) -> l
     return difference("the ids", numbers, sorted(set(numbers)))
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=FAILOVER, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=FAILOVER, start=False)
 def only_replica_skips_ids_only_if_it_has_lost_its_log(cluster: Cluster) -> list[str]:
     registry, node = start_registries(cluster)[1], cluster.nodes[1]
     cluster.assign(TOPIC, [node.id], *COMPACT)
@@ -649,7 +649,7 @@ def only_replica_skips_ids_only_if_it_has_lost_its_log(cluster: Cluster) -> list
     return []
 
 
-@scenario(Tier.ALL, nodes="Rb,Abc", settings=SMALL, start=False)
+@scenario(Tier.PRODUCT, nodes="Rb,Abc", settings=SMALL, start=False)
 def apache_kafka_leads_and_deletes_the_topic(cluster: Cluster) -> list[str]:
     registry = start_registries(cluster)[0]
     ours, theirs = cluster.brokers
@@ -677,7 +677,7 @@ def apache_kafka_leads_and_deletes_the_topic(cluster: Cluster) -> list[str]:
     return difference("the next id", registry.register("t", avro_record("b")), 8)
 
 
-@scenario(Tier.ALL, nodes="Rb,Abc", settings=ONE_REPLICA, start=False)
+@scenario(Tier.PRODUCT, nodes="Rb,Abc", settings=ONE_REPLICA, start=False)
 def apache_kafkas_controller_creates_the_topic_for_a_broker_that_does_not_fsync(cluster: Cluster) -> list[str]:
     cluster.node(1).settings["ringmain.durability"] = "os"
     registry = start_registries(cluster)[0]
@@ -687,7 +687,7 @@ def apache_kafkas_controller_creates_the_topic_for_a_broker_that_does_not_fsync(
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=ONE_REPLICA | {"authorizer.class.name": AUTHORIZER, "allow.everyone.if.no.acl.found": "true"}, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=ONE_REPLICA | {"authorizer.class.name": AUTHORIZER, "allow.everyone.if.no.acl.found": "true"}, start=False)
 def refusal_of_the_controller_does_not_mean_that_there_are_no_schemas(cluster: Cluster) -> list[str]:
     """The controller authorizes before it looks for the topic, which a broker with old metadata may not know yet."""
     registry, everyone = start_registries(cluster)[1], "User:ANONYMOUS"

@@ -132,7 +132,7 @@ def a_validated_dead_letter_queue_loses_only_the_copies_that_it_rejects(cluster:
     return differences({"the dead letters": ({valid + "first", valid + "last"}, set(must(cluster, "consume", "dlq.jobs", "--exit").split()))})
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=SMALL | ONE_REPLICA, start=False, prepare=python_clients)
+@scenario(Tier.PRODUCT, nodes="Rbc", settings=SMALL | ONE_REPLICA, start=False, prepare=python_clients)
 def the_python_serializers_pass_validation_with_every_strategy(cluster: Cluster) -> list[str]:
     registry = start_registries(cluster)[0]
     client = Path(__file__).parents[2] / "harness/validated_producer.py"
@@ -141,7 +141,7 @@ def the_python_serializers_pass_validation_with_every_strategy(cluster: Cluster)
     return [done.stderr] if done.returncode else []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab", settings=SMALL, start=False)
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab", settings=SMALL, start=False)
 def an_apache_kafka_broker_serves_a_validated_topic_without_validating(cluster: Cluster) -> list[str]:
     registry = start_registries(cluster)[0]
     cluster.assign("_schemas", [1], "--config", "cleanup.policy=compact")

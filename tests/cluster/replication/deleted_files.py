@@ -28,11 +28,11 @@ def hands_over_and_is_repaired(cluster: Cluster, delete: Callable[[Path], None])
     return []
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb")
+@scenario(Tier.CI, nodes="Rc,Rb,Rb")
 def a_leader_whose_active_segment_is_deleted_hands_over(cluster: Cluster) -> list[str]:
     return hands_over_and_is_repaired(cluster, lambda path: (path / f"{0:020}.log").unlink())
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb")
+@scenario(Tier.CI, nodes="Rc,Rb,Rb")
 def a_leader_whose_directory_is_removed_hands_over(cluster: Cluster) -> list[str]:
     return hands_over_and_is_repaired(cluster, shutil.rmtree)

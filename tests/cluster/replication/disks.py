@@ -38,7 +38,7 @@ def place(cluster: Cluster, node: Node, topic: str) -> tuple[str, str]:
     return home, copy
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA, Need.LIBRDKAFKA])
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA, Need.LIBRDKAFKA])
 def replica_moves_between_log_dirs_under_load(cluster: Cluster) -> list[str]:
     node, other = cluster.brokers[:2]
     more = add_disk(node)
@@ -130,7 +130,7 @@ def last_in_sync_replica_starts_without_its_disk(cluster: Cluster) -> list[str]:
     return problems + compare(cluster, "kept")
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb")
+@scenario(Tier.CI, nodes="Rc,Rb")
 def an_unclean_election_brings_back_the_only_replica_after_it_has_lost_its_disk(cluster: Cluster) -> list[str]:
     (node,) = cluster.brokers
     cluster.assign("t", [node.id])
@@ -242,7 +242,7 @@ def corrupt_coordinator_hands_over_and_is_repaired(cluster: Cluster) -> list[str
     return problems + compare(cluster, "__consumer_offsets")
 
 
-@scenario(Tier.ALL, settings={**STABLE_LEADERS, "log.cleaner.backoff.ms": "200"})
+@scenario(Tier.CI, settings={**STABLE_LEADERS, "log.cleaner.backoff.ms": "200"})
 def replica_is_repaired_and_compacted_when_the_cleaner_finds_a_wrong_crc(cluster: Cluster) -> list[str]:
     node = first_ringmain_broker(cluster)
     cluster.assign("keys", [node.id, cluster.brokers[1].id], "--config", "segment.bytes=1048576")

@@ -43,7 +43,7 @@ def interrupt_fetcher(follower: Node, leader: Node, hook: str, rule: str, second
     return problems + [f"{rule}: restored only {delay:.1f} s after the repair"] * (delay > REPAIR_MAX_SECONDS)
 
 
-@scenario(Tier.ALL, needs=[Need.NFTABLES], nodes="Rc,Rb,Rb", namespaces=True, timed=True)
+@scenario(Tier.CI, needs=[Need.NFTABLES], nodes="Rc,Rb,Rb", namespaces=True, timed=True)
 def interrupted_link_is_logged_and_restored_at_once(cluster: Cluster) -> list[str]:
     leader, follower = cluster.brokers
     cluster.assign("orders", [leader.id, follower.id])
@@ -60,7 +60,7 @@ def interrupted_link_is_logged_and_restored_at_once(cluster: Cluster) -> list[st
     return problems
 
 
-@scenario(Tier.ALL, needs=[Need.NFTABLES], nodes="Rc,Rb,Rb", namespaces=True, timed=True)
+@scenario(Tier.CI, needs=[Need.NFTABLES], nodes="Rc,Rb,Rb", namespaces=True, timed=True)
 def second_outage_is_noticed_as_early_as_the_first(cluster: Cluster) -> list[str]:
     """The first one ends with a retransmitted SYN-ACK, so the kernel takes seconds of the outage for a round trip."""
     leader, follower = cluster.brokers
@@ -91,8 +91,8 @@ def change_controller(cluster: Cluster, kills: bool) -> None:
     active.start()
 
 
-@scenario(Tier.ALL, needs=[Need.NFTABLES], nodes="Rc,Rc,Rc,Rb,Rb", namespaces=True, start=False)
-@scenario(Tier.ALL, needs=[Need.NFTABLES], nodes="Rc,Rc,Rc,Rb,Ab", namespaces=True, start=False)
+@scenario(Tier.CI, needs=[Need.NFTABLES], nodes="Rc,Rc,Rc,Rb,Rb", namespaces=True, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.NFTABLES], nodes="Rc,Rc,Rc,Rb,Ab", namespaces=True, start=False)
 def firewall_in_front_of_the_brokers_fences_nobody(cluster: Cluster) -> list[str]:
     """The first firewall is there from the start; the others appear after the controllers have reached the brokers."""
     controllers = [node for node in cluster.nodes if node.is_controller]

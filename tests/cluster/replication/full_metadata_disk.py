@@ -47,7 +47,7 @@ def keep_filling(cluster: Cluster, is_active: bool) -> list[str]:
     return [] if has_moved_on else [f"the {role} controller's full disk stopped changes, or its broker went on serving"]
 
 
-@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="Rbc,Rbc,Rbc", start=False)
+@scenario(Tier.PRODUCT, needs=[Need.NAMESPACES], nodes="Rbc,Rbc,Rbc", start=False)
 def a_node_with_a_full_metadata_disk_leaves_the_work_to_the_others(cluster: Cluster) -> list[str]:
     enter_private_mounts()
     with contextlib.ExitStack() as mounts:
@@ -69,7 +69,7 @@ def fill_every_block(path: Path) -> None:
             file.write(bytes(4096))
 
 
-@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="Rbc", start=False, settings={"ringmain.shards": "1", "ringmain.journal.bytes": str(32 << 20)})
+@scenario(Tier.PRODUCT, needs=[Need.NAMESPACES], nodes="Rbc", start=False, settings={"ringmain.shards": "1", "ringmain.journal.bytes": str(32 << 20)})
 def a_broker_starts_on_a_full_btrfs(cluster: Cluster) -> list[str]:
     node, image, drive = cluster.node(1), cluster.folder / "image", cluster.folder / "drive"
     if shutil.which("mkfs.btrfs") is None or os.geteuid() != 0:

@@ -67,7 +67,7 @@ def cut_link_between_brokers_costs_seconds(cluster: Cluster) -> list[str]:
     return problems
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rbc,Rbc", namespaces=True, timed=True)
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rbc,Rbc", namespaces=True, timed=True)
 def cut_link_to_the_active_controller_costs_seconds(cluster: Cluster) -> list[str]:
     problems = []
     for name, both_ways, seconds in (("both-ways", True, 19), ("one-way", False, 8)):
@@ -78,7 +78,7 @@ def cut_link_to_the_active_controller_costs_seconds(cluster: Cluster) -> list[st
     return problems
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings={"log.retention.check.interval.ms": "2000"}, seconds=2700, timed=True, mode=Mode.APART)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc", settings={"log.retention.check.interval.ms": "2000"}, seconds=2700, timed=True, mode=Mode.APART)
 def ten_minutes_of_full_load_change_no_isr(cluster: Cluster) -> list[str]:
     limits = ("min.insync.replicas=2", "segment.bytes=134217728", "retention.bytes=134217728", "file.delete.delay.ms=1000")
     loads = []

@@ -164,7 +164,7 @@ def frozen(place: Path) -> Iterator[None]:
         subprocess.run(["fsfreeze", "--unfreeze", place], check=True)
 
 
-@scenario(Tier.ALL, nodes="Rb,Rbc,Rb", settings=LATE_FENCING, start=False)
+@scenario(Tier.PRODUCT, nodes="Rb,Rbc,Rb", settings=LATE_FENCING, start=False)
 def a_frozen_file_system_does_not_stop_the_other_drive(cluster: Cluster) -> list[str]:
     place = cluster.node(1).folder / "bad"
     with mounted(cluster.folder / "image", "2G", place):
@@ -174,7 +174,7 @@ def a_frozen_file_system_does_not_stop_the_other_drive(cluster: Cluster) -> list
             cluster.node(1).kill()
 
 
-@scenario(Tier.ALL, nodes="Rb,Rbc,Rb", settings=LATE_FENCING, start=False)
+@scenario(Tier.PRODUCT, nodes="Rb,Rbc,Rb", settings=LATE_FENCING, start=False)
 def a_hung_device_does_not_stop_the_other_drive(cluster: Cluster) -> list[str]:
     """The device is a file on a frozen file system. Without a journal, its fsyncs occupy all of the kernel's workers."""
     outer, place = cluster.folder / "outer", cluster.node(1).folder / "bad"

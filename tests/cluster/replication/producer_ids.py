@@ -58,6 +58,6 @@ def a_follower_forgets_the_producer_ids_of_a_flood(cluster: Cluster) -> list[str
     return flood_and_fail_over(cluster)
 
 
-@scenario(Tier.ALL, nodes="Rc,Ab,Rb", start=False)
+@scenario(Tier.PRODUCT, nodes="Rc,Ab,Rb", start=False)
 def a_follower_of_apache_kafka_forgets_the_producer_ids_of_a_flood(cluster: Cluster) -> list[str]:
     return flood_and_fail_over(cluster)

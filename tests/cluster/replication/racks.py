@@ -35,7 +35,7 @@ class Reader:
         return wait_for(lambda: len(self.values()) >= count and self.brokers()[-1:] == [broker], 30, 0.1)
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA])
+@scenario(Tier.CI, needs=[Need.LIBRDKAFKA])
 def consumer_fetches_from_its_rack(cluster: Cluster) -> list[str]:
     """It is told to read from the follower there, and gets everything, also what came while that one was gone: librdkafka waits for
     it, with Apache's brokers, too."""

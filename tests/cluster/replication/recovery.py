@@ -55,12 +55,12 @@ def a_restored_leader_costs_no_record(cluster: Cluster) -> list[str]:
     return restore_the_last_leader(cluster)
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Ab", needs=[Need.KAFKA])
+@scenario(Tier.PRODUCT, nodes="Rc,Rb,Ab", needs=[Need.KAFKA])
 def the_log_of_an_apache_broker_is_compared(cluster: Cluster) -> list[str]:
     return restore_the_last_leader(cluster)
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb", needs=[Need.PREVIOUS_RELEASE], start=False)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", needs=[Need.PREVIOUS_RELEASE], start=False)
 def the_log_of_the_previous_release_is_compared(cluster: Cluster) -> list[str]:
     cluster.node(3).binary = programs.previous_release()
     cluster.format_options = ["--release-version", "4.2"]
@@ -103,12 +103,12 @@ def outage_with_an_uncommitted_tail(cluster: Cluster) -> list[str]:
     return problems
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings=MANY_SHARDS)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", settings=MANY_SHARDS)
 def an_uncommitted_tail_is_not_elected(cluster: Cluster) -> list[str]:
     return outage_with_an_uncommitted_tail(cluster)
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Ab", needs=[Need.KAFKA])
+@scenario(Tier.PRODUCT, nodes="Rc,Rb,Ab", needs=[Need.KAFKA])
 def the_uncommitted_tail_of_an_apache_broker_is_not_elected(cluster: Cluster) -> list[str]:
     return outage_with_an_uncommitted_tail(cluster)
 
@@ -136,12 +136,12 @@ def outage_with_a_restored_tail(cluster: Cluster) -> list[str]:
     return expect_records(cluster, 200)
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings=MANY_SHARDS)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", settings=MANY_SHARDS)
 def committed_records_beat_a_restored_tail(cluster: Cluster) -> list[str]:
     return outage_with_a_restored_tail(cluster)
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Ab", needs=[Need.KAFKA])
+@scenario(Tier.PRODUCT, nodes="Rc,Rb,Ab", needs=[Need.KAFKA])
 def committed_records_of_an_apache_broker_beat_a_restored_tail(cluster: Cluster) -> list[str]:
     return outage_with_a_restored_tail(cluster)
 
@@ -252,6 +252,6 @@ def cordoned_brokers_get_no_partitions(cluster: Cluster) -> list[str]:
     return check_cordons(cluster)
 
 
-@scenario(Tier.ALL, nodes="Abc,Rb,Rb", needs=[Need.KAFKA], start=False)
+@scenario(Tier.PRODUCT, nodes="Abc,Rb,Rb", needs=[Need.KAFKA], start=False)
 def an_apache_controller_sees_our_cordons(cluster: Cluster) -> list[str]:
     return check_cordons(cluster)

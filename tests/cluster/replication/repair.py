@@ -94,22 +94,22 @@ def restart_all_with(cluster: Cluster, faults: list[Fault], is_clean: bool) -> l
     return expect_repair(cluster, nodes, whole)
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb,Rb", settings=SETTINGS)
 def the_only_intact_replica_leads_after_a_crash(cluster: Cluster) -> list[str]:
     return restart_all_with(cluster, [flip_the_last_bit, lose_the_end], is_clean=False)
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb,Rb", settings=SETTINGS)
 def the_last_leader_has_lost_its_end_after_a_clean_shutdown(cluster: Cluster) -> list[str]:
     return restart_all_with(cluster, [lose_the_end], is_clean=True)
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", settings=SETTINGS)
 def a_consumer_is_the_first_to_find_a_shortened_segment(cluster: Cluster) -> list[str]:
     return restart_all_with(cluster, [lambda node: lose_the_end(node, 2)], is_clean=True)
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", settings=SETTINGS)
 def a_follower_that_ends_inside_its_leaders_gap_keeps_its_records(cluster: Cluster) -> list[str]:
     """The leader loses records that the follower has, and later ones that it had alone."""
     leader, follower = nodes = cluster.brokers
@@ -136,7 +136,7 @@ def two_replicas_with_holes_in_different_places_repair_each_other(cluster: Clust
     return restart_all_with(cluster, [remove_two, remove_segment(2)], is_clean=False)
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", settings=SETTINGS)
 def followers_keep_the_oldest_segment_that_their_leader_has_lost(cluster: Cluster) -> list[str]:
     nodes = cluster.brokers
     whole = fill(cluster, nodes)
@@ -149,7 +149,7 @@ def followers_keep_the_oldest_segment_that_their_leader_has_lost(cluster: Cluste
     return expect_repair(cluster, nodes, whole)
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb,Rb", settings=SETTINGS)
 def a_rebuilt_replica_waits_for_the_intact_one(cluster: Cluster) -> list[str]:
     leader, rebuilt, intact = nodes = cluster.brokers
     whole = fill(cluster, nodes, "--config", "min.insync.replicas=1")
@@ -168,7 +168,7 @@ def a_rebuilt_replica_waits_for_the_intact_one(cluster: Cluster) -> list[str]:
     return problems + expect_repair(cluster, nodes, whole)
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb,Rb", settings=SETTINGS)
 def records_that_every_replica_has_lost_are_skipped(cluster: Cluster) -> list[str]:
     nodes = cluster.brokers
     fill(cluster, nodes)
@@ -195,17 +195,17 @@ def corrupt_the_running_leader(cluster: Cluster) -> list[str]:
     return expect_repair(cluster, nodes, whole)
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", settings=SETTINGS)
 def a_leader_that_finds_corruption_hands_over_and_is_repaired(cluster: Cluster) -> list[str]:
     return corrupt_the_running_leader(cluster)
 
 
-@scenario(Tier.ALL, nodes="Ac,Rb,Ab", needs=[Need.KAFKA], settings=SETTINGS)
+@scenario(Tier.PRODUCT, nodes="Ac,Rb,Ab", needs=[Need.KAFKA], settings=SETTINGS)
 def a_corrupt_leader_is_repaired_among_apache_nodes(cluster: Cluster) -> list[str]:
     return corrupt_the_running_leader(cluster)
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", settings=SETTINGS)
 def a_replica_whose_log_cannot_be_opened_does_not_lead(cluster: Cluster) -> list[str]:
     broken, other = nodes = cluster.brokers
     whole = fill(cluster, nodes, "--config", "min.insync.replicas=2")

@@ -15,7 +15,7 @@ from tests.harness.stalls import TimingProblem
 from tests.harness.topics import compare, produce, records, try_create
 
 
-@scenario(Tier.ALL)
+@scenario(Tier.CI)
 def killed_nodes_rejoin(cluster: Cluster) -> list[str]:
     problems = []
     for node in cluster.nodes:
@@ -27,7 +27,7 @@ def killed_nodes_rejoin(cluster: Cluster) -> list[str]:
     return problems
 
 
-@scenario(Tier.ALL)
+@scenario(Tier.CI)
 @scenario(Tier.CI, nodes="Abc,Rbc,Rbc")
 def topics_are_created_after_controller_failover(cluster: Cluster) -> list[str]:
     """With a single controller: when it is back."""
@@ -87,7 +87,7 @@ def leader_killed_under_load(cluster: Cluster) -> list[str]:
     return load.stop()
 
 
-@scenario(Tier.ALL, proxies=True)
+@scenario(Tier.CI, proxies=True)
 def leader_cut_off_from_the_controllers(cluster: Cluster) -> list[str]:
     """It may not acknowledge any more, although its followers could still be reached."""
     active = cluster.active_controller()
@@ -189,7 +189,7 @@ def unreplicated_records_are_truncated(cluster: Cluster) -> list[str]:
     return problems + compare(cluster, "tail")
 
 
-@scenario(Tier.ALL)
+@scenario(Tier.CI)
 def acks_all_waits_for_a_paused_follower(cluster: Cluster) -> list[str]:
     leader, follower = cluster.brokers[:2]
     cluster.assign("silent", [leader.id, follower.id])
@@ -204,7 +204,7 @@ def acks_all_waits_for_a_paused_follower(cluster: Cluster) -> list[str]:
     return ["acknowledged although the only follower was stopped"] if taken else compare(cluster, "silent")
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA])
+@scenario(Tier.CI, needs=[Need.LIBRDKAFKA])
 def follower_killed_under_load(cluster: Cluster) -> list[str]:
     cluster.create("follower", "--config", "min.insync.replicas=2")
     cluster.wait_for_isr("follower", 3)
@@ -219,7 +219,7 @@ def follower_killed_under_load(cluster: Cluster) -> list[str]:
     return load.stop() + compare(cluster, "follower")
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings=STABLE_LEADERS)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=STABLE_LEADERS)
 def the_only_controller_leaves_the_isr_before_it_stops(cluster: Cluster) -> list[str]:
     """Afterwards nothing can shrink the ISR, so acks=all would wait for its return."""
     controller = cluster.node(1)
@@ -233,7 +233,7 @@ def the_only_controller_leaves_the_isr_before_it_stops(cluster: Cluster) -> list
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA])
+@scenario(Tier.CI, needs=[Need.LIBRDKAFKA])
 def follower_with_an_empty_disk(cluster: Cluster) -> list[str]:
     leader, follower = cluster.brokers[:2]
     cluster.assign("empty", [leader.id, follower.id])
@@ -252,7 +252,7 @@ def follower_with_an_empty_disk(cluster: Cluster) -> list[str]:
     return load.stop() + compare(cluster, "empty")
 
 
-@scenario(Tier.ALL)
+@scenario(Tier.CI)
 def acks_all_fails_below_min_isr(cluster: Cluster) -> list[str]:
     leader, follower = cluster.brokers[:2]
     cluster.assign("few", [leader.id, follower.id])
@@ -271,7 +271,7 @@ def acks_all_fails_below_min_isr(cluster: Cluster) -> list[str]:
     return problems + compare(cluster, "few")
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA])
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA])
 def controllers_killed_under_load(cluster: Cluster) -> list[str]:
     cluster.create("controllers", "--config", "min.insync.replicas=2", partitions=3)
     load = Load(cluster, "controllers", 3)
@@ -284,7 +284,7 @@ def controllers_killed_under_load(cluster: Cluster) -> list[str]:
     return load.stop() + compare(cluster, "controllers")
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA, Need.LIBRDKAFKA])
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA, Need.LIBRDKAFKA])
 def reassignment_under_load(cluster: Cluster) -> list[str]:
     first, second, third = cluster.brokers[:3]
     cluster.assign("moved", [first.id, second.id])
@@ -302,7 +302,7 @@ def reassignment_under_load(cluster: Cluster) -> list[str]:
     return load.stop() + compare(cluster, "moved")
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA])
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA])
 def leader_paused_under_load(cluster: Cluster) -> list[str]:
     cluster.assign("paused", [n.id for n in cluster.expendable()[:3]], "--config", "min.insync.replicas=2")
     load = Load(cluster, "paused")
@@ -335,10 +335,10 @@ def rolling_restart_under_load(cluster: Cluster) -> list[str]:
     return problems + load.stop()
 
 
-@scenario(Tier.ALL)
+@scenario(Tier.CI)
 @scenario(Tier.CI, nodes="Abc,Rbc,Rbc")
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb,Ab", kafka=PREVIOUS_KAFKA)
-@scenario(Tier.ALL, needs=[Need.KCAT], nodes="Rc,Rb,Rb,Ab", kafka=OLDEST_KAFKA)
+@scenario(Tier.PRODUCT, nodes="Rc,Rb,Rb,Ab", kafka=PREVIOUS_KAFKA)
+@scenario(Tier.PRODUCT, needs=[Need.KCAT], nodes="Rc,Rb,Rb,Ab", kafka=OLDEST_KAFKA)
 def replicas_are_identical(cluster: Cluster) -> list[str]:
     """Compressed, transactional, in many batches."""
     cluster.create("equal", "--config", "segment.bytes=1048576")
@@ -356,7 +356,7 @@ def replicas_are_identical(cluster: Cluster) -> list[str]:
     return problems + compare(cluster, "equal")
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA])
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA])
 def broker_is_drained_and_rebalanced(cluster: Cluster) -> list[str]:
     """With `ringmain cluster`, while records come; topics with a replica on every broker stay."""
     cluster.create("spread", partitions=12, replicas=2)
@@ -378,7 +378,7 @@ def broker_is_drained_and_rebalanced(cluster: Cluster) -> list[str]:
     return problems + load.stop()
 
 
-@scenario(Tier.ALL)
+@scenario(Tier.CI)
 def interrupted_drain_is_resumed(cluster: Cluster) -> list[str]:
     cluster.create("interrupted", partitions=24, replicas=2)
     produce(cluster, "interrupted", ("x" * 1000 + "\n") * 20000)
@@ -396,10 +396,10 @@ def interrupted_drain_is_resumed(cluster: Cluster) -> list[str]:
     return [*problems, f"not all have moved: {places}"] if any(places) else problems
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA, Need.LIBRDKAFKA], seconds=900)
-@scenario(Tier.ALL, needs=[Need.KAFKA, Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", seconds=900)
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", seconds=900, kafka=PREVIOUS_KAFKA)
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", seconds=900, kafka=OLDEST_KAFKA)
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA, Need.LIBRDKAFKA], seconds=900)
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA, Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", seconds=900)
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", seconds=900, kafka=PREVIOUS_KAFKA)
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", seconds=900, kafka=OLDEST_KAFKA)
 def migration_to_the_other_implementation_and_back(cluster: Cluster) -> list[str]:
     """Ringmain's nodes become Apache's and the other way round, one at a time and under load, on the same directories."""
     cluster.create("kind", "--config", "min.insync.replicas=2", partitions=3)

@@ -52,7 +52,7 @@ def total(node: Node, name: str) -> float:
     return sum(value for key, value in metrics(node).items() if key.startswith(name))
 
 
-@scenario(Tier.ALL, needs=[Need.KCAT], settings=STABLE_LEADERS)
+@scenario(Tier.CI, needs=[Need.KCAT], settings=STABLE_LEADERS)
 def scrub_repairs_a_flipped_bit_in_every_replica(cluster: Cluster) -> list[str]:
     fill(cluster, [1, 2, 3])
     flipped = {1: 150, 2: 399, 3: 10}
@@ -70,7 +70,7 @@ def scrub_repairs_a_flipped_bit_in_every_replica(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.KCAT, Need.CHROMIUM], settings=STABLE_LEADERS, start=False)
+@scenario(Tier.CI, needs=[Need.KCAT, Need.CHROMIUM], settings=STABLE_LEADERS, start=False)
 def periodic_scrubbing_repairs_a_leader_and_the_console_shows_it(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
     cluster.start()
@@ -86,7 +86,7 @@ def periodic_scrubbing_repairs_a_leader_and_the_console_shows_it(cluster: Cluste
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.KCAT], settings=STABLE_LEADERS)
+@scenario(Tier.CI, needs=[Need.KCAT], settings=STABLE_LEADERS)
 def followers_rejoin_despite_a_raised_epoch_on_the_leader(cluster: Cluster) -> list[str]:
     fill(cluster, [1, 2, 3])
     with sorted(cluster.node(1).data.glob("t-0/*.log"))[2].open("r+b") as segment:
@@ -125,7 +125,7 @@ def lower_an_epoch_while_a_follower_is_down(cluster: Cluster) -> Node:
     return follower
 
 
-@scenario(Tier.ALL, settings=STABLE_LEADERS | {"auto.leader.rebalance.enable": "false"})
+@scenario(Tier.CI, settings=STABLE_LEADERS | {"auto.leader.rebalance.enable": "false"})
 def a_lowered_epoch_is_copied_if_no_replica_has_it_intact(cluster: Cluster) -> list[str]:
     cluster.assign("t", [1, 2], "--config", "min.insync.replicas=1")
     lower_an_epoch_while_a_follower_is_down(cluster)
@@ -133,7 +133,7 @@ def a_lowered_epoch_is_copied_if_no_replica_has_it_intact(cluster: Cluster) -> l
     return compare(cluster, "t")
 
 
-@scenario(Tier.ALL, settings=STABLE_LEADERS | {"auto.leader.rebalance.enable": "false"})
+@scenario(Tier.CI, settings=STABLE_LEADERS | {"auto.leader.rebalance.enable": "false"})
 def a_lowered_epoch_is_repaired_before_a_follower_copies_it(cluster: Cluster) -> list[str]:
     cluster.assign("t", [1, 2, 3])
     follower = lower_an_epoch_while_a_follower_is_down(cluster)
@@ -144,7 +144,7 @@ def a_lowered_epoch_is_repaired_before_a_follower_copies_it(cluster: Cluster) ->
     return compare(cluster, "t")
 
 
-@scenario(Tier.ALL, settings=STABLE_LEADERS, start=False)
+@scenario(Tier.CI, settings=STABLE_LEADERS, start=False)
 def periodic_scrubbing_keeps_the_minimum_isr(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
     cluster.start()
@@ -163,7 +163,7 @@ def periodic_scrubbing_keeps_the_minimum_isr(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb")
+@scenario(Tier.CI, nodes="Rbc,Rb")
 def scrub_reports_a_stopped_broker_without_visible_topics(cluster: Cluster) -> list[str]:
     cluster.node(2).stop()
     wait_until(lambda: "Broker 2 was not verified. It is not running." in cluster.run("scrub").stderr, "broker 2 is named")

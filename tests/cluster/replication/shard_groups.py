@@ -42,18 +42,18 @@ def follow_two_topics(cluster: Cluster) -> list[str]:
     return problems + [line for node in cluster.nodes for line in node.log().splitlines() if any(sign in line for sign in signs)]
 
 
-@scenario(Tier.ALL, nodes="Rbc,Ab", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab", settings=SETTINGS, start=False)
 def fetcher_connection_moves_for_apache_kafka(cluster: Cluster) -> list[str]:
     return follow_two_topics(cluster)
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS | {"ringmain.io.backend": "epoll"}, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS | {"ringmain.io.backend": "epoll"}, start=False)
 def fetcher_connection_moves_with_its_certificate_on_epoll(cluster: Cluster) -> list[str]:
     secure(cluster, "SSL", "SSL")
     return follow_two_topics(cluster)
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS | {"connections.max.reauth.ms": "4000"}, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS | {"connections.max.reauth.ms": "4000"}, start=False)
 def fetcher_connection_moves_with_its_login(cluster: Cluster) -> list[str]:
     secure(cluster, "SASL_SSL/PLAIN", "SSL")
     return follow_two_topics(cluster)

@@ -46,18 +46,18 @@ def lose_rack_after_bulk_load(cluster: Cluster, assignments: list[list[int]], se
 
 
 @scenario(Tier.CI, needs=[Need.LIBRDKAFKA], nodes=NODES, namespaces=True, timed=True)
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Rb,Rb,Ab,Rc", namespaces=True, timed=True)
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA], nodes="Rb,Rb,Ab,Rc", namespaces=True, timed=True)
 def other_rack_has_all_records_after_a_bulk_load(cluster: Cluster) -> list[str]:
     return lose_rack_after_bulk_load(cluster, [[1, 2, 3]], 6)
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes=NODES, settings={"ringmain.shards": "4"}, namespaces=True, timed=True)
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA], nodes=NODES, settings={"ringmain.shards": "4"}, namespaces=True, timed=True)
 def long_bulk_load_in_both_directions_changes_no_isr(cluster: Cluster) -> list[str]:
     """It outlasts replica.lag.time.max.ms, and the heartbeats share the link with it."""
     return lose_rack_after_bulk_load(cluster, [[1, 2, 3], [2, 1, 3], [3, 1, 2]], 60)
 
 
-@scenario(Tier.ALL, nodes=NODES, namespaces=True, timed=True)
+@scenario(Tier.PRODUCT, nodes=NODES, namespaces=True, timed=True)
 def follower_joins_again_after_a_short_outage_during_a_bulk_load(cluster: Cluster) -> list[str]:
     assert cluster.network
     cluster.network.limit(3, MEGABITS)

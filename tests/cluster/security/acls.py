@@ -99,7 +99,7 @@ def a_token_logs_in_as_its_owner_until_it_expires(cluster: Cluster) -> list[str]
     return security.leaks() + [f"node {node.id} logs a secret" for node in cluster.nodes if any(each in node.log() for each in secrets)]
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb", settings=TOKENS, start=False)
+@scenario(Tier.CI, nodes="Rc,Rb", settings=TOKENS, start=False)
 def a_super_user_expires_the_token_of_another_user(cluster: Cluster) -> list[str]:
     security = secure(cluster, brokers="SASL_PLAINTEXT/SCRAM-SHA-512", controllers="SASL_PLAINTEXT/PLAIN")
     cluster.start()
@@ -129,7 +129,7 @@ def a_controller_that_has_not_caught_up_serves_only_super_users(cluster: Cluster
     return []
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings={"authorizer.class.name": AUTHORIZER, "super.users": "User:ANONYMOUS"}, start=False)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", settings={"authorizer.class.name": AUTHORIZER, "super.users": "User:ANONYMOUS"}, start=False)
 def the_console_of_a_fenced_broker_reads_nothing_from_other_brokers(cluster: Cluster) -> list[str]:
     """It would not learn that its viewer's user or ACLs have been deleted."""
     open_metrics_ports(cluster)
@@ -149,7 +149,7 @@ def the_console_of_a_fenced_broker_reads_nothing_from_other_brokers(cluster: Clu
     return []
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings=LATE_FENCING, proxies=True, start=False)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", settings=LATE_FENCING, proxies=True, start=False)
 def the_registry_of_a_cut_off_broker_gives_a_deleted_user_nothing_new(cluster: Cluster) -> list[str]:
     """But it keeps working while the whole cluster has no controller, because nobody can be deleted then."""
     security = secure(cluster, brokers="SASL_PLAINTEXT/SCRAM-SHA-256", controllers="PLAINTEXT")
@@ -184,8 +184,8 @@ def the_registry_of_a_cut_off_broker_gives_a_deleted_user_nothing_new(cluster: C
     return [] if other.stop() else ["the broker does not stop"]
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA], nodes="Rc,Ab", settings=TOKENS, start=False)
-@scenario(Tier.ALL, needs=[Need.KAFKA], nodes="Ac,Rb", settings=TOKENS, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA], nodes="Rc,Ab", settings=TOKENS, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA], nodes="Ac,Rb", settings=TOKENS, start=False)
 def kafkas_tools_manage_acls_users_and_tokens(cluster: Cluster) -> list[str]:
     """One kind of node writes the records and the other enforces them."""
     security = secure(cluster, brokers="SASL_PLAINTEXT/SCRAM-SHA-256", controllers="SASL_PLAINTEXT/PLAIN")

@@ -176,7 +176,7 @@ def acl_add_adds_nothing_below_the_level_of_address_ranges(cluster: Cluster) -> 
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA], nodes="Rbc", settings=SMALL, start=False)
+@scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", settings=SMALL, start=False)
 def audit_log_records_a_denial_by_a_range_from_kafka_acls(cluster: Cluster) -> list[str]:
     security = secure(cluster, brokers="SASL_PLAINTEXT/PLAIN", controllers="SASL_PLAINTEXT/PLAIN")
     start_audited(cluster)

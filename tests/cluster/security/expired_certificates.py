@@ -38,7 +38,7 @@ def is_accepted(node: Node, port: int, folder: Path) -> bool:
         return False
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SMALL, start=False)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc", settings=SMALL, start=False)
 def expired_certificates_are_replaced_without_a_restart(cluster: Cluster) -> list[str]:
     """The leaf expires on node 1, the intermediate on node 2, and the root on node 3. Node 1 is renewed by a dynamic setting."""
     hosts, end = ",".join(f"IP:{node.host}" for node in cluster.nodes), int(time.time()) + LIFETIME_S

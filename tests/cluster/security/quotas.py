@@ -172,7 +172,7 @@ def quota_responses_equal_apache_kafkas(cluster: Cluster) -> list[str]:
         return [f"{step}: Kafka {theirs[step]}, we {ours[step]}" for step in theirs if theirs[step] != ours[step]] + own.crashes()
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA], nodes="Rc,Rb,Ab")
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA], nodes="Rc,Rb,Ab")
 def kafka_configs_manages_quotas_of_a_mixed_cluster(cluster: Cluster) -> list[str]:
     entity = ["--entity-type", "clients", "--entity-name", "writer"]
     cluster.excluded = [cluster.node(3)]
@@ -201,7 +201,7 @@ def scrape(host: str, port: int) -> str:
         return connection.makefile().read()
 
 
-@scenario(Tier.ALL, nodes="Rbc")
+@scenario(Tier.CI, nodes="Rbc")
 def a_quota_for_a_name_that_no_client_has_causes_a_warning(cluster: Cluster) -> list[str]:
     cases = [("--user", "User:bob", "without User:"), ("--user", "<default>", "--user-defaults"), ("--client-id", "app-*", "one name")]
     warnings = [(cluster.run("quota", "alter", option, name, "--set", f"{PRODUCE}=1000").stderr, text) for option, name, text in cases]

@@ -308,7 +308,7 @@ def check_clients(site: Site, name: str, listener: str, command: list[str], secr
     )
 
 
-@scenario(Tier.ALL, nodes="", needs=[Need.GO, Need.KAFKA, Need.NPM], prepare=install_interop_clients)
+@scenario(Tier.PRODUCT, nodes="", needs=[Need.GO, Need.KAFKA, Need.NPM], prepare=install_interop_clients)
 def other_clients_log_in_with_sasl(cluster: Cluster) -> list[str]:
     site, built = Site(cluster), TOP / "build/interop"
     os.environ["NODE_PATH"] = str(built / "js/node_modules")
@@ -354,7 +354,7 @@ def kerberos_realm(folder: Path, *principals: str) -> Iterator[None]:
             kdc.terminate()
 
 
-@scenario(Tier.ALL, nodes="", needs=[Need.KERBEROS, Need.KAFKA, Need.KCAT])
+@scenario(Tier.PRODUCT, nodes="", needs=[Need.KERBEROS, Need.KAFKA, Need.KCAT])
 def clients_log_in_with_kerberos(cluster: Cluster) -> list[str]:
     site = Site(cluster)
 

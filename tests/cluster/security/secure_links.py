@@ -72,16 +72,16 @@ def declare(tier: Tier, brokers: str, controllers: str, nodes: str | None = None
 
 # Controllers cannot use SCRAM among themselves, since its users are stored in the log that they replicate.
 declare(Tier.CI, "SASL_SSL/SCRAM-SHA-512", "SSL")
-declare(Tier.ALL, "SSL", "SASL_SSL/PLAIN")
-declare(Tier.ALL, "SASL_PLAINTEXT/SCRAM-SHA-256", "SASL_PLAINTEXT/PLAIN")
-declare(Tier.ALL, "SASL_SSL/OAUTHBEARER", "SASL_PLAINTEXT/OAUTHBEARER")
-declare(Tier.ALL, "SSL", "SASL_SSL/PLAIN", "Rbc,Abc,Rbc")
-declare(Tier.ALL, "SASL_PLAINTEXT/PLAIN", "SASL_SSL/OAUTHBEARER", "Rbc,Abc,Rbc")
+declare(Tier.PRODUCT, "SSL", "SASL_SSL/PLAIN")
+declare(Tier.CI, "SASL_PLAINTEXT/SCRAM-SHA-256", "SASL_PLAINTEXT/PLAIN")
+declare(Tier.PRODUCT, "SASL_SSL/OAUTHBEARER", "SASL_PLAINTEXT/OAUTHBEARER")
+declare(Tier.PRODUCT, "SSL", "SASL_SSL/PLAIN", "Rbc,Abc,Rbc")
+declare(Tier.PRODUCT, "SASL_PLAINTEXT/PLAIN", "SASL_SSL/OAUTHBEARER", "Rbc,Abc,Rbc")
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Rbc,Ab", settings=REAUTHENTICATING, start=False)
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Abc,Rb", settings=REAUTHENTICATING, start=False)
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rb", settings=REAUTHENTICATING, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA], nodes="Rbc,Ab", settings=REAUTHENTICATING, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA], nodes="Abc,Rb", settings=REAUTHENTICATING, start=False)
+@scenario(Tier.CI, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rb", settings=REAUTHENTICATING, start=False)
 def links_outlast_their_sessions(cluster: Cluster) -> list[str]:
     """A broker closes a connection whose session has expired. The bench fails if that happens, and a link logs it."""
     secure(cluster, "SASL_SSL/SCRAM-SHA-256", "SASL_PLAINTEXT/PLAIN")
@@ -144,7 +144,7 @@ def failed_handshakes_and_logins_are_explained(cluster: Cluster) -> list[str]:
     return problems + refusals_of_commands(security) + security.leaks()
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rc", start=False)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rc", start=False)
 def commands_cause_no_failed_handshakes_on_the_controllers(cluster: Cluster) -> list[str]:
     secure(cluster, brokers="SASL_SSL/PLAIN", controllers="SSL")
     first, added = cluster.nodes
@@ -193,7 +193,7 @@ def move(cluster: Cluster, node: Node, kind: str, check: Callable[[], list[str]]
     return problems + check()
 
 
-@scenario(Tier.ALL, needs=[Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", settings=SETTINGS, start=False, seconds=1800)
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA], nodes="Abc,Abc,Abc", settings=SETTINGS, start=False, seconds=1800)
 def secured_apache_cluster_moves_node_by_node(cluster: Cluster) -> list[str]:
     """With unchanged files: SASL_SSL, SCRAM users, ACLs and quotas. The first node then moves back."""
     security = secure(cluster, "SASL_SSL/SCRAM-SHA-512", "SSL")
@@ -222,7 +222,7 @@ def secured_apache_cluster_moves_node_by_node(cluster: Cluster) -> list[str]:
     return problems + load.stop() + failed_logins(cluster)
 
 
-@scenario(Tier.ALL, needs=[Need.CPU_LIMITS], nodes="Rbc,Rbc,Rbc", settings={"ringmain.shards": "2", "ringmain.journal.bytes": "0"}, start=False, timed=True)
+@scenario(Tier.PRODUCT, needs=[Need.CPU_LIMITS], nodes="Rbc,Rbc,Rbc", settings={"ringmain.shards": "2", "ringmain.journal.bytes": "0"}, start=False, timed=True)
 def slow_handshakes_fence_no_healthy_broker(cluster: Cluster) -> list[str]:
     secure(cluster, "SASL_SSL/SCRAM-SHA-512", "SSL")
     cluster.start()

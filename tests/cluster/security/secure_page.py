@@ -123,7 +123,7 @@ def open_cluster_is_closed_without_downtime(cluster: Cluster) -> list[str]:
     return problems + new_client.stop()
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def stopped_cluster_is_secured_like_a_new_one(cluster: Cluster) -> list[str]:
     manual = Manual(cluster, "Secure a new cluster")
     create, start, *_ = manual.blocks
@@ -199,7 +199,7 @@ def check_http(manual: Manual, password: str) -> list[str]:
     return problems
 
 
-@scenario(Tier.ALL, nodes="")
+@scenario(Tier.CI, nodes="")
 def a_renewal_does_not_create_a_second_authority(cluster: Cluster) -> list[str]:
     folder = cluster.folder / "security"
     command = [cluster.binary, "secure", "one,two", "--directory", str(folder)]
@@ -241,7 +241,7 @@ def new_cluster_is_secured_in_one_step(cluster: Cluster) -> list[str]:
     return problems + ["a node has the admin's password" for text in texts if password in text]
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings={"ringmain.metrics.port": "9404", "ringmain.http.listener.name": "BROKER"}, start=False)
+@scenario(Tier.CI, nodes="Rbc", settings={"ringmain.metrics.port": "9404", "ringmain.http.listener.name": "BROKER"}, start=False)
 def liveness_check_needs_no_more_of_a_node_that_loads_its_logs(cluster: Cluster) -> list[str]:
     """The key without a prefix does not apply to SASL_SSL. A lease makes the start wait, as a slow recovery would."""
     security, node = secure(cluster, "SASL_SSL/PLAIN", "SSL"), cluster.node(1)
@@ -280,7 +280,7 @@ def http_port_takes_the_principal_of_a_client_certificate(cluster: Cluster) -> l
     return problems + ([] if statuses == [200, 0, 403] else [f"a trusted, no and another CA's certificate get {statuses}"])
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings={"ringmain.metrics.port": "9404", "ringmain.http.listener.name": "BROKER"}, start=False)
+@scenario(Tier.CI, nodes="Rbc", settings={"ringmain.metrics.port": "9404", "ringmain.http.listener.name": "BROKER"}, start=False)
 def top_logs_in_with_an_oauth_token(cluster: Cluster) -> list[str]:
     security = secure(cluster, "SASL_SSL/OAUTHBEARER", "SSL")
     cluster.start()
@@ -289,7 +289,7 @@ def top_logs_in_with_an_oauth_token(cluster: Cluster) -> list[str]:
     return [] if admin.returncode == 0 and "access is denied" in alice.stderr else [f"admin: {admin.stderr}, alice: {alice.stderr}"]
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA, Need.NAMESPACES], nodes="")
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA, Need.NAMESPACES], nodes="")
 def secure_demo_serves_only_its_users(cluster: Cluster) -> list[str]:
     demo = subprocess.Popen(
         [cluster.binary, "demo", "--secure"], cwd=cluster.folder, stdout=subprocess.PIPE, text=True, preexec_fn=end_with_parent

@@ -392,7 +392,7 @@ def java_clients_and_stores_work_with_tls(cluster: Cluster) -> list[str]:
     return site.problems
 
 
-@scenario(Tier.ALL, nodes="", needs=[Need.GO], prepare=install_interop_clients)
+@scenario(Tier.PRODUCT, nodes="", needs=[Need.GO], prepare=install_interop_clients)
 def franz_go_and_kafka_python_work_with_mutual_tls(cluster: Cluster) -> list[str]:
     site = Site(cluster)
     python = TOP / "build/interop/venv/bin/python"

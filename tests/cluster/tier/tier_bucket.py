@@ -57,7 +57,7 @@ def wrong_store_settings_give_one_clear_message(cluster: Cluster) -> list[str]:
         })  # fmt: skip
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="")
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="")
 def a_store_without_tls_and_a_refused_storage_class_are_explained(cluster: Cluster) -> list[str]:
     with Minio(cluster.folder) as store:
         cases = {
@@ -107,7 +107,7 @@ def tier_verify_finds_lost_and_orphaned_objects(cluster: Cluster) -> list[str]:
     return verify_finds_lost_and_orphaned_objects(cluster, 3)
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def tier_verify_reads_a_listing_of_several_pages(cluster: Cluster) -> list[str]:
     return verify_finds_lost_and_orphaned_objects(cluster, 2500)
 
@@ -190,7 +190,7 @@ def a_node_is_restored_from_its_bucket(cluster: Cluster) -> list[str]:
         })  # fmt: skip
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def a_damaged_bucket_without_a_backup_is_restored(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     with Minio(cluster.folder) as store:
@@ -232,7 +232,7 @@ def grow_and_check(cluster: Cluster, topic_id: str) -> list[str]:
     return check_history(cluster, topic_id)
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO], nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def a_cluster_is_restored_from_its_bucket(cluster: Cluster) -> list[str]:
     """The steps of docs/tiered-storage.md, after a first start with empty disks, which gets the old cluster id."""
     first = cluster.node(1)
@@ -256,7 +256,7 @@ def a_cluster_is_restored_from_its_bucket(cluster: Cluster) -> list[str]:
         return grow_and_check(cluster, topic_id)
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO], nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def a_cluster_with_configuration_files_is_restored(cluster: Cluster) -> list[str]:
     with Minio(cluster.folder) as store:
         store.configure(cluster)
@@ -274,7 +274,7 @@ def a_cluster_with_configuration_files_is_restored(cluster: Cluster) -> list[str
         return grow_and_check(cluster, topic_id) + differences({"without waiting for all voters": (1, refusal.returncode)})
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def a_backup_with_a_setting_that_only_kafka_accepts_is_restored(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     with Minio(cluster.folder) as store:
@@ -288,7 +288,7 @@ def a_backup_with_a_setting_that_only_kafka_accepts_is_restored(cluster: Cluster
         return differences({"the exit code": (0, restore(cluster, node, "--execute").returncode)})
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def acls_are_restored_and_secrets_only_on_request(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     with Minio(cluster.folder) as store:

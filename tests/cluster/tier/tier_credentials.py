@@ -199,7 +199,7 @@ class Expiring(Mock):
         return {"AccessKeyId": ACCESS_KEY, "SecretAccessKey": SECRET_KEY, "Expiration": expiration}
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def temporary_credentials_are_renewed_fifteen_minutes_before_they_expire(cluster: Cluster) -> list[str]:
     mock = Expiring()
     with Minio(cluster.folder) as store:
@@ -218,7 +218,7 @@ def temporary_credentials_are_renewed_fifteen_minutes_before_they_expire(cluster
         return [f"the keys were renewed after only {seconds:.0f} s"] * (seconds < 69)
 
 
-@scenario(Tier.ALL, nodes="")
+@scenario(Tier.CI, nodes="")
 def a_request_to_a_silent_store_times_out(cluster: Cluster) -> list[str]:
     keys = {"AWS_ACCESS_KEY_ID": "variable", "AWS_SECRET_ACCESS_KEY": SECRET}
     with socket.create_server(("127.0.0.1", 0)) as silent:

@@ -53,7 +53,7 @@ def the_first_uploader_writes_nothing_under_a_mistyped_prefix(cluster: Cluster) 
         })  # fmt: skip
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rb,Rb,Rbc", settings=FAST, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO], nodes="Rb,Rb,Rbc", settings=FAST, start=False)
 def a_broker_writes_nothing_to_an_empty_store_or_an_old_copy(cluster: Cluster) -> list[str]:
     wrong = cluster.node(1)
     (cluster.folder / "other").mkdir()
@@ -91,7 +91,7 @@ def uploads_continue_while_a_followers_disk_is_full(cluster: Cluster) -> list[st
         return differences({"the follower's disk is full": (True, "a log directory is full" in follower.log())})
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rb,Rb,Ac", settings=FAST, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO], nodes="Rb,Rb,Ac", settings=FAST, start=False)
 def kafkas_controller_stores_the_brokers_prefixes(cluster: Cluster) -> list[str]:
     with Minio(cluster.folder) as store:
         for node, name in zip(cluster.nodes, ("one", "two"), strict=False):
@@ -102,7 +102,7 @@ def kafkas_controller_stores_the_brokers_prefixes(cluster: Cluster) -> list[str]
         return differences({"the exit code": (1, code), "objects": ([], store.keys())})
 
 
-@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="")
+@scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="")
 def the_second_address_of_a_store_is_tried_if_the_first_is_silent(cluster: Cluster) -> list[str]:
     hosts, options = cluster.folder / "hosts", cluster.folder / "host.conf"
     hosts.write_text("127.0.0.2 store.test\n127.0.0.3 store.test\n")
@@ -124,7 +124,7 @@ def the_second_address_of_a_store_is_tried_if_the_first_is_silent(cluster: Clust
     return [] if "HTTP status 501" in output else [output]
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc,Rbc,Rbc", settings=FAST | {"ringmain.tier.backup.interval.ms": "300000"}, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc,Rbc,Rbc", settings=FAST | {"ringmain.tier.backup.interval.ms": "300000"}, start=False)
 def a_cluster_that_is_stopped_node_by_node_saves_its_last_offsets(cluster: Cluster) -> list[str]:
     groups = ["group-alpha", "group-beta", "group-gamma"]
     with Minio(cluster.folder) as store:
@@ -144,7 +144,7 @@ def a_cluster_that_is_stopped_node_by_node_saves_its_last_offsets(cluster: Clust
         })  # fmt: skip
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc,Rb,Rb", settings=ALONE | FAST, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc,Rb,Rb", settings=ALONE | FAST, start=False)
 def an_empty_replica_that_is_in_sync_does_not_continue_a_lost_branch(cluster: Cluster) -> list[str]:
     keeper, first, second = cluster.nodes
     with Minio(cluster.folder) as store:
@@ -186,7 +186,7 @@ def wait_until_sound(cluster: Cluster) -> None:
     wait_until_healthy(cluster)
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def advice_leaves_or_restores_the_prefix_of_another_cluster(cluster: Cluster) -> list[str]:
     with Minio(cluster.folder) as store:
         node = lose_a_node_with_remote_records(cluster, store)
@@ -207,7 +207,7 @@ def advice_leaves_or_restores_the_prefix_of_another_cluster(cluster: Cluster) ->
         return differences({"the records": ([0, 1, 2], numbers_of(cluster, "orders"))})
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def advice_gives_up_a_gap(cluster: Cluster) -> list[str]:
     with Minio(cluster.folder) as store:
         node = lose_a_node_with_remote_records(cluster, store)

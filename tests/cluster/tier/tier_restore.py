@@ -48,7 +48,7 @@ def new_producer_id(node: Node) -> int:
         return ask()
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO, Need.KAFKA], nodes="Rbc,Rb,Rb", settings=SETTINGS | {"ringmain.tier.backup.interval.ms": "200"}, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO, Need.KAFKA], nodes="Rbc,Rb,Rb", settings=SETTINGS | {"ringmain.tier.backup.interval.ms": "200"}, start=False)
 def a_restore_follows_the_last_leader_through_overlapping_segments(cluster: Cluster) -> list[str]:
     """An unclean election loses the records 5 to 9. The lost branch reaches further in the bucket than the log that replaces it.
 
@@ -145,7 +145,7 @@ def a_restore_recognizes_topics_and_producers_that_are_newer_than_the_backup(clu
         })  # fmt: skip
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Abc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO], nodes="Abc", settings=SETTINGS, start=False)
 def a_bucket_that_only_apache_kafka_has_written_is_restored(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     with Minio(cluster.folder) as store:
@@ -177,7 +177,7 @@ def a_bucket_that_only_apache_kafka_has_written_is_restored(cluster: Cluster) ->
         })  # fmt: skip
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def a_restore_names_a_topic_that_has_grown_since_the_backup(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     with Minio(cluster.folder) as store:
@@ -200,7 +200,7 @@ def retention_of(cluster: Cluster) -> list[str]:
     return re.findall(r"(?m)^(?:local\.)?retention\.ms +(-?\d+)", text)
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def a_restore_keeps_the_retention_of_the_lost_files(cluster: Cluster) -> list[str]:
     """Then the backup is made to look like that of release 0.4, which does not have the brokers' defaults."""
     node = cluster.node(1)
@@ -226,7 +226,7 @@ def a_restore_keeps_the_retention_of_the_lost_files(cluster: Cluster) -> list[st
         })  # fmt: skip
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def a_restore_reports_an_outdated_backup(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     with Minio(cluster.folder) as store:
@@ -260,7 +260,7 @@ def a_restore_reports_an_outdated_backup(cluster: Cluster) -> list[str]:
         })  # fmt: skip
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc,Rb", settings=ALONE | SETTINGS, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc,Rb", settings=ALONE | SETTINGS, start=False)
 def the_bounds_of_a_stopped_replica_do_not_hide_lost_segments(cluster: Cluster) -> list[str]:
     leader, follower = cluster.nodes
     with Minio(cluster.folder) as store:
@@ -281,7 +281,7 @@ def the_bounds_of_a_stopped_replica_do_not_hide_lost_segments(cluster: Cluster) 
         return differences({"the restore": ((1, True), (done.returncode, f"Offsets 3 to 3 of {TOPIC}-0 had been uploaded" in done.stderr))})
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc,Rb,Rb", settings=ALONE | SETTINGS, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc,Rb,Rb", settings=ALONE | SETTINGS, start=False)
 def the_log_start_of_a_lost_leader_does_not_hide_its_successors_segments(cluster: Cluster) -> list[str]:
     keeper, leader, successor = cluster.nodes
     with Minio(cluster.folder) as store:
@@ -316,7 +316,7 @@ def the_log_start_of_a_lost_leader_does_not_hide_its_successors_segments(cluster
         return differences({"the records": ([0, 11, 12], with_both), "with a backup from before the election": ([0, 11, 12], restored_numbers())})
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def a_restore_keeps_the_segments_below_leader_epochs_that_were_rebuilt(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     with Minio(cluster.folder) as store:
@@ -336,7 +336,7 @@ def a_restore_keeps_the_segments_below_leader_epochs_that_were_rebuilt(cluster: 
         return differences({"the records": (list(range(6)), numbers_of(cluster, TOPIC)[:6])})
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def a_restore_reports_the_two_histories_of_a_node_that_was_put_back(cluster: Cluster) -> list[str]:
     node, copy = cluster.node(1), cluster.folder / "copy"
     with Minio(cluster.folder) as store:
@@ -373,7 +373,7 @@ def a_restore_reports_the_two_histories_of_a_node_that_was_put_back(cluster: Clu
         })  # fmt: skip
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def a_restore_keeps_the_owner_of_the_directory_and_names_acls_without_an_authorizer(cluster: Cluster) -> list[str]:
     node, owner = cluster.node(1), os.getuid() or 65532
     with Minio(cluster.folder) as store, tempfile.TemporaryDirectory(dir="/tmp") as data:  # the owner may not reach the build directory
@@ -392,7 +392,7 @@ def a_restore_keeps_the_owner_of_the_directory_and_names_acls_without_an_authori
         })  # fmt: skip
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def a_restore_says_that_the_settings_of_a_dynamic_quorum_do_not_start_it(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     with Minio(cluster.folder) as store:

@@ -64,7 +64,7 @@ def schemas_keep_their_ids_after_a_restore_and_no_id_is_used_again(cluster: Clus
         })  # fmt: skip
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE | {"log.cleaner.backoff.ms": "100"}, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE | {"log.cleaner.backoff.ms": "100"}, start=False)
 def compacted_and_compressed_schemas_survive_two_restores(cluster: Cluster) -> list[str]:
     with Minio(cluster.folder) as store:
         registry, key = register_and_save(cluster, store)
@@ -87,7 +87,7 @@ def compacted_and_compressed_schemas_survive_two_restores(cluster: Cluster) -> l
         return []
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def a_backup_without_schemas_restores_an_empty_registry_and_says_so(cluster: Cluster) -> list[str]:
     with Minio(cluster.folder) as store:
         registry, key = register_and_save(cluster, store)
@@ -97,7 +97,7 @@ def a_backup_without_schemas_restores_an_empty_registry_and_says_so(cluster: Clu
         return differences({"the note": (True, "The backup has no schemas" in output), "subjects": ([], registry.get("/subjects"))})
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def a_restore_aborts_the_transactions_that_were_open_in_the_schemas(cluster: Cluster) -> list[str]:
     """A transaction can begin before the registry is in use. The first of two overlapping ones commits."""
     node = cluster.node(1)

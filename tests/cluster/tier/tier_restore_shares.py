@@ -62,7 +62,7 @@ def share_groups_continue_after_a_restore(cluster: Cluster) -> list[str]:
         })  # fmt: skip
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=SETTINGS, start=False)
 def share_groups_begin_anew_if_the_backup_has_no_start_offsets(cluster: Cluster) -> list[str]:
     with Minio(cluster.folder) as store:
         lose_the_cluster(cluster, store)
@@ -73,7 +73,7 @@ def share_groups_begin_anew_if_the_backup_has_no_start_offsets(cluster: Cluster)
         return differences({"records": ([0, 1, 2, 3, 4, 20], consume(cluster, "behind", 6))})
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=SETTINGS, start=False)
 def a_restored_share_group_can_be_reset_and_deleted(cluster: Cluster) -> list[str]:
     with Minio(cluster.folder) as store:
         lose_the_cluster(cluster, store)

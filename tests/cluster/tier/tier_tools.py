@@ -223,7 +223,7 @@ def tier_test_reports_a_versioned_bucket(cluster: Cluster) -> list[str]:
         return differences({"without versioning": ((False, False), before), "with versioning": ((True, True), test())})
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def a_copy_of_the_bucket_gives_the_same_restore_and_the_same_orphans(cluster: Cluster) -> list[str]:
     """An earlier cluster has left its objects under the prefix. They are copied last, with manifests of a day ago."""
     node = cluster.node(1)
@@ -255,7 +255,7 @@ def a_copy_of_the_bucket_gives_the_same_restore_and_the_same_orphans(cluster: Cl
         })  # fmt: skip
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO], nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def each_restored_node_leads_its_share_of_a_topic(cluster: Cluster) -> list[str]:
     def leaders() -> list[int]:
         partitions = cluster.query("topic", "describe", "orders")[0]["partitions"]

@@ -77,7 +77,7 @@ def damaged_objects_and_metadata_records_are_reported(cluster: Cluster) -> list[
         return check_damage(cluster, store) + check_garbage(cluster, store)
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def tier_verify_reads_large_segments_and_many_small_ones(cluster: Cluster) -> list[str]:
     """Batches cross the ranges of 4 MiB or exceed them, and the segments do not fit into one group."""
     with Minio(cluster.folder) as store:
@@ -101,7 +101,7 @@ def tier_verify_reads_large_segments_and_many_small_ones(cluster: Cluster) -> li
         return differences({"a sound bucket": ((0, []), sound), "the last batches": ((1, logs), damaged(cluster, "--contents"))})
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def tier_verify_on_a_copy_keeps_the_later_segments(cluster: Cluster) -> list[str]:
     """Without the heartbeat, as after release 0.3, nothing shows that it is a copy."""
     node, copy = cluster.node(1), cluster.folder / "copy"
@@ -130,7 +130,7 @@ def tier_verify_on_a_copy_keeps_the_later_segments(cluster: Cluster) -> list[str
         })  # fmt: skip
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def tier_verify_reports_its_findings_while_a_partition_has_no_leader(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     with Minio(cluster.folder) as store:

@@ -121,7 +121,7 @@ def answers_of(node: Node) -> dict[str, Answer]:
     return answers
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Abc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO], nodes="Abc", settings=SETTINGS, start=False)
 def tiering_settings_are_refused_with_the_codes_and_texts_of_apache_kafka(cluster: Cluster) -> list[str]:
     cluster.settings |= {
         "remote.log.storage.system.enable": "true",
@@ -153,7 +153,7 @@ def first_offset_at(node: Node, at: int) -> int | str:
     return int(struct.unpack_from(">q", found[0]["Records"])[0]) if found[0]["Records"] else "OFFSET_OUT_OF_RANGE"
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO, Need.KAFKA], nodes="Rb,Rb,Rbc", settings=SETTINGS, start=False, proxies=True, seconds=900)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO, Need.KAFKA], nodes="Rb,Rb,Rbc", settings=SETTINGS, start=False, proxies=True, seconds=900)
 def apache_kafka_finds_every_offset_after_a_paused_leader_has_resumed_its_upload(cluster: Cluster) -> list[str]:
     """The first leader is paused in the last PUT of offsets 0 and 1. Its successor uploads 0 to 5 as one segment.
 

@@ -44,7 +44,7 @@ def numbers_of(cluster: Cluster) -> list[int]:
     return [int(value) for value in topics.records(cluster, TOPIC)]
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rb,Rb,Rc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, needs=NEEDS, nodes="Rb,Rb,Rc", settings=SETTINGS, start=False)
 def overlapping_segments_are_read_and_counted_once_and_all_expire(cluster: Cluster) -> list[str]:
     """The first leader rolls after two records and the second after three."""
     old, new, _ = cluster.nodes
@@ -69,7 +69,7 @@ def overlapping_segments_are_read_and_counted_once_and_all_expire(cluster: Clust
         return problems
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rb,Rb,Rc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, needs=NEEDS, nodes="Rb,Rb,Rc", settings=SETTINGS, start=False)
 def a_topic_that_is_deleted_while_its_leader_is_down_loses_its_objects(cluster: Cluster) -> list[str]:
     leader, other, _ = cluster.nodes
     with Minio(cluster.folder) as store:
@@ -89,7 +89,7 @@ def a_topic_that_is_deleted_while_its_leader_is_down_loses_its_objects(cluster: 
         return differences({"the new topic's records": ([0, 1], numbers_of(cluster))})
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rb,Rb,Rc", settings=SETTINGS, start=False, proxies=True)
+@scenario(Tier.CI, needs=NEEDS, nodes="Rb,Rb,Rc", settings=SETTINGS, start=False, proxies=True)
 def a_leader_without_a_controller_and_with_an_outdated_retention_deletes_nothing(cluster: Cluster) -> list[str]:
     """It also leads __remote_log_metadata and reaches the store, so only the missing controller can stop it."""
     leader, other, _ = cluster.nodes
@@ -116,7 +116,7 @@ def a_leader_without_a_controller_and_with_an_outdated_retention_deletes_nothing
         return differences({"objects": (keys, store.keys(TOPIC)), "records": ([0, 1, 2], numbers_of(cluster))})
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rbc,Rb", settings=SETTINGS, start=False)
+@scenario(Tier.CI, needs=NEEDS, nodes="Rbc,Rb", settings=SETTINGS, start=False)
 def without_the_catalog_remote_reads_wait_and_nothing_expires(cluster: Cluster) -> list[str]:
     leader, keeper = cluster.nodes
     with Minio(cluster.folder) as store:
@@ -143,7 +143,7 @@ def without_the_catalog_remote_reads_wait_and_nothing_expires(cluster: Cluster) 
         return problems + differences({"records": ([0, 1, 2, 3], numbers_of(cluster))})
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, needs=NEEDS, nodes="Rbc", settings=SETTINGS, start=False)
 def a_move_and_a_deletion_do_not_wait_for_stalled_requests(cluster: Cluster) -> list[str]:
     """A replica moves to another directory during an upload. Then records are deleted during their download."""
     node = cluster.node(1)
@@ -223,7 +223,7 @@ def check_after_purge(cluster: Cluster, store: Minio, start: int) -> list[str]:
     return problems
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SLOW_PURGE, start=False)
+@scenario(Tier.PRODUCT, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SLOW_PURGE, start=False)
 def a_purge_that_is_interrupted_by_the_leaders_death_leaves_no_gap(cluster: Cluster) -> list[str]:
     """The follower gives up what is not on its disk when tiering is turned off, so the log starts at 7 once it leads."""
     with Minio(cluster.folder) as store:
@@ -231,7 +231,7 @@ def a_purge_that_is_interrupted_by_the_leaders_death_leaves_no_gap(cluster: Clus
         return check_after_purge(cluster, store, 7)
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SLOW_PURGE, start=False)
+@scenario(Tier.PRODUCT, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SLOW_PURGE, start=False)
 def a_follower_relies_on_segments_before_a_purge_marker_that_its_leader_cannot_upload_again(cluster: Cluster) -> list[str]:
     """The next leader was down while tiering was off, and has offsets 1 to 6 only in the segments that the purge has not reached."""
     follower = cluster.node(2)
@@ -283,12 +283,12 @@ def corrupt_a_segment_and_repair_it(cluster: Cluster) -> list[str]:
         })  # fmt: skip
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SETTINGS, start=False)
 def a_corrupt_segment_is_uploaded_by_the_next_leader_and_fetched_from_it(cluster: Cluster) -> list[str]:
     return corrupt_a_segment_and_repair_it(cluster)
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SETTINGS | {"log.local.retention.bytes": "1"}, start=False)
+@scenario(Tier.CI, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SETTINGS | {"log.local.retention.bytes": "1"}, start=False)
 def a_corrupt_replica_is_repaired_when_the_next_leader_has_the_segment_only_in_the_bucket(cluster: Cluster) -> list[str]:
     return corrupt_a_segment_and_repair_it(cluster)
 
@@ -330,22 +330,22 @@ def remove_segments_of_the_leader(cluster: Cluster, uploaded: int, *removed: int
         return differences({"records": (list(range(10)), numbers_of(cluster)), "verify": (SOUND_BUCKET, verify(cluster))})
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SETTINGS, start=False)
 def a_leader_uploads_no_hole_that_another_replica_can_fill(cluster: Cluster) -> list[str]:
     return remove_segments_of_the_leader(cluster, 0, 1, 2)
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SETTINGS, start=False)
 def oldest_segments_that_are_removed_before_the_first_upload_are_repaired(cluster: Cluster) -> list[str]:
     return remove_segments_of_the_leader(cluster, 0, 0, 1)
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SETTINGS, start=False)
 def oldest_segments_that_are_removed_after_earlier_uploads_are_repaired(cluster: Cluster) -> list[str]:
     return remove_segments_of_the_leader(cluster, 3, 3, 4)
 
 
-@scenario(Tier.ALL, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, needs=NEEDS, nodes="Rb,Rb,Rbc", settings=SETTINGS, start=False)
 def uploads_continue_after_segments_that_are_removed_from_every_replica(cluster: Cluster) -> list[str]:
     leader, follower, _ = cluster.nodes
     with Minio(cluster.folder) as store:

@@ -73,7 +73,7 @@ def fill(cluster: Cluster, topic: str, partitions: int, batch: bytes, end: int) 
         wait_for_offset(node, topic, EARLIEST_LOCAL, end, partition)
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO, Need.KAFKA], nodes="Rbc", settings=SETTINGS | MANY_SHARDS, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO, Need.KAFKA], nodes="Rbc", settings=SETTINGS | MANY_SHARDS, start=False)
 def many_shards_share_the_remote_read_cache(cluster: Cluster) -> list[str]:
     """`wide` is larger than the cache and lies on all shards. `deep` is read while the other shards still have it cached."""
     node, batch = cluster.node(1), frames.random_batch(BATCH_BYTES)

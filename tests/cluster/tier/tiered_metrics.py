@@ -29,7 +29,7 @@ def compare_metric(node: Node, name: str, orders: int, payments: int) -> list[st
     return differences({name: (wanted, read(node, name))})
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO], nodes="Rbc", settings=ALONE, start=False)
 def the_metrics_follow_an_outage_a_read_and_a_deletion(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     open_metrics_ports(cluster)

@@ -51,7 +51,7 @@ def check_apache_deletes_all_segments(cluster: Cluster, store: Minio) -> list[st
     return differences({"brokers that have uploaded": ({1, 2}, uploaders), "objects after the retention": ([], store.keys(TOPIC))})
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO, Need.LIBRDKAFKA], nodes="Ab,Rb,Rc", settings=SETTINGS, start=False, seconds=900)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO, Need.LIBRDKAFKA], nodes="Ab,Rb,Rc", settings=SETTINGS, start=False, seconds=900)
 def a_tiered_topic_moves_from_apache_kafka_and_back(cluster: Cluster) -> list[str]:
     apache, ringmain, controller = cluster.nodes
     with Minio(cluster.folder) as store:

@@ -160,7 +160,7 @@ def new_replicas_copy_only_what_is_not_remote(cluster: Cluster) -> list[str]:
         return problems
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO, Need.KAFKA], nodes="Rb,Rb,Rb,Rc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO, Need.KAFKA], nodes="Rb,Rb,Rb,Rc", settings=SETTINGS, start=False)
 def a_replica_catches_up_when_a_remote_segment_ends_on_a_lost_branch(cluster: Cluster) -> list[str]:
     """The old leader uploads offsets 0 to 3 as one segment. The new one has rolled at 1 and has only 0 and 1 of them."""
     old, new, keeper, _ = cluster.nodes
@@ -195,7 +195,7 @@ def a_replica_catches_up_when_a_remote_segment_ends_on_a_lost_branch(cluster: Cl
         return problems + [f"the records are {values}"] * (values != ["xxxx", "xxxx", "kept"])
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO, Need.KAFKA, Need.KCAT], nodes="Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, needs=[Need.MINIO, Need.KAFKA, Need.KCAT], nodes="Rbc", settings=SETTINGS, start=False)
 def remote_reads_survive_faults_of_the_store(cluster: Cluster) -> list[str]:
     """librdkafka reads committed records while every third GET fails in one of several ways."""
     node, faults = cluster.node(1), [Fault.ERROR_500, Fault.SLOW_DOWN, Fault.RESET, Fault.SHORT_BODY, Fault.IGNORED_RANGE]

@@ -72,7 +72,7 @@ def a_leader_that_is_paused_during_an_upload_leaves_no_gap(cluster: Cluster) -> 
         return problems
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO, Need.KAFKA, Need.CHROMIUM], nodes="Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO, Need.KAFKA, Need.CHROMIUM], nodes="Rbc", settings=SETTINGS, start=False)
 def kafka_decodes_the_catalog_and_the_console_shows_both_tiers(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     open_metrics_ports(cluster)
@@ -96,7 +96,7 @@ def kafka_decodes_the_catalog_and_the_console_shows_both_tiers(cluster: Cluster)
         return problems + browser.errors
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], nodes="Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO], nodes="Rbc", settings=SETTINGS, start=False)
 def the_copy_quota_paces_the_uploads(cluster: Cluster) -> list[str]:
     rate, node = 10_000_000, cluster.node(1)
     open_metrics_ports(cluster)
@@ -115,7 +115,7 @@ def the_copy_quota_paces_the_uploads(cluster: Cluster) -> list[str]:
         return [f"{measured:.0f} bytes per second were uploaded"] * (measured > rate * 1.1)
 
 
-@scenario(Tier.ALL, needs=[Need.MINIO], settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, needs=[Need.MINIO], settings=SETTINGS, start=False)
 def a_secured_cluster_uploads_with_the_keys_of_aivens_plugin(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
     with Minio(cluster.folder) as store:

@@ -136,7 +136,7 @@ def administration_needs_no_kafka_scripts(cluster: Cluster) -> list[str]:
     return commands.problems
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=SMALL, start=False)
+@scenario(Tier.CI, nodes="Rbc", settings=SMALL, start=False)
 def a_move_from_a_directory_that_fails_is_no_success(cluster: Cluster) -> list[str]:
     node, commands = cluster.node(1), Commands(cluster)
     failing = node.folder / "second"

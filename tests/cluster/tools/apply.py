@@ -121,8 +121,8 @@ def require_odd_names_survive(cluster: Cluster) -> None:
 
 
 @scenario(Tier.CI, nodes="Rbc", start=False)
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", start=False)
-@scenario(Tier.ALL, nodes="Abc", start=False)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc", start=False)
+@scenario(Tier.PRODUCT, nodes="Abc", start=False)
 def apply_is_repeatable_on_a_secured_cluster(cluster: Cluster) -> list[str]:
     security = secure(cluster, brokers="SASL_SSL/SCRAM-SHA-512", controllers="SSL")
     open_metrics_ports(cluster)
@@ -177,7 +177,7 @@ def run_in_the_jobs_memory(cluster: Cluster, *words: str, text: str = "") -> str
     return paths[1].read_text()
 
 
-@scenario(Tier.ALL, nodes="Rbc", seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc", seconds=900)
 def apply_takes_thousands_of_topics(cluster: Cluster) -> list[str]:
     def text(retention: str, count: int = 5000) -> str:
         config = {"retention.ms": retention, "cleanup.policy": "compact", "segment.bytes": "64MiB", "max.message.bytes": "2MiB"}
@@ -196,7 +196,7 @@ def apply_takes_thousands_of_topics(cluster: Cluster) -> list[str]:
 
 
 @scenario(Tier.CI, nodes="Rbc", settings={"controller.quota.window.num": "1"})
-@scenario(Tier.ALL, nodes="Abc", settings={"controller.quota.window.num": "2"})
+@scenario(Tier.PRODUCT, nodes="Abc", settings={"controller.quota.window.num": "2"})
 def apply_waits_for_the_mutation_quota(cluster: Cluster) -> list[str]:
     def text(partitions: int) -> str:
         return json.dumps({"topics": [{"name": f"t{number}", "partitions": partitions} for number in range(12)]})
@@ -211,7 +211,7 @@ def apply_waits_for_the_mutation_quota(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings={"controller.quota.window.num": "1"})
+@scenario(Tier.PRODUCT, nodes="Rbc", settings={"controller.quota.window.num": "1"})
 def apply_names_the_timeout_that_a_quota_needs(cluster: Cluster) -> list[str]:
     changes(cluster, "quotas: [{userDefaults: true, controllerMutationRate: 5}]")
     text = "topics: [{name: a, partitions: 25}, {name: b}]"
@@ -220,7 +220,7 @@ def apply_names_the_timeout_that_a_quota_needs(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc")
+@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc")
 def apply_accepts_a_reassignment_and_a_stopped_broker(cluster: Cluster) -> list[str]:
     cluster.assign("orders", [1])
     cluster.assign("other", [2])

@@ -59,7 +59,7 @@ def users(*names: str) -> list[dict[str, str]]:
 
 
 @scenario(Tier.CI, nodes="Rbc")
-@scenario(Tier.ALL, nodes="Abc")
+@scenario(Tier.PRODUCT, nodes="Abc")
 def pruning_spares_the_topics_of_kafkas_tools(cluster: Cluster) -> list[str]:
     plain = ["connection-status", "order-status", "device-heartbeats", "c.orders", "shop.internal"]
     compacted = [{"name": name, "partitions": 2, "config": {"cleanup.policy": "compact"}} for name in (*CONNECT_RECORDS, "kc4", "jobs")]
@@ -145,7 +145,7 @@ def denials_are_neither_lost_nor_lifted_unasked(cluster: Cluster) -> list[str]:
 
 
 @scenario(Tier.CI, nodes="Rbc", start=False)
-@scenario(Tier.ALL, nodes="Abc", start=False)
+@scenario(Tier.PRODUCT, nodes="Abc", start=False)
 def pruning_spares_the_nodes_users(cluster: Cluster) -> list[str]:
     security = secure(cluster, brokers="SASL_PLAINTEXT/SCRAM-SHA-256", controllers="SSL")
     cluster.start()
@@ -175,7 +175,7 @@ def pruning_spares_the_nodes_users(cluster: Cluster) -> list[str]:
 
 
 @scenario(Tier.CI, nodes="Rbc", start=False)
-@scenario(Tier.ALL, nodes="Abc", start=False)
+@scenario(Tier.PRODUCT, nodes="Abc", start=False)
 def a_team_prunes_with_few_rights(cluster: Cluster) -> list[str]:
     """alice may read the other team's topic, but not her own. The nodes do not use SCRAM yet."""
     security = secure(cluster, brokers="SASL_PLAINTEXT/PLAIN", controllers="SSL")
@@ -211,8 +211,8 @@ def require_caller_is_spared(cluster: Cluster, user: str, properties: dict[str, 
     require_stable(cluster, file)
 
 
-@scenario(Tier.ALL, nodes="Rbc", start=False)
-@scenario(Tier.ALL, nodes="Abc", start=False)
+@scenario(Tier.PRODUCT, nodes="Rbc", start=False)
+@scenario(Tier.PRODUCT, nodes="Abc", start=False)
 def pruning_spares_a_caller_with_a_mapped_certificate(cluster: Cluster) -> list[str]:
     security = secure(cluster, brokers="SSL", controllers="SSL")
     authority = issue(cluster.folder / "clients", "/CN=clients")
@@ -227,8 +227,8 @@ def pruning_spares_a_caller_with_a_mapped_certificate(cluster: Cluster) -> list[
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc", start=False, settings={"delegation.token.secret.key": "secret"})
-@scenario(Tier.ALL, nodes="Abc", start=False, settings={"delegation.token.secret.key": "secret"})
+@scenario(Tier.PRODUCT, nodes="Rbc", start=False, settings={"delegation.token.secret.key": "secret"})
+@scenario(Tier.PRODUCT, nodes="Abc", start=False, settings={"delegation.token.secret.key": "secret"})
 def pruning_spares_the_owner_of_the_callers_token(cluster: Cluster) -> list[str]:
     security = secure(cluster, brokers="SASL_PLAINTEXT/SCRAM-SHA-256", controllers="SSL")
     cluster.start()
@@ -238,7 +238,7 @@ def pruning_spares_the_owner_of_the_callers_token(cluster: Cluster) -> list[str]
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc", start=False)
+@scenario(Tier.PRODUCT, nodes="Rbc", start=False)
 def pruning_spares_a_caller_with_oauth(cluster: Cluster) -> list[str]:
     security = secure(cluster, brokers="SASL_PLAINTEXT/OAUTHBEARER", controllers="SSL")
     cluster.start()

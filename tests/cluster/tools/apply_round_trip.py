@@ -143,14 +143,14 @@ def require_round_trip(cluster: Cluster, seed: int) -> None:
 
 
 @scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", start=False)
-@scenario(Tier.ALL, needs=[Need.KAFKA], nodes="Rbc,Rb,Rb", start=False)
-@scenario(Tier.ALL, nodes="Abc", start=False)
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA], nodes="Rbc,Rb,Rb", start=False)
+@scenario(Tier.PRODUCT, nodes="Abc", start=False)
 def an_export_applies_to_an_empty_cluster(cluster: Cluster) -> list[str]:
     require_round_trip(cluster, len(cluster.nodes) - 1)
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA], nodes="Rbc", start=False, seconds=900)
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA], nodes="Rbc", start=False, seconds=900)
 def many_exports_apply_to_empty_clusters(cluster: Cluster) -> list[str]:
     for seed in range(1, 16):
         require_round_trip(cluster, seed)

@@ -31,7 +31,7 @@ def expect_cause(cluster: Cluster, address: str, cause: str, *words: str) -> Non
     require(done.returncode == 1 and cause in done.stderr, f"expected '{cause}': {done}")
 
 
-@scenario(Tier.ALL, nodes="Rbc", start=False)
+@scenario(Tier.CI, nodes="Rbc", start=False)
 def an_unreachable_advertised_address_is_named(cluster: Cluster) -> list[str]:
     with socket.socket() as closed, ThreadPoolExecutor(len(NEED_THE_BROKER)) as pool:
         closed.bind(("127.0.0.1", 0))

@@ -30,7 +30,7 @@ def advice_of_balancer(cluster: Cluster, kind: str, text: str = "") -> str:
     return advice(balancer.wait_for_cluster(cluster, f"the balancer reports {kind} {text}", advice))[0]
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS, start=False)
 def advice_adds_and_removes_a_broker(cluster: Cluster) -> list[str]:
     first, second = cluster.nodes
     start([first], "--cluster", first.host)
@@ -50,7 +50,7 @@ def advice_adds_and_removes_a_broker(cluster: Cluster) -> list[str]:
     return difference("the records", records(cluster, "orders"), ["a"])
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings=SETTINGS | {balancer.THRESHOLD: "3600000"})
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=SETTINGS | {balancer.THRESHOLD: "3600000"})
 def advice_replaces_the_replicas_of_a_broker_that_is_down(cluster: Cluster) -> list[str]:
     balancer.fill(cluster, "orders", [1, 3], 1, 10)
     cluster.node(3).stop()
@@ -61,7 +61,7 @@ def advice_replaces_the_replicas_of_a_broker_that_is_down(cluster: Cluster) -> l
     return difference("the replicas", sorted(cluster.partition("orders")["isr"]), [1, 2])
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS | {RATE: "3000"})
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS | {RATE: "3000"})
 def advice_stops_the_balancer_and_lifts_each_throttle(cluster: Cluster) -> list[str]:
     balancer.fill(cluster, "orders", [1], 2, 3000)
     balancer.set_default(cluster, RATE, 2000)
@@ -79,7 +79,7 @@ def advice_stops_the_balancer_and_lifts_each_throttle(cluster: Cluster) -> list[
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS | {"offsets.topic.replication.factor": "1"})
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS | {"offsets.topic.replication.factor": "1"})
 def advice_adds_replicas_to_an_internal_topic(cluster: Cluster) -> list[str]:
     key = "offsets.topic.replication.factor"
     cluster.create("orders", replicas=2)
@@ -96,7 +96,7 @@ def advice_adds_replicas_to_an_internal_topic(cluster: Cluster) -> list[str]:
     return difference("the replicas", sorted(cluster.partition("__consumer_offsets")["isr"]), [1, 2])
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb", settings=SETTINGS | ONE_REPLICA, start=False)
+@scenario(Tier.CI, nodes="Rc,Rb", settings=SETTINGS | ONE_REPLICA, start=False)
 def advice_enables_undelete_which_aborts_an_open_transaction(cluster: Cluster) -> list[str]:
     broker = cluster.node(2)
     broker.settings["ringmain.topic.undelete.ms"] = "3600000"
@@ -119,7 +119,7 @@ def advice_enables_undelete_which_aborts_an_open_transaction(cluster: Cluster) -
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=balancer.OFF, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=balancer.OFF, start=False)
 def advice_removes_a_voter_that_runs_only_as_a_broker(cluster: Cluster) -> list[str]:
     voter = cluster.node(3)
     start(cluster.nodes, "--cluster", cluster.hosts)
@@ -136,7 +136,7 @@ def advice_removes_a_voter_that_runs_only_as_a_broker(cluster: Cluster) -> list[
     return difference("the advice of the log and of unregister-controller", others, [command] * 2)
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=balancer.OFF | {"controller.quorum.voters": ""}, start=False)
+@scenario(Tier.CI, nodes="Rbc", settings=balancer.OFF | {"controller.quorum.voters": ""}, start=False)
 def advice_gives_a_new_cluster_its_first_voter(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     node.settings["controller.quorum.bootstrap.servers"] = f"{node.host}:{node.controller_port}"
@@ -152,7 +152,7 @@ def advice_gives_a_new_cluster_its_first_voter(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc", settings=SETTINGS, start=False)
 def advice_enables_share_groups(cluster: Cluster) -> list[str]:
     cluster.format_options = ["--feature", "share.version=0"]
     cluster.start()
@@ -195,7 +195,7 @@ def advice_names_the_limit_that_refuses_a_topic(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=SETTINGS | {"ringmain.memory.bytes": str(32 << 20), "message.max.bytes": "20000000"})
+@scenario(Tier.CI, nodes="Rbc", settings=SETTINGS | {"ringmain.memory.bytes": str(32 << 20), "message.max.bytes": "20000000"})
 def advice_names_the_memory_that_a_large_request_needs(cluster: Cluster) -> list[str]:
     node, line = cluster.node(1), "x" * 12_000_000 + "\n"
     cluster.create("large", replicas=1)
@@ -220,7 +220,7 @@ def advice_adds_the_acls_of_two_pattern_types(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="Rbc,Rb", settings=SETTINGS | {"ringmain.disk.reserve.bytes": "3000000"}, start=False)
+@scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="Rbc,Rb", settings=SETTINGS | {"ringmain.disk.reserve.bytes": "3000000"}, start=False)
 def advice_makes_room_for_a_drain(cluster: Cluster) -> list[str]:
     with drives(cluster, [60], [60]) as (receiving, _):
         fill_with_other_files(receiving, 0.85)
@@ -242,7 +242,7 @@ def delete_offsets_by_advice(cluster: Cluster) -> None:
     must(cluster, "topic", "delete", "__consumer_offsets")
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS)
 def advice_deletes_the_offsets_of_a_coordinator_that_does_not_respond(cluster: Cluster) -> list[str]:
     coordinator = cluster.node(2)
     cluster.assign("__consumer_offsets", [coordinator.id])
@@ -269,7 +269,7 @@ def advice_deletes_the_offsets_if_the_controller_cannot_log_in(cluster: Cluster)
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=SETTINGS | ONE_REPLICA, start=False)
+@scenario(Tier.CI, nodes="Rbc", settings=SETTINGS | ONE_REPLICA, start=False)
 def advice_ends_a_transaction_whose_log_was_lost(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     lost = node.folder / "lost"
@@ -303,7 +303,7 @@ def advice_ends_a_transaction_whose_log_was_lost(cluster: Cluster) -> list[str]:
     return difference("the committed records", must(cluster, "consume", "orders", "--isolation", "committed", "--exit").split(), ["next"])
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def advice_for_replicas_that_were_lost_with_their_disks(cluster: Cluster) -> list[str]:
     first, *others = cluster.nodes
     start(cluster.nodes, "--cluster", cluster.hosts)

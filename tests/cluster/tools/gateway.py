@@ -214,7 +214,7 @@ def check_strimzi(cluster: Cluster) -> None:
 
 
 @scenario(Tier.CI, needs=[Need.KCAT], nodes="Rbc", settings=ONE_NODE)
-@scenario(Tier.ALL, needs=[Need.KCAT], nodes="Abc", settings=ONE_NODE)
+@scenario(Tier.PRODUCT, needs=[Need.KCAT], nodes="Abc", settings=ONE_NODE)
 def gateway_produces_and_consumes(cluster: Cluster) -> list[str]:
     with Gateway(cluster, "--max-body", "2000000") as gateway:
         for check in (check_metadata, check_produce, check_v3, check_instance, check_seeks, check_events):
@@ -293,7 +293,7 @@ def sighup_reloads_the_gateways_certificates(cluster: Cluster) -> list[str]:
 
 
 @scenario(Tier.CI, nodes="Rbc", settings=ONE_NODE, start=False)
-@scenario(Tier.ALL, nodes="Abc", settings=ONE_NODE, start=False)
+@scenario(Tier.PRODUCT, nodes="Abc", settings=ONE_NODE, start=False)
 def gateway_acts_as_the_user_of_each_request(cluster: Cluster) -> list[str]:
     security = secure(cluster, brokers="SASL_SSL/SCRAM-SHA-256", controllers="PLAINTEXT")
     cluster.start()
@@ -322,7 +322,7 @@ def gateway_acts_as_the_user_of_each_request(cluster: Cluster) -> list[str]:
     return [f"the gateway's log contains {secret}" for secret in secrets if secret in gateway.log()]
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=ONE_NODE, start=False)
+@scenario(Tier.CI, nodes="Rbc", settings=ONE_NODE, start=False)
 def gateway_passes_a_bearer_token_on(cluster: Cluster) -> list[str]:
     def bearer(user: str) -> dict[str, str]:
         parts = ({"alg": "none"}, {"sub": user, "iat": int(time.time()), "exp": int(time.time()) + 600})

@@ -49,7 +49,7 @@ def schemathesis() -> Path:
     return python_with("schemathesis", "schemathesis==4.*")
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=ONE_NODE, prepare=bridge_client)
+@scenario(Tier.PRODUCT, nodes="Rbc", settings=ONE_NODE, prepare=bridge_client)
 def gateway_serves_kafka_bridge_client(cluster: Cluster) -> list[str]:
     for dialect in ("confluent", "strimzi"):
         with Gateway(cluster, "--dialect", dialect) as gateway:
@@ -58,7 +58,7 @@ def gateway_serves_kafka_bridge_client(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=ONE_NODE, prepare=schemathesis, seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc", settings=ONE_NODE, prepare=schemathesis, seconds=900)
 def gateway_passes_schemathesis(cluster: Cluster) -> list[str]:
     """The paths name a topic and an instance that exist, so that the generated bodies and queries reach the handlers."""
     with Gateway(cluster) as gateway:
@@ -78,8 +78,8 @@ def gateway_passes_schemathesis(cluster: Cluster) -> list[str]:
     return [] if done.returncode == 0 else [done.stdout[-6000:] + done.stderr[-1000:]]
 
 
-@scenario(Tier.ALL, needs=[Need.KAFKA], nodes="Rbc", settings=ONE_NODE)
-@scenario(Tier.ALL, nodes="Abc", settings=ONE_NODE)
+@scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", settings=ONE_NODE)
+@scenario(Tier.PRODUCT, nodes="Abc", settings=ONE_NODE)
 def gateway_shares_a_group_with_a_java_consumer(cluster: Cluster) -> list[str]:
     output = cluster.folder / "java.txt"
     with Gateway(cluster, "--instance-timeout-ms", "8000") as gateway, output.open("w") as printed:
@@ -116,7 +116,7 @@ def median_produce_seconds(gateway: Gateway) -> float:
     return statistics.median(once() for _ in range(300))
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=ONE_NODE, mode=Mode.ALONE)
+@scenario(Tier.PRODUCT, nodes="Rbc", settings=ONE_NODE, mode=Mode.ALONE)
 def gateway_stays_quick_and_small_beside_waiting_clients(cluster: Cluster) -> list[str]:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with Gateway(cluster, "--max-instances", "1000") as gateway:
@@ -146,7 +146,7 @@ def gateway_stays_quick_and_small_beside_waiting_clients(cluster: Cluster) -> li
     return [] if beside < 2 * alone + 0.002 else [f"a produce takes {beside:.4f} s instead of {alone:.4f} s"]
 
 
-@scenario(Tier.ALL)
+@scenario(Tier.CI)
 def gateway_stores_each_acknowledged_record_once_while_nodes_stop(cluster: Cluster) -> list[str]:
     cluster.create("orders", partitions=3)
     acknowledged: list[str] = []

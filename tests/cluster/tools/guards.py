@@ -172,7 +172,7 @@ def check_refusals(commands: Commands) -> None:
 
 
 @scenario(Tier.CI, nodes="Rbc", settings=SETTINGS)
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", settings=SETTINGS)
 def mistakes_are_counted_or_refused(cluster: Cluster) -> list[str]:
     commands = Commands(cluster)
     for check in (check_retention, check_groups, check_refusals):
@@ -181,7 +181,7 @@ def mistakes_are_counted_or_refused(cluster: Cluster) -> list[str]:
 
 
 @scenario(Tier.CI, nodes="Rbc", settings=ONE_REPLICA)
-@scenario(Tier.ALL, nodes="Rc,Rb,Rb", settings=ONE_REPLICA)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", settings=ONE_REPLICA)
 def topics_of_idle_coordinators_can_be_deleted(cluster: Cluster) -> list[str]:
     commands, transactions = Commands(cluster), "__transaction_state"
     change(commands, "topic create orders --replication-factor 1")
@@ -206,14 +206,14 @@ def topics_of_idle_coordinators_can_be_deleted(cluster: Cluster) -> list[str]:
     return commands.problems
 
 
-@scenario(Tier.ALL, nodes="Abc", settings=SETTINGS)
+@scenario(Tier.PRODUCT, nodes="Abc", settings=SETTINGS)
 def records_are_counted_on_apache_kafka(cluster: Cluster) -> list[str]:
     commands = Commands(cluster)
     check_retention(commands)
     return commands.problems
 
 
-@scenario(Tier.ALL, nodes="Rbc", needs=[Need.MINIO], settings=groups.SMALL | tiered.SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc", needs=[Need.MINIO], settings=groups.SMALL | tiered.SETTINGS, start=False)
 def remote_records_are_counted(cluster: Cluster) -> list[str]:
     commands, node = Commands(cluster), cluster.node(1)
     with Minio(cluster.folder) as store:
@@ -253,7 +253,7 @@ def a_new_node_does_not_start_without_the_rules_of_its_file(cluster: Cluster) ->
     return commands.problems
 
 
-@scenario(Tier.ALL, nodes="Rbc", settings=groups.SMALL, start=False)
+@scenario(Tier.CI, nodes="Rbc", settings=groups.SMALL, start=False)
 def a_new_node_does_not_start_without_the_rules_of_the_jvm(cluster: Cluster) -> list[str]:
     node, commands = cluster.node(1), Commands(cluster)
     option = "-Dcom.sun.net.ssl.checkRevocation"
@@ -272,7 +272,7 @@ def a_new_node_does_not_start_without_the_rules_of_the_jvm(cluster: Cluster) -> 
     return commands.problems
 
 
-@scenario(Tier.ALL, nodes="Rc,Rb", needs=[Need.PREVIOUS_RELEASE], settings=groups.SMALL | {POLICY: "a.B"}, start=False)
+@scenario(Tier.CI, nodes="Rc,Rb", needs=[Need.PREVIOUS_RELEASE], settings=groups.SMALL | {POLICY: "a.B"}, start=False)
 def an_upgrade_keeps_a_policy_key_and_groups_of_unknown_age(cluster: Cluster) -> list[str]:
     commands = Commands(cluster)
     for node in cluster.nodes:

@@ -145,7 +145,7 @@ def command_lines(program: Program, syntax: Syntax, command: Syntax) -> Iterator
     yield from ([*valid, *first, *second] for first, second in itertools.combinations(own, 2))
 
 
-@scenario(Tier.ALL, nodes="", needs=[Need.NAMESPACES, Need.PREVIOUS_RELEASE], prepare=lambda: build_release(RELEASE_0_7), seconds=900)
+@scenario(Tier.PRODUCT, nodes="", needs=[Need.NAMESPACES, Need.PREVIOUS_RELEASE], prepare=lambda: build_release(RELEASE_0_7), seconds=900)
 def command_lines_of_release_0_7_keep_their_exit_codes(cluster: Cluster) -> list[str]:
     new, old = Program(cluster.binary, cluster), Program(build_release(RELEASE_0_7), cluster)
 

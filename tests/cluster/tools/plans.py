@@ -83,7 +83,7 @@ def end_first_move(cluster: Cluster) -> None:
     must(cluster, "config", "alter", "topic", "big", *lists)
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rb,Rb,Rb", settings=SETTINGS)
 def a_drain_does_not_undo_what_has_changed_since_its_plan(cluster: Cluster) -> list[str]:
     """`single` gets a second replica, `pairs` leaves broker 3, and some of `unchanged` were planned for broker 3."""
     for topic, assignment in (("single", "4"), ("pairs", "3:4,4:3"), ("unchanged", "4,4,4,4,4,4")):
@@ -103,7 +103,7 @@ def a_drain_does_not_undo_what_has_changed_since_its_plan(cluster: Cluster) -> l
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS)
 def a_resumed_drain_does_not_wait_for_an_offline_partition(cluster: Cluster) -> list[str]:
     with slow_drain(cluster, 2):
         pass
@@ -124,7 +124,7 @@ def leave_the_throttle_of_a_drain(cluster: Cluster) -> None:
     require_equal("replicas", replica_counts(cluster), [1, 0])
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rb", settings=SETTINGS)
 def advice_removes_the_throttle_of_moves_that_have_ended(cluster: Cluster) -> list[str]:
     leave_the_throttle_of_a_drain(cluster)
     follow(cluster, cluster.run("cluster", "drain", "2", "--execute").stderr, "cluster cancel")
@@ -133,7 +133,7 @@ def advice_removes_the_throttle_of_moves_that_have_ended(cluster: Cluster) -> li
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rb", settings=SETTINGS)
 def a_resumed_drain_removes_the_throttle_of_moves_that_have_ended(cluster: Cluster) -> list[str]:
     leave_the_throttle_of_a_drain(cluster)
     says(cluster, "cluster drain 2 --execute", 0, "throttle that was set before", "cluster cancel")
@@ -143,7 +143,7 @@ def a_resumed_drain_removes_the_throttle_of_moves_that_have_ended(cluster: Clust
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS | {"authorizer.class.name": AUTHORIZER, "allow.everyone.if.no.acl.found": "true"})
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS | {"authorizer.class.name": AUTHORIZER, "allow.everyone.if.no.acl.found": "true"})
 def a_topic_that_the_user_may_not_describe_is_not_overlooked(cluster: Cluster) -> list[str]:
     with slow_drain(cluster, 2):
         must(cluster, "acl", "add", "--allow-principal", "User:other", "--operation", "All", "--topic", "big")
@@ -163,7 +163,7 @@ def a_topic_that_the_user_may_not_describe_is_not_overlooked(cluster: Cluster) -
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS)
 def a_partial_copy_by_hand_does_not_become_the_new_replica(cluster: Cluster) -> list[str]:
     must(cluster, "topic", "create", "orders", "--replica-assignment", "2", "--config", "segment.bytes=1048576")
     must(cluster, "produce", "orders", text=("x" * 999 + "\n") * 3000)
@@ -174,7 +174,7 @@ def a_partial_copy_by_hand_does_not_become_the_new_replica(cluster: Cluster) -> 
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=SETTINGS)
 def a_lower_replication_factor_that_is_canceled_is_no_success(cluster: Cluster) -> list[str]:
     fill(cluster, "orders", [1, 2, 3], 1, 10)
     cluster.excluded = cluster.nodes[1:]
@@ -191,7 +191,7 @@ def a_lower_replication_factor_that_is_canceled_is_no_success(cluster: Cluster) 
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rbc", start=False, settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rbc", start=False, settings=SETTINGS)
 def add_voter_refuses_a_broker_and_compares_a_controller(cluster: Cluster) -> list[str]:
     first, broker, added = cluster.nodes
     servers = {"controller.quorum.voters": "", "controller.quorum.bootstrap.servers": f"{first.host}:{first.controller_port}"}
@@ -226,7 +226,7 @@ def drain_and_remove_know_the_voters(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", start=False, settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", start=False, settings=SETTINGS)
 def a_drain_warns_if_partitions_lose_a_rack(cluster: Cluster) -> list[str]:
     for node, rack in zip(cluster.nodes, "aab", strict=True):
         node.settings = {"broker.rack": rack}
@@ -237,7 +237,7 @@ def a_drain_warns_if_partitions_lose_a_rack(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS | {"default.replication.factor": "2", "offsets.topic.replication.factor": "2",
+@scenario(Tier.PRODUCT, nodes="Rbc,Rb", settings=SETTINGS | {"default.replication.factor": "2", "offsets.topic.replication.factor": "2",
                                                          "transaction.state.log.replication.factor": "1"})
 def a_drain_warns_of_topics_that_can_no_longer_be_created(cluster: Cluster) -> list[str]:
     said = cluster.run("cluster", "drain", "2", "--execute").stderr
@@ -247,7 +247,7 @@ def a_drain_warns_of_topics_that_can_no_longer_be_created(cluster: Cluster) -> l
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", start=False, settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", start=False, settings=SETTINGS)
 def upgrade_voters_names_the_voter_that_is_down(cluster: Cluster) -> list[str]:
     cluster.start()
     for node in cluster.nodes:
@@ -259,7 +259,7 @@ def upgrade_voters_names_the_voter_that_is_down(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", start=False, settings=LIMITED)
+@scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", start=False, settings=LIMITED)
 def plans_keep_to_the_disk_limit_and_when_forced_to_the_reserve(cluster: Cluster) -> list[str]:
     """Broker 1 has space for two replicas below the limit, and for one more above it. Broker 2 is above the limit."""
     with drives(cluster, [60], [60], [60]) as (first, second, _):
@@ -284,7 +284,7 @@ def plans_keep_to_the_disk_limit_and_when_forced_to_the_reserve(cluster: Cluster
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="Rbc,Rb", start=False, settings=LIMITED)
+@scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="Rbc,Rb", start=False, settings=LIMITED)
 def a_drain_starts_no_move_to_a_disk_that_has_filled_meanwhile(cluster: Cluster) -> list[str]:
     with drives(cluster, [600], [60]) as (first, _):
         cluster.start()
@@ -299,7 +299,7 @@ def a_drain_starts_no_move_to_a_disk_that_has_filled_meanwhile(cluster: Cluster)
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", start=False, settings=LIMITED)
+@scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", start=False, settings=LIMITED)
 def a_running_move_leaves_a_disk_that_fills_up(cluster: Cluster) -> list[str]:
     with drives(cluster, [300], [60], [300]) as (first, _, _):
         cluster.start()
@@ -315,7 +315,7 @@ def a_running_move_leaves_a_disk_that_fills_up(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", start=False, settings=LIMITED, seconds=120)
+@scenario(Tier.PRODUCT, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", start=False, settings=LIMITED, seconds=120)
 def a_drain_reports_a_new_replica_whose_directory_fails(cluster: Cluster) -> list[str]:
     with drives(cluster, [100], [100], [100, 100, 100]) as paths:
         receiver = cluster.node(3)
@@ -338,7 +338,7 @@ def a_drain_reports_a_new_replica_whose_directory_fails(cluster: Cluster) -> lis
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=SETTINGS)
 def cancel_names_a_broker_that_keeps_its_throttle(cluster: Cluster) -> list[str]:
     with slow_drain(cluster, 2):
         cluster.node(3).stop()
@@ -349,7 +349,7 @@ def cancel_names_a_broker_that_keeps_its_throttle(cluster: Cluster) -> list[str]
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rb,Rb,Rb", settings=SETTINGS)
 def a_drain_outlasts_a_restart_of_its_bootstrap_broker_and_the_failure_of_another(cluster: Cluster) -> list[str]:
     for broker in "34":
         must(cluster, "cluster", "cordon", broker)
@@ -366,7 +366,7 @@ def a_drain_outlasts_a_restart_of_its_bootstrap_broker_and_the_failure_of_anothe
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings=OFF | LATE_FENCING)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rb,Rb", settings=OFF | LATE_FENCING)
 def a_drain_goes_on_without_its_bootstrap_broker(cluster: Cluster) -> list[str]:
     must(cluster, "cluster", "cordon", "3")
     cluster.excluded = cluster.nodes[:2]
@@ -380,7 +380,7 @@ def a_drain_goes_on_without_its_bootstrap_broker(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, needs=[Need.NAMESPACES], nodes="Rbc,Rb", start=False, settings=LIMITED)
+@scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="Rbc,Rb", start=False, settings=LIMITED)
 def a_drain_fills_only_the_directory_that_has_space(cluster: Cluster) -> list[str]:
     with drives(cluster, [30, 60], [60]) as (small, large, _):
         fill_with_other_files(small, 0.8)
@@ -391,7 +391,7 @@ def a_drain_fills_only_the_directory_that_has_space(cluster: Cluster) -> list[st
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS)
 def plans_separate_busy_leaders_and_warn_of_a_throttle_below_the_traffic(cluster: Cluster) -> list[str]:
     must(cluster, "topic", "create", "orders", "--replica-assignment", "1:2,1:2,2:1,2:1")
     fill(cluster, "single", [1], 1, 10)
@@ -405,7 +405,7 @@ def plans_separate_busy_leaders_and_warn_of_a_throttle_below_the_traffic(cluster
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS)
 def busy_partitions_do_not_share_a_low_throttle(cluster: Cluster) -> list[str]:
     fill(cluster, "orders", [1], 3, 5000)
     words = [cluster.binary, "topic", "alter", "orders", "--replication-factor", "2", "--throttle", "1", "--bootstrap", cluster.bootstrap]
@@ -418,7 +418,7 @@ def busy_partitions_do_not_share_a_low_throttle(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rb,Rb", settings=SETTINGS)
 def describe_counts_no_moving_partition_as_under_replicated(cluster: Cluster) -> list[str]:
     fill(cluster, "orders", [1, 2], 200, 10)
     words = [cluster.binary, "cluster", "drain", "2", "--execute", "--at-once", "4", "--bootstrap", cluster.bootstrap]

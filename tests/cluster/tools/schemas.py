@@ -140,7 +140,7 @@ def prepare() -> None:
     programs.python_with("schemas", *ORACLE)
 
 
-@scenario(Tier.ALL, nodes="Rbc", needs=[Need.KAFKA], seconds=900, prepare=prepare)
+@scenario(Tier.PRODUCT, nodes="Rbc", needs=[Need.KAFKA], seconds=900, prepare=prepare)
 def random_avro_and_protobuf_equal_the_python_libraries(cluster: Cluster) -> list[str]:
     cluster.create("orders", replicas=1)
     with apicurio(cluster) as url:

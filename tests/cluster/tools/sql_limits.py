@@ -83,7 +83,7 @@ def check_endings(checks: Checks) -> None:
 
 
 @scenario(Tier.CI, nodes="Rbc")
-@scenario(Tier.ALL, nodes="Abc")
+@scenario(Tier.PRODUCT, nodes="Abc")
 def sql_stays_within_its_limits(cluster: Cluster) -> list[str]:
     checks = Checks(cluster)
     fill(checks, "wide", 20000, 3000)
@@ -93,7 +93,7 @@ def sql_stays_within_its_limits(cluster: Cluster) -> list[str]:
     return checks.problems
 
 
-@scenario(Tier.ALL, nodes="Rbc", seconds=1200)
+@scenario(Tier.PRODUCT, nodes="Rbc", seconds=1200)
 def sql_sorts_two_gigabytes_and_joins_a_million_records(cluster: Cluster) -> list[str]:
     checks = Checks(cluster)
     fill(checks, "wide", 500000, 4000)
@@ -102,7 +102,7 @@ def sql_sorts_two_gigabytes_and_joins_a_million_records(cluster: Cluster) -> lis
     return checks.problems
 
 
-@scenario(Tier.ALL, nodes="Rbc", needs=[Need.NAMESPACES])
+@scenario(Tier.CI, nodes="Rbc", needs=[Need.NAMESPACES])
 def sql_reports_a_full_spill_directory(cluster: Cluster) -> list[str]:
     checks = Checks(cluster)
     fill(checks, "wide", 5000, 3000)
@@ -115,8 +115,8 @@ def sql_reports_a_full_spill_directory(cluster: Cluster) -> list[str]:
     return checks.problems
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc")
-@scenario(Tier.ALL, nodes="Abc,Abc,Abc")
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc")
+@scenario(Tier.PRODUCT, nodes="Abc,Abc,Abc")
 def sql_returns_each_row_once_when_the_leader_dies(cluster: Cluster) -> list[str]:
     checks = Checks(cluster)
     fill(checks, "wide", 12000, 2000, partitions=3)
@@ -130,7 +130,7 @@ def sql_returns_each_row_once_when_the_leader_dies(cluster: Cluster) -> list[str
     return checks.problems
 
 
-@scenario(Tier.ALL, nodes="Rbc", mode=Mode.APART)
+@scenario(Tier.PRODUCT, nodes="Rbc", mode=Mode.APART)
 def sql_shows_a_new_record_at_once_and_outlasts_a_restart(cluster: Cluster) -> list[str]:
     checks, delays = Checks(cluster), []
     sql.create(cluster, "live")
@@ -152,7 +152,7 @@ def sql_shows_a_new_record_at_once_and_outlasts_a_restart(cluster: Cluster) -> l
     return checks.problems
 
 
-@scenario(Tier.ALL, nodes="Rbc", start=False)
+@scenario(Tier.CI, nodes="Rbc", start=False)
 def sql_logs_in_and_obeys_acls(cluster: Cluster) -> list[str]:
     security = secure(cluster, brokers="SASL_SSL/SCRAM-SHA-512", controllers="SSL")
     cluster.start()

@@ -186,7 +186,7 @@ def check_catalog(checks: Checks) -> None:
 
 
 @scenario(Tier.CI, nodes="Rbc", needs=[Need.KCAT], settings=ONE_BROKER)
-@scenario(Tier.ALL, nodes="Abc", needs=[Need.KCAT], settings=ONE_BROKER)
+@scenario(Tier.PRODUCT, nodes="Abc", needs=[Need.KCAT], settings=ONE_BROKER)
 def sql_reads_what_a_query_needs(cluster: Cluster) -> list[str]:
     checks = Checks(cluster)
     for check in (check_ranges, check_times, check_keys, check_transactions, check_bad_records, check_output, check_names_and_refusals, check_catalog):

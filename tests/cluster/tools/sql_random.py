@@ -151,7 +151,7 @@ def sql_equals_sqlite_on_plain_tables(cluster: Cluster) -> list[str]:
     return compare(cluster, 1, 300)
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rbc,Rbc", seconds=900)
-@scenario(Tier.ALL, nodes="Abc", seconds=900)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc", seconds=900)
+@scenario(Tier.PRODUCT, nodes="Abc", seconds=900)
 def sql_equals_sqlite_in_many_queries(cluster: Cluster) -> list[str]:
     return compare(cluster, 2, 600)

@@ -149,6 +149,6 @@ def the_consoles_sql_command_finds_the_same_records(cluster: Cluster) -> list[st
     return compare_searches(cluster, 1, 50)
 
 
-@scenario(Tier.ALL, needs=[Need.NPM], nodes="Rbc", start=False, settings=SMALL | sql.ONE_BROKER)
+@scenario(Tier.PRODUCT, needs=[Need.NPM], nodes="Rbc", start=False, settings=SMALL | sql.ONE_BROKER)
 def many_sql_commands_of_the_console_find_the_same_records(cluster: Cluster) -> list[str]:
     return compare_searches(cluster, 2, 600)

@@ -296,7 +296,7 @@ def consume_resumes_a_partition_that_was_offline(cluster: Cluster) -> list[str]:
     return tools.problems
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb,Rb", settings=SMALL)
+@scenario(Tier.PRODUCT, nodes="Rbc,Rb,Rb,Rb", settings=SMALL)
 def throttled_drain_of_a_wide_topic(cluster: Cluster) -> list[str]:
     """The throttled replicas of all partitions together do not fit into one setting."""
     tools = Tools(cluster)
@@ -355,7 +355,7 @@ def both_clients_skip_silent_and_closed_bootstrap_addresses(cluster: Cluster) ->
     return []
 
 
-@scenario(Tier.ALL, nodes="Rbc")
+@scenario(Tier.CI, nodes="Rbc")
 def consume_says_where_records_were_deleted_before_it_read_them(cluster: Cluster) -> list[str]:
     cluster.create("events", replicas=1)
     cluster.run("produce", "events", text="first\n")
@@ -374,7 +374,7 @@ def consume_says_where_records_were_deleted_before_it_read_them(cluster: Cluster
     return [] if is_right else [f"consume ended with {consumer.returncode}: {errors}"]
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb", settings=SMALL)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL)
 def consume_waits_for_an_added_partition_that_is_offline(cluster: Cluster) -> list[str]:
     first, second = cluster.nodes
     cluster.assign("events", [first.id])

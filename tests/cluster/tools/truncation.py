@@ -50,7 +50,7 @@ def assigned(gateway: Gateway, reset: str) -> str:
 
 
 @scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=SETTINGS)
-@scenario(Tier.ALL, nodes="Rbc,Ab,Rb", settings=SETTINGS, needs=[Need.KAFKA])
+@scenario(Tier.PRODUCT, nodes="Rbc,Ab,Rb", settings=SETTINGS, needs=[Need.KAFKA])
 def clients_skip_nothing_after_an_unclean_election(cluster: Cluster) -> list[str]:
     checks = Checks(cluster)
     _, short, whole = cluster.brokers
@@ -101,7 +101,7 @@ def clients_skip_nothing_after_an_unclean_election(cluster: Cluster) -> list[str
     return checks.problems
 
 
-@scenario(Tier.ALL, nodes="Rbc,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=SETTINGS)
 def a_group_beyond_the_end_of_a_truncated_log_is_not_at_its_end(cluster: Cluster) -> list[str]:
     checks = Checks(cluster)
     _, short, whole = cluster.brokers

@@ -451,7 +451,7 @@ STEPS: dict[Callable[[Deployment], None], tuple[str, ...]] = {
 
 
 @scenario(
-    Tier.ALL,
+    Tier.PRODUCT,
     needs=[Need.LIBRDKAFKA, Need.MINIO, Need.NAMESPACES, Need.PROMETHEUS, Need.PREVIOUS_RELEASE],
     nodes="Rbc,Rbc,Rbc,Rb,Rc",
     settings=SETTINGS,
