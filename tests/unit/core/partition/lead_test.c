@@ -682,7 +682,8 @@ static void a_leader_without_memory_for_its_replicas_acknowledges_nothing_alone(
     static struct sent sent;
     led_by(1, 1, 3, 3);
     send_batch(&sent, -1, 9, 0, 2);
-    until_durable();
+    while (log_durable_offset(first()->log) < 2) /* the batch is only queued so far */
+        machine_turn(machine, true);
     partition_forget_role(first());
     partition_complete_appends(first());
     assert_int_equal(sent.answers, 0);

@@ -30,23 +30,33 @@ static void replicate_and_checkpoint(void)
     }
 }
 
-/* The transaction of ABORTING begins at offset 4, which is then in remote storage only. */
-static void delete_first_segment(bool has_marker)
+/* The transaction of ABORTING begins at offset 4, in the first segment. */
+static void upload_first_segment(uint64_t seed)
 {
-    fixture_open(1);
+    fixture_open(seed);
     sent_pos = 0;
     write_batch(100, 1000, IDLE);
     write_marker(IDLE, true);
     write_batch(LARGE_BYTES, 1000, ABORTING);
     replicate();
     upload();
+}
+
+static void drop_uploaded_segment(void)
+{
+    shard_data_drop_local(partition, written.segment_offset);
+    run_for(5 * SECOND_NS);
+    assert_int_equal(log_local_start_offset(partition->log), written.segment_offset);
+}
+
+static void delete_first_segment(bool has_marker)
+{
+    upload_first_segment(1);
     write_batch(LARGE_BYTES, 1000, -1);
     if (has_marker)
         write_marker(ABORTING, false);
     replicate();
-    shard_data_drop_local(partition, written.segment_offset);
-    run_for(5 * SECOND_NS);
-    assert_int_equal(log_local_start_offset(partition->log), written.segment_offset);
+    drop_uploaded_segment();
     if (!has_marker)
         write_marker(ABORTING, false);
     replicate_and_checkpoint();
@@ -119,12 +129,33 @@ static void a_truncated_abort_marker_opens_its_transaction_again(void **state)
     }
 }
 
+/* The shutdown is at the end of the segment, so its snapshot becomes the one at the local start. A power cut keeps
+ * unsynced data by chance, hence the repetitions. */
+static void the_snapshot_of_a_clean_shutdown_survives_a_later_power_cut(void **state)
+{
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        upload_first_segment(seed);
+        stop_shard();
+        sim_node_crash(node, SIM_KILL); /* the process exits, and the page cache stays */
+        start_shard();
+        write_batch(LARGE_BYTES, 1000, -1);
+        replicate();
+        drop_uploaded_segment();
+        cut_power();
+        write_marker(ABORTING, false);
+        replicate();
+        expect_the_old_producers();
+        fixture_close();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_rebuilt_transaction_index_has_the_transactions_that_began_in_remote_segments),
         cmocka_unit_test(a_corrupt_producer_snapshot_is_replaced_from_the_local_start),
         cmocka_unit_test(a_truncated_abort_marker_opens_its_transaction_again),
+        cmocka_unit_test(the_snapshot_of_a_clean_shutdown_survives_a_later_power_cut),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

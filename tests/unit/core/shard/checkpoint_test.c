@@ -4,6 +4,8 @@
 #include "core/shard/internal.h"
 #include "tests/unit/core/partition/fixture.h"
 
+#include <errno.h>
+
 enum { COUNT = 40, INTERVAL_MS = 100 };
 
 static void begin_with_grown_partitions(void)
@@ -95,6 +97,35 @@ static void a_partition_that_grows_fast_does_not_wait_for_the_round(void **state
     assert_in_range(log_size_bytes(partition->log), limit, limit + (2 << 20));
 }
 
+static void restart_with_epoch_file(const char *text, int failure_count)
+{
+    char path[400];
+    close_all();
+    snprintf(path, sizeof path, "%s/orders-0/leader-epoch-checkpoint", directory);
+    FILE *file = fopen(path, "w");
+    assert_non_null(file);
+    fputs(text, file);
+    fclose(file);
+    snprintf(path, sizeof path, "%s/.kafka_cleanshutdown", directory);
+    assert_true(unlink(path) == 0 || errno == ENOENT); /* so that the start reads that file */
+    open_all();
+    expected_failures = failure_count;
+    apply(&image);
+}
+
+static void deleted_records_stay_deleted_after_a_run_in_which_the_replica_was_offline(void **state)
+{
+    struct sent sent;
+    int64_t low_watermark;
+    send_batch(&sent, -1, -1, -1, 3);
+    await(&sent);
+    assert_int_equal(partition_delete_records(shard_data_find(data, topic.id, 0), 2, &low_watermark), KAFKA_ERROR_NONE);
+    restart_with_epoch_file("1\n1\n3 0\n", 1); /* an unknown version */
+    assert_int_equal(shard_data_find(data, topic.id, 0)->state, PARTITION_OFFLINE);
+    restart_with_epoch_file("0\n1\n3 0\n", 0);
+    assert_int_equal(partition_log_start(shard_data_find(data, topic.id, 0)), 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -102,6 +133,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(partitions_may_go_before_their_turn, set_up, tear_down),
         cmocka_unit_test_setup_teardown(no_snapshot_is_taken_until_a_start_could_use_the_one_before, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_partition_that_grows_fast_does_not_wait_for_the_round, set_up, tear_down),
+        ON_DISK(deleted_records_stay_deleted_after_a_run_in_which_the_replica_was_offline),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

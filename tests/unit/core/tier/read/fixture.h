@@ -169,7 +169,7 @@ static struct watch_sets watch_sets;
 static struct watch_set *watches;
 static int32_t watch_count;
 
-static inline void fixture_close(void)
+static inline void stop_shard(void)
 {
     struct shard_data_stop stop = {.done = stopped};
     watch_set_close(watches);
@@ -182,6 +182,11 @@ static inline void fixture_close(void)
     catalog_fini(&remote.catalog);
     shard_data_close(data);
     log_dirs_close(dirs, io_fs(io), true);
+}
+
+static inline void fixture_close(void)
+{
+    stop_shard();
     producer_state_fini(&written.producers);
     sim_close(sim);
 }

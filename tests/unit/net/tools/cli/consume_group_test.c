@@ -1,4 +1,5 @@
-/* Goal: `consume --group` and `--share` make progress, however slowly their output is read. */
+/* Goal: `consume --group` and `--share` make progress, however slowly their output is read, and no member of a
+ * group takes back another's progress. */
 #include "io/base/duration.h"
 #include "net/client/consume/member.h"
 #include "net/tools/cli/cli.h"
@@ -177,6 +178,68 @@ static void a_member_without_a_partition_outlasts_the_session_of_a_static_one(vo
     assert_int_equal(consume_slowly("--group static --exit", 0, 0), RECORDS - 5);
 }
 
+static void ignore_change(struct member *member)
+{
+}
+
+static void subscribe(struct member *member, const char *topic)
+{
+    struct slice name = slice_from_string(topic);
+    assert_int_equal(member_subscribe(member, &name, 1), ERR_OK);
+    sim_node_wake(handler.host.other);
+}
+
+static void await_state(const struct member *member, enum member_state state)
+{
+    for (int i = 0; member->state != state; i++) {
+        assert_in_range(i, 0, 1000);
+        client_pause(&handler.client, 10);
+    }
+}
+
+static void join(struct member *member, const char *topic, int32_t commit_interval_ms)
+{
+    const struct member_options options = {.on_change = ignore_change,
+                                           .group = SLICE_LITERAL("swapping"),
+                                           .prefers_range = true,
+                                           .rebalance_timeout_ms = 10000,
+                                           .commit_interval_ms = commit_interval_ms};
+    member_init(member, client_network(&handler.client), &options);
+    subscribe(member, topic);
+    await_state(member, MEMBER_STABLE);
+}
+
+/* Two members swap their topics. An invalid subscription stops the former owner between JoinGroup and its assignment,
+ * so that it has the new generation and still the old partition. */
+static void a_repeated_join_does_not_overwrite_the_offset_of_the_next_owner(void **state)
+{
+    static struct member former, next;
+    handler_topic("other", 1, NULL);
+    join(&next, "other", 100); /* it leads the group */
+    join(&former, "t", INT32_MAX);
+    await_state(&next, MEMBER_STABLE);
+    former.partitions[0].offset = 5;
+    subscribe(&former, "other");
+    subscribe(&next, "t");
+    for (int32_t generation = former.generation; former.generation == generation;)
+        assert_true(sim_step(handler.host.sim));
+    subscribe(&former, "not a topic");
+    await_state(&former, MEMBER_FAILED);
+
+    await_state(&next, MEMBER_STABLE);
+    assert_int_equal(next.partitions[0].offset, 5);
+    next.partitions[0].offset = 9;
+    client_pause(&handler.client, 500);
+    assert_int_equal(committed_offset("swapping"), 9);
+
+    subscribe(&former, "other");
+    await_state(&former, MEMBER_STABLE);
+    int64_t offset = committed_offset("swapping");
+    member_close(&former);
+    member_close(&next);
+    assert_int_equal(offset, 9);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -187,6 +250,7 @@ int main(void)
         cmocka_unit_test(a_member_without_a_partition_outlasts_the_session_of_a_static_one),
         cmocka_unit_test(a_member_without_a_partition_ends_when_the_others_have_read_everything),
         cmocka_unit_test(a_member_without_a_partition_fails_if_the_others_are_stuck),
+        cmocka_unit_test(a_repeated_join_does_not_overwrite_the_offset_of_the_next_owner),
     };
     return cmocka_run_group_tests(tests, open_broker, handler_close);
 }
