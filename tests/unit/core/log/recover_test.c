@@ -122,7 +122,7 @@ static void close_when_quiet(struct sim *sim, struct sim_node *node, struct log 
 
 /* What a kill leaves in the page cache is whole, so recovery finds it, but the names of its segments may not be on the
  * device: the flush after which it counts as durable has to see to them. */
-static void segments_found_after_a_kill_are_there_after_a_flush_and_a_power_cut(void **state)
+static void kill_flush_and_cut(int64_t recovery_point)
 {
     struct sim *sim = sim_open(&(struct sim_options){.seed = 9});
     struct sim_node *node = sim_node_open(sim, &(struct sim_node_options){0});
@@ -138,7 +138,9 @@ static void segments_found_after_a_kill_are_there_after_a_flush_and_a_power_cut(
     assert_true(segments > 2);
     close_when_quiet(sim, node, log); /* killed: nothing was flushed */
 
-    log = open_log(io);
+    struct log_options options = {
+        .directory = "/log", .topic_id = {{1}}, .config = &config, .recovery_point = recovery_point};
+    assert_int_equal(log_open(io, io_fs(io), &options, &log), ERR_OK);
     assert_int_equal(log_end_offset(log), 10);
     assert_int_equal(log_segment_count(log), segments);
     flush(sim, node, log);
@@ -150,6 +152,14 @@ static void segments_found_after_a_kill_are_there_after_a_flush_and_a_power_cut(
     log_close(log);
     config.segment_bytes = 1 << 20;
     sim_close(sim);
+}
+
+/* Recovery rewrites the checkpoint of a leader epoch that begins at the recovery point, which fsyncs the directory too.
+ * In the second case the epoch begins below it, so only the names of the segments require that fsync. */
+static void segments_found_after_a_kill_are_there_after_a_flush_and_a_power_cut(void **state)
+{
+    kill_flush_and_cut(0);
+    kill_flush_and_cut(1);
 }
 
 /* The power is gone after that many steps of a stop of many logs: what had been flushed before is there, and after the
@@ -247,13 +257,15 @@ static void a_segment_that_cannot_be_renamed_keeps_those_behind_it(void **state)
     flush(sim, node, log);
     int segments = log_segment_count(log);
     sim_disk_fail(sim_node_disk(node), 1, ERR_IO, false);
-    assert_int_equal(log_advance_start(log, DELETED), ERR_IO);
+    enum err err = log_advance_start(log, DELETED);
+    int kept = log_segment_count(log);
     assert_int_equal(log_start_offset(log), DELETED);
-    assert_int_equal(log_segment_count(log), segments);
     close_when_quiet(sim, node, log);
 
     log = open_log(io); /* as after a crash */
     assert_int_equal(log_end_offset(log), BATCHES);
+    assert_int_equal(err, ERR_IO);
+    assert_int_equal(kept, segments);
     assert_int_equal(log_advance_start(log, DELETED), ERR_OK);
     flush(sim, node, log);
     assert_true(log_segment_count(log) < segments);
@@ -266,15 +278,33 @@ static void a_segment_that_cannot_be_renamed_keeps_those_behind_it(void **state)
     sim_close(sim);
 }
 
+static void assert_end_on_disk(struct sim_node *other, struct sim_disk *disk, int64_t end)
+{
+    sim_node_set_disk(other, disk);
+    sim_node_start(other, 0);
+    struct log *log = open_log(sim_node_io(other, 0));
+    assert_int_equal(log_end_offset(log), end);
+    log_close(log);
+    sim_node_crash(other, SIM_POWER_CUT);
+}
+
 static void assert_end_after_cuts(struct sim *sim, struct sim_node *node, struct sim_node *other, int64_t end)
 {
+    for (int i = 0; i < 50; i++)
+        assert_end_on_disk(other, sim_disk_after_cut(sim_node_disk(node), sim_prng(sim)), end);
+}
+
+/* The simulated disk persists the changes of a directory in their order, which POSIX does not promise. Here the
+ * deletion of the first segment is persisted at once, whatever happens to the changes before it. */
+static void assert_end_after_reordered_cuts(struct sim *sim, struct sim_node *node, struct sim_node *other, int64_t end)
+{
+    struct fs_info info;
+    bool is_deleted = fs_info(sim_disk_fs(sim_node_disk(node)), segment, &info) == ERR_NOT_FOUND;
     for (int i = 0; i < 50; i++) {
-        sim_node_set_disk(other, sim_disk_after_cut(sim_node_disk(node), sim_prng(sim)));
-        sim_node_start(other, 0);
-        struct log *log = open_log(sim_node_io(other, 0));
-        assert_int_equal(log_end_offset(log), end);
-        log_close(log);
-        sim_node_crash(other, SIM_POWER_CUT);
+        struct sim_disk *after = sim_disk_after_cut(sim_node_disk(node), sim_prng(sim));
+        if (is_deleted && fs_info(sim_disk_fs(after), segment, &info) == ERR_OK)
+            assert_int_equal(fs_unlink(sim_disk_fs(after), segment), ERR_OK);
+        assert_end_on_disk(other, after, end);
     }
 }
 
@@ -294,8 +324,11 @@ static void a_log_that_retention_empties_keeps_its_end(void **state)
     assert_int_equal(log_retain(log, 1000000, 10), 1);
     assert_int_equal(log_start_offset(log), 10);
     assert_end_after_cuts(sim, node, other, 10);
-    for (int i = 0; log_segment_count(log) > 1 && i < 10000; i++) /* goes without being asked again */
+    assert_end_after_reordered_cuts(sim, node, other, 10);
+    for (int i = 0; log_segment_count(log) > 1 && i < 10000; i++) { /* goes without being asked again */
         step(sim, node);
+        assert_end_after_reordered_cuts(sim, node, other, 10);
+    }
     assert_int_equal(log_segment_count(log), 1);
     assert_end_after_cuts(sim, node, other, 10);
     close_when_quiet(sim, node, log);

@@ -97,6 +97,29 @@ static void below_the_reserve_only_producers_wait(void **state)
     assert_int_equal(produce_to(&topic), KAFKA_ERROR_NONE);
 }
 
+static const produced *produce_sequence(const struct topic *topic, int32_t sequence)
+{
+    const struct batch_header producer = {.producer_id = 5, .base_sequence = sequence};
+    return handler_produce(topic, 0, handler_batch(SLICE_NULL, SLICE_LITERAL("value"), &producer), -1);
+}
+
+/* An unknown producer may begin at any sequence number. If its second batch were appended, the first would never be. */
+static void a_batch_does_not_pass_one_that_a_full_drive_has_refused(void **state)
+{
+    struct topic topic = handler_topic("t", 1, NULL);
+    sim_disk_set_free(disk(), RESERVE_BYTES - 1);
+    wait_for(2);
+    assert_int_equal(produce_sequence(&topic, 0)->error_code, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
+    sim_disk_set_free(disk(), ROOMY_BYTES);
+    wait_for(2);
+    assert_int_equal(produce_sequence(&topic, 1)->error_code, KAFKA_ERROR_NOT_ENOUGH_REPLICAS);
+    for (int32_t sequence = 0; sequence < 2; sequence++) {
+        const produced *retried = produce_sequence(&topic, sequence);
+        assert_int_equal(retried->error_code, KAFKA_ERROR_NONE);
+        assert_int_equal(retried->base_offset, sequence);
+    }
+}
+
 /* All records are older than a second, and log.retention.check.interval.ms does not pass. */
 static void a_full_drive_deletes_only_what_the_settings_do_not_keep(void **state)
 {
@@ -221,6 +244,7 @@ int main(void)
         HANDLER_TEST(a_lack_of_descriptors_is_named_when_it_refuses_a_producer),
         HANDLER_TEST(a_log_that_lacks_a_descriptor_for_its_directory_closes_its_segment),
         HANDLER_TEST(below_the_reserve_only_producers_wait),
+        HANDLER_TEST(a_batch_does_not_pass_one_that_a_full_drive_has_refused),
         HANDLER_TEST(on_a_full_drive_topics_can_be_deleted),
         HANDLER_TEST(on_a_full_drive_the_broker_starts),
         HANDLER_TEST(without_inodes_topics_can_be_deleted),

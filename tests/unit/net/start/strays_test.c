@@ -44,6 +44,7 @@ static void reassign(const struct topic *topic, int32_t count)
 static bool has_stray_segment(struct fs *fs)
 {
     static struct sim_tree tree;
+    tree.count = 0;
     sim_tree_list(fs, "/data", &tree);
     for (int i = 0; i < tree.count; i++)
         if (strstr(tree.items[i], "/data/t-0.") != NULL && strstr(tree.items[i], "-stray/00000000000000000000.log"))
@@ -73,6 +74,57 @@ static void a_replica_that_was_reassigned_meanwhile_becomes_a_stray(void **state
         shard_data_find(broker->shards[shard_map_find(broker->shard_map, topic.id, 0)].data, topic.id, 0);
     assert_int_equal(returned->state, PARTITION_ONLINE);
     assert_int_equal(partition_log_end(returned), 0); /* not the recovery point of the stray */
+}
+
+static bool has_start_failed;
+
+static void start_failed(struct broker_events *events, const char *why)
+{
+    has_start_failed = true;
+}
+
+/* Allocations count from the end of broker_boot, which opens no partition. False: the start has made fewer. */
+static bool start_without_allocation(uint64_t number)
+{
+    sim_broker_boot(&handler.host);
+    has_start_failed = false;
+    handler.host.events.failed = start_failed;
+    sim_node_fail_allocation(handler.host.node, number, false);
+    while (!handler.host.ready && !has_start_failed)
+        sim_broker_turn(&handler.host);
+    bool was_reached = sim_node_allocations(handler.host.node) >= number;
+    sim_node_fail_allocation(handler.host.node, 0, false);
+    if (has_start_failed) {
+        sim_node_crash(handler.host.node, SIM_KILL);
+        sim_broker_boot(&handler.host);
+    }
+    while (!handler.host.ready)
+        sim_broker_turn(&handler.host);
+    handler_connect();
+    return was_reached;
+}
+
+/* Each allocation of a start fails once, among them that of the partition, before its shard has looked for its log. */
+static void a_replica_does_not_become_a_stray_for_lack_of_memory(void **state)
+{
+    enum { RETRY_WAIT_MS = 6000 }; /* a shard tries again every five seconds */
+    struct topic topic = handler_topic("t", 1, NULL);
+    assert_int_equal(handler_produce(&topic, 0, handler_text("value"), -1)->error_code, KAFKA_ERROR_NONE);
+    struct fs *fs = stop();
+    bool was_reached = true;
+    for (uint64_t number = 1; was_reached; number++) {
+        was_reached = start_without_allocation(number);
+        client_pause(&handler.client, RETRY_WAIT_MS);
+        if (has_stray_segment(fs))
+            fail_msg("the replica is a stray after allocation %llu has failed", (unsigned long long)number);
+        const fetched *read = handler_fetch(&topic, 0, 0, 0);
+        assert_int_equal(read->error_code, KAFKA_ERROR_NONE);
+        assert_int_equal(read->high_watermark, 1);
+        assert_true(read->records.data.length > 0);
+        client_drop_responses(&handler.client);
+        stop();
+    }
+    start();
 }
 
 /* ---- the comparison with the leader ------------------------------------------------------------------------------ */
@@ -202,6 +254,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         HANDLER_TEST(a_replica_that_was_reassigned_meanwhile_becomes_a_stray),
+        HANDLER_TEST(a_replica_does_not_become_a_stray_for_lack_of_memory),
         HANDLER_TEST(a_stray_is_deleted_if_the_leader_has_all_of_its_records),
         HANDLER_TEST(a_stray_is_deleted_if_the_leader_has_deleted_its_first_records),
         HANDLER_TEST(a_stray_is_deleted_if_the_leader_has_deleted_all_of_its_records),
