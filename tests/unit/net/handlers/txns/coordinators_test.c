@@ -476,6 +476,85 @@ static void offsets_do_not_come_in_behind_the_marker_that_ends_them(void **state
     assert_int_equal(seen.asks, 2); /* what it says then counts */
 }
 
+/* ---- a delayed EndTxn (KAFKA-17754) ------------------------------------------------------------------------------ */
+
+enum { VERSION_WITHOUT_EPOCH_BUMP = 3 };
+
+static enum err ask_as_older_client(struct node_link *link, int16_t api_key, const void *request, void *response)
+{
+    struct sent sent = {.call = {.done = sent_answered,
+                                 .api_key = api_key,
+                                 .version_max = VERSION_WITHOUT_EPOCH_BUMP,
+                                 .request = request,
+                                 .arena = &handler.arena}};
+    node_link_request(link, &sent.call);
+    while (!sent.is_answered)
+        sim_broker_turn(&handler.host);
+    return sent.call.err == ERR_OK ? peer_decode(&sent.call.got, response) : sent.call.err;
+}
+
+static void begin_with_a_partition(struct node_link *link, struct producer producer)
+{
+    int32_t index = 0;
+    txn_asked_topic topic = {.name = spread.name, .partitions = {&index, 1}};
+    struct add_partitions_to_txn_request request = {.v3_and_below_transactional_id = SLICE_LITERAL("x"),
+                                                    .v3_and_below_producer_id = producer.id,
+                                                    .v3_and_below_producer_epoch = producer.epoch,
+                                                    .v3_and_below_topics = {&topic, 1}};
+    struct add_partitions_to_txn_response response;
+    assert_int_equal(ask_as_older_client(link, API_ADD_PARTITIONS_TO_TXN, &request, &response), ERR_OK);
+    assert_true(is_in_state("Ongoing"));
+}
+
+static void begin_with_offsets(struct node_link *link, struct producer producer)
+{
+    struct add_offsets_to_txn_request request = {.transactional_id = SLICE_LITERAL("x"),
+                                                 .producer_id = producer.id,
+                                                 .producer_epoch = producer.epoch,
+                                                 .group_id = SLICE_LITERAL("g")};
+    struct add_offsets_to_txn_response response;
+    assert_int_equal(ask_as_older_client(link, API_ADD_OFFSETS_TO_TXN, &request, &response), ERR_OK);
+    assert_true(is_in_state("Ongoing"));
+}
+
+/* Returns after the markers have been written. */
+static enum err commit_over(struct node_link *link, struct producer producer)
+{
+    struct end_txn_request request = {.transactional_id = SLICE_LITERAL("x"),
+                                      .producer_id = producer.id,
+                                      .producer_epoch = producer.epoch,
+                                      .committed = true};
+    struct end_txn_response response;
+    enum err err = ask_as_older_client(link, API_END_TXN, &request, &response);
+    pass(100);
+    return err;
+}
+
+/* The producer gives up on its first connection, repeats the commit on a second one, and continues there. */
+static void expect_delayed_commit_to_end_nothing(void (*begin)(struct node_link *link, struct producer producer))
+{
+    struct producer producer = begin_producer();
+    begin(&links[0], producer);
+    assert_int_equal(commit_over(&links[1], producer), ERR_OK);
+    assert_true(is_in_state("CompleteCommit"));
+    begin(&links[1], producer);
+    enum err delayed_err = commit_over(&links[0], producer);
+    assert_true(is_in_state("Ongoing"));
+    assert_int_equal(delayed_err, ERR_CLOSED);
+    assert_int_equal(commit_over(&links[1], producer), ERR_OK);
+    assert_true(is_in_state("CompleteCommit"));
+}
+
+static void a_delayed_commit_does_not_end_the_next_transaction(void **state)
+{
+    expect_delayed_commit_to_end_nothing(begin_with_a_partition);
+}
+
+static void a_delayed_commit_does_not_end_a_transaction_that_has_only_offsets(void **state)
+{
+    expect_delayed_commit_to_end_nothing(begin_with_offsets);
+}
+
 int main(void)
 {
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
@@ -502,6 +581,8 @@ int main(void)
         TEST(offsets_are_visible_when_their_marker_is_answered),
         TEST(offsets_for_a_group_that_is_elsewhere_are_sent_there),
         TEST(offsets_do_not_come_in_behind_the_marker_that_ends_them),
+        TEST(a_delayed_commit_does_not_end_the_next_transaction),
+        TEST(a_delayed_commit_does_not_end_a_transaction_that_has_only_offsets),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
