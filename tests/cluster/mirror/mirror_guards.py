@@ -150,6 +150,31 @@ def clients_may_use_a_topic_before_the_switch_has_returned(source: Cluster) -> l
     return []
 
 
+@mirror_scenario(Tier.CI, needs=PROXIED)
+def the_last_copy_of_the_offsets_does_not_overwrite_a_commit_after_the_switch(source: Cluster) -> list[str]:
+    """The consumer commits after `promote` has read the copy's offsets. The other topic's offset still has to be raised."""
+    copy = second_cluster(source, start=False)
+    traffic = start_behind_proxy(copy)
+    for topic in ("orders", "refunds"):
+        create(source, topic)
+        commit_offset(source, "billing", topic, 2)
+    mirror = start_mirror(source, copy)
+    wait_for_offsets(mirror, "billing", {"orders-0": 2, "refunds-0": 2})
+    mirror.stop()  # Every later OffsetFetch is that of `promote`.
+
+    def commit_in_the_copy(_: object) -> None:
+        traffic.after.clear()
+        commit_offset(copy, "billing", "orders", 7)
+
+    def commit_in_the_source(_: object) -> None:
+        commit_offset(source, "billing", "refunds", 5)
+        traffic.after = {"OffsetFetch": commit_in_the_copy}
+
+    traffic.after["IncrementalAlterConfigs"] = commit_in_the_source
+    mirror.promote()
+    return difference("the offsets", committed(copy, "billing"), {"orders-0": 7, "refunds-0": 5})
+
+
 @mirror_scenario(Tier.CI)
 def failover_reports_the_ends_although_a_broker_hangs(source: Cluster) -> list[str]:
     create(source, "orders", partitions=3, count=30)

@@ -157,6 +157,39 @@ static void segments_after_a_gap_are_served_if_all_checkpoints_are_lost(void **s
     assert_int_equal(count_files(".truncated"), 0);
 }
 
+/* The replay of a journal would fill a gap. */
+static int open_without_journal(void **state)
+{
+    const char *const settings[] = {"ringmain.journal.bytes=0", "ringmain.durability=os"};
+    sim_broker_open(&handler.host, 1, settings, COUNT_OF(settings));
+    handler_connect();
+    arena_init(&handler.arena, test_mem(), 1 << 20);
+    return 0;
+}
+
+/* Without a file of recovery points, a start would serve the records after the gap and skip the lost ones. */
+static void a_log_ends_at_a_gap_although_the_first_start_could_not_write_the_recovery_points(void **state)
+{
+    struct fs_info info;
+    stop();
+    sim_node_empty_disk(handler.host.node);
+    struct sim_disk_faults *faults = sim_disk_faults(sim_node_disk(handler.host.node));
+    fs = sim_disk_fs(sim_node_disk(handler.host.node));
+    faults->starved_path = "/data/recovery-point-offset-checkpoint.tmp";
+    start();
+    assert_int_equal(fs_info(fs, "/data/recovery-point-offset-checkpoint", &info), ERR_NOT_FOUND);
+    faults->starved_path = NULL;
+    topic = handler_topic("t", 1, "internal.segment.bytes=100");
+    for (int i = 0; i < RECORDS; i++)
+        assert_int_equal(handler_produce(&topic, 0, handler_text("value"), 1)->error_code, KAFKA_ERROR_NONE);
+    client_pause(&handler.client, 100);
+    client_close(&handler.client);
+    sim_node_crash(handler.host.node, SIM_KILL);
+    assert_int_equal(fs_write_file(fs, SEGMENT(2) ".log", "", 0), ERR_OK); /* as a power cut may leave it */
+    start();
+    assert_int_equal(log_end_offset(the_log()), 2);
+}
+
 static void a_deleted_directory_stays_if_the_metadata_still_has_its_replica(void **state)
 {
     fill();
@@ -666,6 +699,9 @@ int main(void)
         HANDLER_TEST(a_wrong_digit_in_a_log_start_offset_deletes_nothing),
         HANDLER_TEST(a_log_start_offset_is_used_with_the_right_checksum_and_without_one),
         HANDLER_TEST(segments_after_a_gap_are_served_if_all_checkpoints_are_lost),
+        cmocka_unit_test_setup_teardown(
+            a_log_ends_at_a_gap_although_the_first_start_could_not_write_the_recovery_points, open_without_journal,
+            handler_close),
         HANDLER_TEST(a_deleted_directory_stays_if_the_metadata_still_has_its_replica),
         HANDLER_TEST(a_deleted_directory_is_removed_if_its_replica_has_another_one),
         HANDLER_TEST(a_deleted_segment_is_kept_if_the_copy_lacks_its_replacement),

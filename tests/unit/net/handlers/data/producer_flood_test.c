@@ -223,6 +223,26 @@ static void a_restart_recovers_the_recent_producers(void **state)
     }
 }
 
+/* A restart leaves only the timestamps to tell when a producer wrote last, and an application may set old ones. */
+static void a_flood_after_a_restart_duplicates_no_retry_with_an_old_timestamp_in_another_topic(void **state)
+{
+    enum { PRODUCERS = 32, AGE_MS = 3600000 }; /* a partition with at most 16 producers forgets none */
+    struct topic events = handler_topic("events", 1, NULL);
+    struct slice batches[PRODUCERS];
+    sim_node_jump_clock(handler.host.other, -AGE_MS);
+    for (int i = 0; i < PRODUCERS; i++) {
+        batches[i] = batch_of(i, 0, 0);
+        assert_int_equal(handler_produce(&events, 0, batches[i], -1)->base_offset, i);
+    }
+    sim_node_jump_clock(handler.host.other, AGE_MS);
+    restart(true);
+    for (int i = 0; i < 2 * LIMIT; i++)
+        flood_with_new_connections_and_client_ids();
+    assert_true(held_ids() > LIMIT);
+    for (int i = 0; i < PRODUCERS; i++)
+        assert_int_equal(handler_produce(&events, 0, batches[i], -1)->base_offset, i);
+}
+
 static void a_lowered_limit_and_a_lowered_expiration_apply_at_once(void **state)
 {
     for (int i = 0; i < LIMIT / 2; i++)
@@ -317,6 +337,7 @@ int main(void)
         FLOOD_TEST(a_flood_that_changes_its_client_id_is_refused_by_its_address),
         FLOOD_TEST(transactions_that_no_coordinator_knows_do_not_accumulate),
         FLOOD_TEST(a_restart_recovers_the_recent_producers),
+        FLOOD_TEST(a_flood_after_a_restart_duplicates_no_retry_with_an_old_timestamp_in_another_topic),
         FLOOD_TEST(a_lowered_limit_and_a_lowered_expiration_apply_at_once),
         FLOOD_TEST(a_lack_of_memory_is_not_reported_as_a_storage_error),
         cmocka_unit_test_setup_teardown(a_flood_of_transactional_ids_leaves_room_for_other_clients, set_up_small,
