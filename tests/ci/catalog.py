@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import subprocess
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from tests.ci import commands
 from tests.ci.inputs import Inputs
@@ -38,9 +38,9 @@ class Catalog:
             found |= cases or sys.exit(f"No run, part or test is named {name!r}. `python3 tests/ci/run.py --list` prints them.")
         return list(found.values())
 
-    def with_builds(self, cases: Iterable[Case]) -> list[Case]:
-        names = {name for case in cases for name in (case.name, case.after)}
-        return [case for case in self.cases.values() if case.name in names]
+    def with_builds(self, cases: Sequence[Case]) -> list[Case]:
+        builds = {case.after for case in cases if case.after} - {case.name for case in cases}
+        return [*(self.cases[name] for name in sorted(builds)), *cases]
 
     def prepare(self) -> None:
         """Builds the programs, so that no test runs an outdated one. For another folder than build/, make has passed its variables."""

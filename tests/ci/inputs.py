@@ -109,14 +109,14 @@ class Inputs:
 
     def _resolve(self, token: str, folder: str, is_exact: bool) -> Iterator[str]:
         """A path can be relative to the top, or to any folder above the file that has it. A single word names no folder."""
-        path = re.sub(r"^(\**/|\./|build[\w-]*/(?=tests/|bench/\w+/))+", "", token)
+        path = re.sub(r"^(\**/|\./|[\w-]+/(?=tests/|bench/\w+/))+", "", token)
         parts = [part for part in path.split("/") if part not in ("", ".")]
-        if not re.search(r"\w\w", path) or DISCOVERY.fullmatch(token):
+        if not re.search(r"\w\w", path) or DISCOVERY.fullmatch(token) or (is_exact and "*" in path):
             return
-        bases = {"", *(str(parent) for parent in Path(folder, "x").parents if len(parent.parts) > 1)}
+        bases = {"", *(str(parent) for parent in Path(folder, "x").parents if parent.name and (parent.parent.name or len(parts) > 1))}
         for found in (found for base in bases for found in self._match(base, parts)):
             if found in self.files:
-                yield from [found] * (not is_exact or "*" not in path or "." in parts[-1])
+                yield found
             elif not is_exact and "/" in token.lstrip("/") and "*" not in parts[0] and found not in ("", "tests"):
                 yield from self._below(found)
 
@@ -134,7 +134,7 @@ class Inputs:
         return self._named_in(sources, "", is_exact=False)
 
     def of(self, sources: Iterable[str], *, is_exact: bool = False) -> set[str]:
-        """The inputs besides the product, from commands and paths. With `is_exact`, a folder stands for none of its files."""
+        """The inputs besides the product, from commands and paths. With `is_exact`, only files that are named in full."""
         found: set[str] = set()
         waiting = self._named_in(sources, "", is_exact)
         while waiting:

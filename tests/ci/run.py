@@ -49,14 +49,15 @@ def save_cost(catalog: Catalog, case: Case, outcome: Outcome) -> None:
 def run(catalog: Catalog, selected: list[Case], arguments: argparse.Namespace) -> int:
     began, results, outcomes = time.monotonic(), Results("queue"), {}
     passes = Passes(CACHE / "passes", catalog.inputs, catalog.build, (case for case in selected if case.tier in RESUMED))
-    resumed = {case.name for case in selected if case.tier in RESUMED and case.tier.value in arguments.names and passes.has(case)}
-    if resumed and not arguments.again:
+    resumed_tiers = [tier for tier in RESUMED if tier.value in arguments.names and not arguments.again]
+    resumed = {case.name for case in selected if case.tier in resumed_tiers and passes.has(case)}
+    if resumed:
         print(f"{len(resumed)} of {len(selected)} tests have passed with the same inputs, and do not run again.")
         results.add(Totals(passed=len(resumed)))
     if any(case.part == "new_seeds" for case in selected):
         print(f"The new seeds begin at {catalog.seed}. To repeat them: {PROGRAM} new_seeds --seed {catalog.seed}")
     catalog.prepare()
-    for case, outcome in run_queue(catalog.with_builds(case for case in selected if arguments.again or case.name not in resumed), arguments.jobs):
+    for case, outcome in run_queue(catalog.with_builds([case for case in selected if case.name not in resumed]), arguments.jobs):
         outcomes[case.name] = outcome
         results.add(outcome.totals)
         if case.tier in RESUMED and case in selected:

@@ -43,7 +43,7 @@ if [ "$tier" = slow ]; then
     tests=$slow
 else
     tests=$(pure_tests | grep -vxF "$slow")
-    echo "Left to make check-all, because they are slow in the emulator: ${slow//$'\n'/ }"
+    echo "Left to the argument \"slow\", because they are slow in the emulator: ${slow//$'\n'/ }"
 fi
 mapfile -t programs < <(sed "s|^|$build/|; s|\.c$||" <<<"$tests")
 if step "build for $other" 1200 make -s -j"$(nproc)" CI=true CROSS=$other DEBUG=1 all "${programs[@]}"; then

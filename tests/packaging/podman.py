@@ -3,7 +3,7 @@
 
 It needs Debian's podman, runc, netavark, aardvark-dns, iptables, docker-compose, mmdebstrap and kcat. The base image comes
 from mmdebstrap, so no image registry is contacted. The engine has its own storage, mounts and network namespace. The
-build compiles the whole broker, which is why this is not one of the tests of run.py, whose rotation is in CI."""
+build compiles the whole broker, which is why this is not one of the tests of run.py."""
 
 from __future__ import annotations
 
