@@ -1,3 +1,3 @@
 #!/bin/sh
-# Each mutation still applies to the code. Running them takes hours, so nothing else would notice one that does not.
+# Each mutation still applies to the code. CI does not run them, so it would not notice one that does not.
 cd "$(dirname "$0")/../.." && exec python3 tests/mutation/run.py --check
