@@ -13,6 +13,7 @@ typedef struct produce_response_partition_produce_response batch_response;
 struct sent_batch {
     int topic, number;
     bool was_first; /* all earlier batches had been acknowledged */
+    bool may_be_overtaken;
     bool had_proven_leader;
     struct proven_leader leader; /* as the node knew it then */
     struct produce_request_partition_produce_data data;
@@ -63,8 +64,10 @@ void batches_begin_epoch(struct client_producer *producer, int64_t id, int16_t e
         struct batch_queue *queue = &producer->queues[i];
         queue->next_sequence = 0;
         queue->reuses_sequences = queue->has_late_batch = queue->has_returned = false;
-        for (int k = 0; k < queue->count; k++)
+        for (int k = 0; k < queue->count; k++) {
             queue->batches[k].sequence = -1;
+            queue->batches[k].may_be_overtaken = false;
+        }
     }
 }
 
@@ -138,14 +141,27 @@ static void batches_acknowledge(struct client_producer *producer, struct batch_q
         memmove(queue->batches, queue->batches + 1, (size_t)--queue->count * sizeof *queue->batches);
 }
 
-static void batches_retry(struct client_producer *producer, struct batch_queue *queue, const batch_response *response)
+/* Before version 13, a broker that lags can name the leader of a deleted topic. Real producers keep that epoch and
+ * ignore the new topic's leader, also with Apache Kafka (java_keeps_the_leader_epoch_of_a_deleted_topic and
+ * librdkafka_keeps_the_leader_epoch_of_a_deleted_topic). This one accepts the next Metadata response instead. */
+static void batches_follow_leader(const struct client_producer *producer, struct batch_queue *queue,
+                                  const struct sent_batch *sent, const batch_response *response)
 {
+    queue->leader = response->current_leader.leader_id;
+    queue->leader_epoch = response->current_leader.leader_epoch;
+    if (producer->habits->produce_version < 13 && !uuid_equal(sent->leader.topic_id, queue->topic_id))
+        queue->topic_id = UUID_ZERO;
+}
+
+static void batches_retry(struct client_producer *producer, const struct sent_batch *sent,
+                          const batch_response *response)
+{
+    struct batch_queue *queue = &producer->queues[sent->topic];
     producer->clients->retry_count++;
     queue->must_drain = true;
     queue->acked_by = 0;
     if (response->current_leader.leader_id > 0 && response->current_leader.leader_epoch > queue->leader_epoch) {
-        queue->leader = response->current_leader.leader_id; /* KIP-951 */
-        queue->leader_epoch = response->current_leader.leader_epoch;
+        batches_follow_leader(producer, queue, sent, response); /* KIP-951 */
         return;
     }
     queue->retry_ns = clients_within_ms(producer->clients, 2 * RETRY_BACKOFF_MS);
@@ -154,11 +170,23 @@ static void batches_retry(struct client_producer *producer, struct batch_queue *
 
 /* A topic that is created again has lost the beginning of a transaction, and may have got a late batch first. A
  * broker that is cut off accepts batches for its predecessor. */
-static bool batches_may_have_gap(const struct client_producer *producer, int topic)
+static bool batches_may_have_gap(const struct client_producer *producer, const struct sent_batch *sent)
 {
     bool begins_at_zero = !slice_is_null(producer->transactional_id) && producer->habits->transaction_version == 2;
-    const struct batch_queue *queue = &producer->queues[topic];
-    return topic == RECREATED_TOPIC && (begins_at_zero || queue->has_late_batch || queue->has_returned);
+    const struct batch_queue *queue = &producer->queues[sent->topic];
+    return sent->topic == RECREATED_TOPIC &&
+           (begins_at_zero || queue->has_late_batch || queue->has_returned || sent->may_be_overtaken);
+}
+
+/* While a batch with a deleted topic's id has no response, a later one can be sent with the new topic's id. That one
+ * is appended, and the retry is out of order, also in Apache Kafka
+ * (a_batch_with_the_id_of_a_deleted_topic_is_overtaken). */
+static void batches_note_lost_response(const struct client_producer *producer, struct batch_queue *queue, int index)
+{
+    struct queued_batch *lost = &queue->batches[index];
+    for (int i = index + 1; i < queue->count && producer->habits->produce_version >= 13; i++)
+        lost->may_be_overtaken |=
+            queue->batches[i].sequence >= 0 && !uuid_equal(queue->batches[i].sent_id, lost->sent_id);
 }
 
 static void batches_fail(struct client_producer *producer, const struct sent_batch *sent,
@@ -169,13 +197,13 @@ static void batches_fail(struct client_producer *producer, const struct sent_bat
     bool is_out_of_order = error == KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER;
     bool is_behind_gap = is_out_of_order &&
                          (queue->batches[0].number != sent->number || (!sent->was_first && !producer->habits->drains));
-    if (is_out_of_order && batches_may_have_gap(producer, sent->topic))
+    if (is_out_of_order && batches_may_have_gap(producer, sent))
         producer->must_restart = true;
     else if ((is_behind_gap && producer->habits->later_response == LATER_IMPLIES_EARLIER) ||
              (error == KAFKA_ERROR_UNKNOWN_PRODUCER_ID && queue->reuses_sequences))
         application_recover(producer);
     else if (is_behind_gap || kafka_error_retriable(error))
-        batches_retry(producer, queue, response);
+        batches_retry(producer, sent, response);
     else
         application_fail(producer, "Produce", error);
 }
@@ -191,21 +219,14 @@ static void batches_complete(struct produce_exchange *produce, const struct sent
                 response->base_offset);
     /* The successor of its topic may have got the next batch, and will get this one afterwards. */
     queue->has_late_batch |= response->error_code == KAFKA_ERROR_NETWORK_EXCEPTION && uuid_is_zero(topic_id);
-    /* The same if it was sent with the id of the predecessor. */
-    struct uuid sent_id = produce->request.topic_data.items[sent - produce->batches].topic_id;
-    queue->has_late_batch |= response->error_code == KAFKA_ERROR_NETWORK_EXCEPTION && produce->exchange.version >= 13 &&
-                             !uuid_equal(sent_id, topic_id);
-    /* A request without a topic id can get the leader of a deleted topic from a broker that lags. With that leader's
-     * epoch, the producer would ignore the metadata of the topic's successor until it is restarted. */
-    if (produce->exchange.version < 13 && response->current_leader.leader_id > 0 &&
-        !uuid_equal(sent->leader.topic_id, queue->topic_id))
-        queue->topic_id = UUID_ZERO;
     int index = 0;
     while (index < queue->count && queue->batches[index].number != sent->number)
         index++;
     if (index == queue->count || producer->must_restart)
         return;
     queue->batches[index].is_in_flight = false;
+    if (response->error_code == KAFKA_ERROR_NETWORK_EXCEPTION)
+        batches_note_lost_response(producer, queue, index);
     if (index > 0 && producer->habits->later_response == LATER_IS_IGNORED)
         return;
     if (response->error_code != KAFKA_ERROR_NONE) {
@@ -306,11 +327,13 @@ static void batches_add(struct produce_exchange *produce, int topic, struct queu
         queue->next_sequence += batch->record_count;
     }
     batch->is_in_flight = true;
+    batch->sent_id = queue->topic_id;
     queue->sent_to = produce->node;
     struct sent_batch *sent = &produce->batches[produce->request.topic_data.count];
     sent->topic = topic;
     sent->number = batch->number;
     sent->was_first = batch == queue->batches;
+    sent->may_be_overtaken = batch->may_be_overtaken;
     sent->leader = batches_leader_at(clients->cluster, produce->node, topic);
     batches_note_topic(queue, sent->leader.topic_id);
     sent->had_proven_leader = batches_is_same_leader(sent->leader, clients->proven_leaders[topic]);

@@ -19,7 +19,9 @@ struct queued_batch {
     int record_count;
     int32_t sequence; /* -1: it has not been sent in this epoch */
     int64_t created_ns;
+    struct uuid sent_id; /* the topic's id as the producer knew it at the last attempt */
     bool is_in_flight, is_done;
+    bool may_be_overtaken; /* in this epoch, by a later batch with another topic id */
 };
 
 /* What a producer knows of one partition. */
