@@ -61,6 +61,7 @@ def the_metrics_follow_an_outage_a_read_and_a_deletion(cluster: Cluster) -> list
 
         must(cluster, "topic", "delete-records", "orders", "--before-offset", "3")
         problems += compare_metric(node, "log_size_bytes", SEGMENT_BYTES, 2 * SEGMENT_BYTES) + compare_metric(node, "delete_requests_total", 3, 0)
+        problems += compare_metric(node, "delete_lag_segments", 0, 0)  # A deletion is counted when it begins.
         proxy.refusal = lambda method, target: "AccessDenied" if method == "DELETE" else ""
         must(cluster, "topic", "delete-records", "payments", "--before-offset", "1")
         problems += compare_metric(node, "delete_lag_segments", 0, 1)
