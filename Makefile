@@ -110,7 +110,7 @@ Q := $(if $(V),,@)
 .PHONY: all deps run check check-all test unit unit-programs sim interop conformance fuzz fuzzers lint lint-quick format clean tests bench bench-io bench-metrics bench-clients bench-micro bench-groups bench-cleaning docs
 all: $(if $(wildcard $(MAIN)),$(BUILD)/ringmain,$(LIBRARY))
 
-$(BUILD)/%.o: %.c | $(if $(CROSS),$(SYSROOT)/.packages)
+$(BUILD)/%.o: %.c Makefile | $(if $(CROSS),$(SYSROOT)/.packages)
 	$(Q)[ -d $(@D) ] || mkdir -p $(@D); echo "  CC   $<"; $(CCACHE) $(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 
 # The revision is compiled into main.o alone, and its file is rewritten only when it changes.
@@ -119,8 +119,6 @@ $(BUILD)/revision: FORCE
 	$(Q)revision=$$(tuning/revision.sh); [ "$$revision" = "$$(cat $@ 2>/dev/null)" ] || echo "$$revision" >$@
 $(BUILD)/net/main.o: $(BUILD)/revision
 $(BUILD)/net/main.o: CPPFLAGS += -DRINGMAIN_REVISION="\"$$(cut -d' ' -f1 $(BUILD)/revision)\""
-# A new VERSION also reaches a tree that was built before.
-$(patsubst %.c,$(BUILD)/%.o,$(shell grep -rl --include="*.c" RINGMAIN_VERSION core io net replication)): Makefile
 FORCE:
 
 $(BUILD)/net/http/assets.o: $(wildcard net/http/console/*)
