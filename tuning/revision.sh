@@ -8,7 +8,7 @@ case $archived in
 [0-9a-f]*) echo "$archived" ;;
 *)
     if [ -e .git ] && commit=$(git log -1 --no-show-signature --format='%h %ct' 2>/dev/null); then
-        git --no-optional-locks diff --quiet HEAD -- . ':!tests/ci/rotation.txt' ':!tests/harness/costs.txt' || # Test runs write these.
+        git --no-optional-locks diff --quiet HEAD -- . ':!tests/harness/costs.txt' || # Test runs write it.
             commit="${commit% *}-dirty ${commit#* }"
         echo "$commit"
     else

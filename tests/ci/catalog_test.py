@@ -24,6 +24,8 @@ def check_repository(results: Results, catalog: Catalog) -> None:
     found = set(unscheduled.files(catalog.inputs, [*(source for case in catalog.cases.values() for source in case.sources), *OUTSIDE_THE_QUEUE]))
     results.check("these tests are in no run; add them to tests/ci/commands.py:", found <= tools, sorted(found - tools))
     results.check("these lines of tests/ci/tools.txt name a test, or no file:", found >= tools, sorted(tools - found))
+    outside = [case.name for case in catalog.named(["check"]) if "tests/cluster/run.py" not in case.sources]
+    results.check("`make check` runs only scenarios of tests/cluster, and not these:", not outside, outside)
     unused = list(unscheduled.functions(catalog.inputs, (case.sources[0] for case in catalog.scenarios)))
     results.check("these functions are no scenarios, and nothing calls them:", not unused, unused)
 

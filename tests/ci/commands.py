@@ -86,7 +86,7 @@ def _faults(build: str, binary: str) -> Iterator[Case]:
 
 
 def _sanitizers() -> Iterator[Case]:
-    part = Part("asan", Tier.CI)
+    part = Part("sanitizers", Tier.CI)
     yield part.background(ASAN, f"{MAKE} SAN=address tests", function="step")
     for folder in sorted(path.relative_to(TOP) for path in TOP.glob("tests/unit/*") if path.is_dir()):
         name, command = f"{folder} with ASan", f"tests/support/run_unit.sh build-address {folder}/"

@@ -62,7 +62,9 @@ def _texts_of(file: str, content: str) -> Iterable[str]:
         case ".py":
             return _python_texts(ast.parse(content, file))
         case ".c" | ".h" | ".def":
-            return [*re.findall(r'"([\w./-]+)"', content), posixpath.splitext(file)[0] + ".c"]  # A header is linked with its source.
+            strings = (re.sub(r"%\w+", "*", string) for string in re.findall(r'"([\w./%-]+)"', content))
+            linked = "tests/support/**/*.c" if file.startswith("tests/support/") else ""  # They are one library.
+            return [*strings, posixpath.splitext(file)[0] + ".c", linked]
         case ".sh" | ".list" | "":
             return [re.sub(r"(^|\s)# .*", "", content)]
     return ()

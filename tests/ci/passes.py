@@ -15,7 +15,7 @@ from tests.harness.cache import digest
 from tests.harness.results import Totals
 from tests.harness.runner import Case, Tier
 
-VARIABLES = re.compile(r"RINGMAIN_(?!REQUIRE_ALL$|SIMULATIONS$)\w+|\w+_SEEDS|FUZZ_\w+|CRASH_KILLS|TMPDIR")
+VARIABLES = re.compile(r"RINGMAIN_(?!REQUIRE_ALL$|SIMULATIONS$)\w+|SEED|\w+_SEEDS|(FUZZ|CONFORMANCE)_\w+|CRASH_KILLS|TMPDIR")
 
 
 def inputs_of(case: Case, inputs: Inputs) -> set[str]:

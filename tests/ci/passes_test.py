@@ -32,8 +32,9 @@ FILES = {
     "tests/cluster/clients/Load.java": "",
     "tests/support/run_sim.sh": '# Not docs/acls.md.\n"$1/tests/sim/sim" --seeds 9',
     "tests/support/model.h": "",
-    "tests/support/model.c": "",
-    "tests/sim/main.c": '#include "tests/support/model.h"',
+    "tests/support/memory.c": "",
+    "tests/data/java-lz4.batch": "",
+    "tests/sim/main.c": '#include "tests/support/model.h"\nread("tests/data/java-%s.batch");',
     "tests/packaging/debian.py": "",
 }
 CASES = [
@@ -55,7 +56,8 @@ REPEATED = {  # by a change of the file
     "tests/cluster/new.py": "",
     "tests/cluster/clients/Load.java": "kills",
     "tests/sim/new.c": "seeds",
-    "tests/support/model.c": "seeds",
+    "tests/support/memory.c": "seeds",
+    "tests/data/java-lz4.batch": "seeds",
 }
 PASS = Totals(passed=1)
 

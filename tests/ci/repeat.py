@@ -40,8 +40,9 @@ def busy_processes(count: int) -> Iterator[None]:
 
 
 def unit_cases(sources: Sequence[str]) -> list[Case]:
+    """They run apart from brokers, because the kernel counts the locked memory of all of a user's rings together."""
     command = "tests/support/run_unit.sh build " + shlex.quote("\n".join(sources))
-    return [Part("unit", Tier.CHECK).suite(f"{len(sources)} unit test programs", 3600, command)] if sources else []
+    return [Part("unit", Tier.CHECK).suite(f"{len(sources)} unit test programs", 3600, command, Mode.APART)] if sources else []
 
 
 def changed_cases(catalog: Catalog, since: str) -> list[Case]:
@@ -49,11 +50,13 @@ def changed_cases(catalog: Catalog, since: str) -> list[Case]:
         changes = Changes(catalog.inputs, since)
     except ValueError as error:
         sys.exit(f"The changes are unknown, because {error}.")
-    cases = [*filter(changes.has_scenario, catalog.scenarios), *filter(changes.has_suite, catalog.suites)]
-    for case in cases:
-        if case.tier == Tier.RELEASE:
-            print(f"{case.name} has changed, but takes too long to be repeated unless it is named.", file=sys.stderr)
-    return [*unit_cases(changes.unit_tests()), *(case for case in cases if case.tier != Tier.RELEASE)]
+    if not changes.files:
+        sys.exit(f"No file has changed since {since}. Name an earlier commit with --since.")
+    suites = list(filter(changes.has_suite, catalog.suites))
+    long_suites = [case for case in suites if case.tier in (Tier.DEPLOYMENT, Tier.RELEASE)]
+    for case in long_suites:
+        print(f"The suite {case.name!r} has changed, but takes too long to be repeated unless it is named.", file=sys.stderr)
+    return [*unit_cases(changes.unit_tests()), *filter(changes.has_scenario, catalog.scenarios), *(case for case in suites if case not in long_suites)]
 
 
 def named_cases(catalog: Catalog, names: Sequence[str]) -> list[Case]:
@@ -63,7 +66,7 @@ def named_cases(catalog: Catalog, names: Sequence[str]) -> list[Case]:
 
 def repeat(catalog: Catalog, cases: Sequence[Case], times: int) -> int:
     results, failures = Results("repetitions"), Counter[str]()
-    loaded = [case for case in cases if case.mode >= Mode.SHARED]
+    loaded = [case for case in cases if case.mode >= Mode.SHARED or case.part == "unit"]
     for group, load in ((loaded, CORES), ([case for case in cases if case not in loaded], 0)):
         for number in range(1, times + 1) if group else ():
             print(f"### round {number} of {times}, {'under' if load else 'without'} load", flush=True)

@@ -90,6 +90,8 @@ def main(folder: str) -> int:
     arguments = parser.parse_intermixed_args()
     if not arguments.names and not arguments.list:
         parser.error("name the tests to run")
+    if arguments.build != "build" and "MAKELEVEL" not in os.environ:
+        parser.error("only make knows how to build another folder; use for example `make check-all SAN=address PARTS=NAME`")
     os.chdir(TOP)
     catalog = Catalog(arguments.build, folder, arguments.seed)
     left_out = {case.name for case in catalog.named(arguments.without)}

@@ -2,7 +2,7 @@
 # The other architecture: arm64 on an x86-64 machine, and x86-64 on an arm64 one. Cross-compiles the broker with warnings as
 # errors, and runs broker.py and the unit tests of the pure modules under qemu-user.
 # usage: run.sh BINARY [slow]; BINARY is the broker of this machine. With "slow" it runs only the unit tests that take too
-# long for CI, which it leaves out otherwise.
+# long for a quick run, which it leaves out otherwise.
 set -u
 binary=$(realpath "$1") tier=${2:-quick}
 [[ $tier =~ ^(quick|slow)$ ]] || { echo "usage: run.sh BINARY [slow]" >&2; exit 2; }

@@ -193,7 +193,7 @@ def run_cases(suite: str, cases: Sequence[Case], arguments: argparse.Namespace) 
     cases = [case for case in cases if not arguments.names or any(part in case.name for part in arguments.names)]
     if arguments.list:
         for case in cases:
-            print(f"{case.tier.value:6}{case.name}", *sorted({need.name.lower() for need in case.needs}))
+            print(f"{case.tier.value:11}{case.name}", *sorted({need.name.lower() for need in case.needs}))
         return int(results.failed > 0)
     for _, outcome in run_queue(cases, arguments.jobs):
         results.add(outcome.totals)

@@ -5,7 +5,11 @@
 set -u
 cd "$(dirname "$0")/../.."
 here=$PWD/tests/interop/clients out=$PWD/build/interop old=$PWD/build/interop/old
+# Libraries are installed once, so those of other versions are removed.
+versions=$(cat tests/interop/setup.sh "$here"/{js,old}/package.json "$here/old/pom.xml" | cksum)
+[ ! -e "$out/versions" ] || [ "$(cat "$out/versions")" = "$versions" ] || rm -rf "$out"
 mkdir -p "$old"
+[ -e "$out/versions" ] || { echo "$versions" >"$out/versions.$$" && mv "$out/versions.$$" "$out/versions"; }
 
 newer() { # RESULT SOURCE...: the result is there and newer than its sources
     local result=$1 source

@@ -1,6 +1,6 @@
 """Scrapes a running broker. usage: metrics.py URL HOST PORT PID
 Prints what failed and "metrics: N passed, N failed"."""
-import http.client, os, re, socket, sys, threading, time, urllib.parse
+import http.client, os, random, re, socket, sys, threading, time, urllib.parse
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 from tests.harness import frames
 from tests.harness.nodes import wait_for
@@ -102,7 +102,7 @@ for t in threads:
     t.join()
 check("160 scrapes at once are all answered", results.count(200) == 160, results.count(200))
 
-for junk in (b"\0" * 5000, b"GET " + b"/" * 60000, b"GET /metrics HTTP/1.1\r\n" + b"a: b\r\n" * 20000, os.urandom(3000)):
+for junk in (b"\0" * 5000, b"GET " + b"/" * 60000, b"GET /metrics HTTP/1.1\r\n" + b"a: b\r\n" * 20000, random.Random(1).randbytes(3000)):
     s = socket.create_connection((url.hostname, url.port), timeout=10)
     try:
         s.sendall(junk)

@@ -24,6 +24,7 @@ from tests.mutation.lists import TOP, Command, Mutation, MutationList
 
 LEAST_CAUGHT = 0.95
 TEST_SECONDS = 900 * int(os.environ.get("RINGMAIN_TEST_PATIENCE", "1"))
+MAKE_VARIABLES = ("MAKEFLAGS", "SAN", "DEBUG", "METRICS", "CLIENTS", "CROSS")  # The lists name programs of the ordinary build.
 SOURCE_FOLDERS = ("io", "core", "replication", "net", "tests", "bench")
 
 
@@ -51,7 +52,7 @@ class Tree:
                 (folder / "build" / download.name).symlink_to(download)
 
     def _succeeds(self, command: Sequence[str]) -> bool:
-        environment = {name: value for name, value in os.environ.items() if name != "MAKEFLAGS"}
+        environment = {name: value for name, value in os.environ.items() if name not in MAKE_VARIABLES}
         with subprocess.Popen(["env", *command], cwd=self.folder, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               text=True, errors="replace", process_group=0) as process:
             try:
@@ -142,6 +143,7 @@ def main() -> int:
         sys.exit("\n".join(stale))
     if arguments.check:
         return 0
+    signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))  # so that the test is ended, and the copy removed
     (TOP / "build").mkdir(exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="mutation-", dir=TOP / "build") as folder:
         return run_lists(Tree(Path(folder)), mutation_lists, arguments.verbose)

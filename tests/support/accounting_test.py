@@ -28,26 +28,26 @@ from tests.harness.stalls import TimingProblem
 
 @scenario(Tier.CHECK, nodes="")
 def good(cluster): return []
-@scenario(Tier.ALL, nodes="")
+@scenario(Tier.PRODUCT, nodes="")
 def reports(cluster): return ["a problem"]
-@scenario(Tier.ALL, nodes="")
+@scenario(Tier.PRODUCT, nodes="")
 def raises(cluster): raise ValueError
-@scenario(Tier.ALL, nodes="")
+@scenario(Tier.PRODUCT, nodes="")
 def returns_nothing(cluster): pass
-@scenario(Tier.ALL, nodes="")
+@scenario(Tier.PRODUCT, nodes="")
 def exits(cluster): raise SystemExit(0)
-@scenario(Tier.ALL, nodes="", seconds=1)
+@scenario(Tier.PRODUCT, nodes="", seconds=1)
 def hangs(cluster): time.sleep(60)
-@scenario(Tier.ALL, nodes="")
+@scenario(Tier.PRODUCT, nodes="")
 def does_not_compile(cluster): return [] if compiled("tests/crash/producer.c") else []
-@scenario(Tier.ALL, nodes="Rbc")
+@scenario(Tier.PRODUCT, nodes="Rbc")
 def node_crashes(cluster):
     cluster.node(1).signal(signal.SIGABRT)
     cluster.node(1).process.wait()
     return []
-@scenario(Tier.ALL, nodes="")
+@scenario(Tier.PRODUCT, nodes="")
 def does_not_apply(cluster): raise Skip("not here")
-@scenario(Tier.ALL, nodes="", needs=[Need.GO])
+@scenario(Tier.PRODUCT, nodes="", needs=[Need.GO])
 def needs_go(cluster): return []
 
 runs = []
@@ -58,13 +58,13 @@ def stall(bad_runs, *others, age=0):
     os.system(f"kill -STOP {os.getpid()}; sleep 0.5; kill -CONT {os.getpid()}")
     time.sleep(0.5)
     return [TimingProblem("late", runs[-1], time.time() - age), *others]
-@scenario(Tier.ALL, nodes="", timed=True)
+@scenario(Tier.PRODUCT, nodes="", timed=True)
 def stalls_once(cluster): return stall(1)
-@scenario(Tier.ALL, nodes="", timed=True)
+@scenario(Tier.PRODUCT, nodes="", timed=True)
 def stalls_always(cluster): return stall(3)
-@scenario(Tier.ALL, nodes="", timed=True)
+@scenario(Tier.PRODUCT, nodes="", timed=True)
 def stalls_and_loses(cluster): return stall(1, "a record is lost")
-@scenario(Tier.ALL, nodes="", timed=True)
+@scenario(Tier.PRODUCT, nodes="", timed=True)
 def stalls_afterwards(cluster): return stall(1, age=60)
 """
 

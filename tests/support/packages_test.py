@@ -20,7 +20,7 @@ from tests.harness.nodes import TOP
 from tests.harness.requirements import Need
 from tests.harness.results import Results
 
-ON_REQUEST = ("tests/packaging/podman.py",)
+ONLY_DEPLOYMENT = ("tests/packaging/podman.py",)  # Only that run installs its programs.
 TOOLCHAINS = {"cargo", "go", "java", "javac", "keytool", "mvn", "node", "npm"}  # CI keeps those that the machine has.
 NOT_PROGRAMS = {"librdkafka", Need.LIBRDKAFKA.value, Need.POSTGRESQL.value}
 
@@ -43,7 +43,7 @@ def required_programs() -> dict[str, str]:
     found = {need.value: "tests/harness/requirements.py" for need in Need if " " not in need.value}
     for pattern, scan in (("tests/**/*.py", programs_in_python), ("bench/**/*.py", programs_in_python), ("tests/**/*.sh", programs_in_shell)):
         for path in TOP.glob(pattern):
-            if (name := str(path.relative_to(TOP))) not in ON_REQUEST:
+            if (name := str(path.relative_to(TOP))) not in ONLY_DEPLOYMENT:
                 found |= dict.fromkeys(scan(path.read_text()), name)
     return {program: name for program, name in found.items() if program not in NOT_PROGRAMS}
 
