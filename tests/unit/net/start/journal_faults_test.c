@@ -7,168 +7,10 @@
 #include "core/partition/context.h"
 #include "core/shard/log_dir_move.h"
 #include "net/broker/control.h"
-#include "net/tools/cli/cli.h"
-#include "tests/support/handler_test.h"
-#include "tests/support/marks.h"
+#include "tests/unit/net/start/journal_fixture.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-
-enum { RECORDS = 20, SECOND = 1000000000 };
-
-struct file {
-    char path[FS_PATH_MAX];
-    void *data;
-    size_t length;
-};
-
-static char warnings[1 << 16];
-static struct topic orders;
-static const char *own, *other; /* the log directory of orders-0, and the second one */
-static char journal_path[FS_PATH_MAX];
-
-static void hear(const struct sim *sim, int node, const char *line, size_t length)
-{
-    size_t used = strlen(warnings);
-    if (memmem(line, length, "level=warn", 10) != NULL || memmem(line, length, "level=error", 11) != NULL)
-        snprintf(warnings + used, sizeof(warnings) - used, "%.*s\n", (int)length, line);
-}
-
-/* ---- files ------------------------------------------------------------------------------------------------------- */
-
-static struct fs *disk(void)
-{
-    return sim_disk_fs(sim_node_disk(handler.host.node));
-}
-
-static const char *in(const char *directory, const char *name)
-{
-    static char paths[8][FS_PATH_MAX];
-    static unsigned next;
-    char *path = paths[next++ % COUNT_OF(paths)];
-    snprintf(path, FS_PATH_MAX, "%s/%s", directory, name);
-    return path;
-}
-
-static bool exists(const char *path)
-{
-    struct fs_info info;
-    return fs_info(disk(), path, &info) == ERR_OK;
-}
-
-static struct file load(const char *path)
-{
-    struct file file;
-    struct mem *mem = test_mem();
-    void *data;
-    snprintf(file.path, sizeof(file.path), "%s", path);
-    assert_int_equal(fs_read_file(disk(), mem, path, 64 << 20, &data, &file.length), ERR_OK);
-    file.data = arena_alloc(&handler.arena, file.length + 1);
-    assert_non_null(file.data);
-    memcpy(file.data, data, file.length + 1);
-    mem_free(mem, data, file.length + 1);
-    return file;
-}
-
-static void store(const char *path, const void *data, size_t length)
-{
-    assert_int_equal(fs_write_file(disk(), path, data, length), ERR_OK);
-}
-
-static void assert_unchanged(const struct file *file)
-{
-    struct file now = load(file->path);
-    assert_int_equal(now.length, file->length);
-    assert_memory_equal(now.data, file->data, file->length);
-}
-
-static void move(const char *from, const char *to)
-{
-    assert_int_equal(fs_rename(disk(), from, to), ERR_OK);
-}
-
-static void erase(const char *path)
-{
-    assert_int_equal(fs_unlink(disk(), path), ERR_OK);
-}
-
-/* ---- the broker -------------------------------------------------------------------------------------------------- */
-
-static void wait_seconds(int seconds)
-{
-    sim_run_for(handler.host.sim, (int64_t)seconds * SECOND);
-}
-
-static void crash(void)
-{
-    sim_node_crash(handler.host.node, SIM_KILL);
-}
-
-static void start(void)
-{
-    warnings[0] = '\0';
-    sim_broker_boot(&handler.host);
-    while (!handler.host.ready)
-        assert_true(sim_step(handler.host.sim));
-    client_drop_responses(&handler.client);
-    client_close(&handler.client);
-    handler_connect();
-    wait_seconds(1);
-}
-
-static struct partition *partition_of(const struct topic *topic)
-{
-    struct broker *broker = handler.host.broker;
-    return shard_data_find(broker->shards[shard_map_find(broker->shard_map, topic->id, 0)].data, topic->id, 0);
-}
-
-static void produce(const struct topic *topic, int count)
-{
-    for (int i = 0; i < count; i++) {
-        char value[32];
-        snprintf(value, sizeof(value), "value %d", i);
-        assert_int_equal(handler_produce(topic, 0, handler_text(value), -1)->error_code, KAFKA_ERROR_NONE);
-    }
-}
-
-static void create_orders(const char *setting)
-{
-    orders = handler_topic("orders", 1, setting);
-    own = exists("/a/orders-0") ? "/a" : "/b";
-    other = own[1] == 'a' ? "/b" : "/a";
-    snprintf(journal_path, sizeof(journal_path), "%s/" JOURNAL_NAME "0", own);
-}
-
-static int open_broker(void **state)
-{
-    static const char *const settings[] = {"log.dirs=/a,/b", "metadata.log.dir=/m", "ringmain.journal.bytes=1048576",
-                                           "log.cleaner.backoff.ms=200"};
-    sim_broker_print = hear;
-    sim_broker_machine.data_shards = 2;
-    sim_broker_open(&handler.host, 1, settings, COUNT_OF(settings));
-    handler_connect();
-    arena_init(&handler.arena, test_mem(), 64 << 20);
-    wait_seconds(1);
-    return 0;
-}
-
-/* Only the journal has the records. */
-static int open_crashed(void **state)
-{
-    open_broker(state);
-    create_orders(NULL);
-    produce(&orders, RECORDS);
-    crash();
-    store(in(own, "orders-0/00000000000000000000.log"), "", 0);
-    return 0;
-}
-
-static int close_broker(void **state)
-{
-    if (sim_node_is_on(handler.host.node))
-        crash();
-    return handler_close(state);
-}
 
 static void assert_serves_all(void)
 {
@@ -183,60 +25,6 @@ static void assert_start_serves_all(void)
 {
     start();
     assert_serves_all();
-}
-
-/* Also after a clean shutdown, which must not make the directory pass for complete. */
-static void assert_start_is_offline(const char *message)
-{
-    for (int round = 0; round < 2; round++) {
-        start();
-        if (strstr(warnings, message) == NULL)
-            fail_msg("\"%s\" is not in:\n%s", message, warnings);
-        assert_true(log_dirs_is_offline(handler.host.broker->dirs, own[1] - 'a'));
-        assert_false(log_dirs_is_offline(handler.host.broker->dirs, other[1] - 'a'));
-        assert_int_not_equal(handler_fetch(&orders, 0, 0, 0)->error_code, KAFKA_ERROR_NONE);
-        (void)sim_broker_try_stop(&handler.host);
-    }
-}
-
-/* ---- the operator ------------------------------------------------------------------------------------------------ */
-
-static void never_turns(struct client *client)
-{
-    fail_msg("recover waits for nothing");
-}
-
-/* `arguments` follow "ringmain recover". Returns the exit code. */
-static int recover(const char *arguments)
-{
-    char line[300], *argv[8];
-    int argc = 0;
-    snprintf(line, sizeof(line), "recover %s", arguments);
-    for (char *word = strtok(line, " "); word != NULL; word = strtok(NULL, " "))
-        argv[argc++] = word;
-    sim_node_start(handler.host.node, 0);
-    const struct cli_ground ground = {.io = sim_node_io(handler.host.node, 0), .turn = never_turns};
-    cli_begin(NULL, &ground);
-    int code = recover_command(argc, argv);
-    cli_begin(NULL, NULL);
-    assert_int_equal(sim_node_open_files(handler.host.node), 0);
-    sim_node_crash(handler.host.node, SIM_POWER_CUT);
-    return code;
-}
-
-/* The text of `message` from `begin` to one of the characters in `ends`. */
-static const char *advice(const char *message, const char *begin, const char *ends)
-{
-    static char text[256];
-    const char *at = strstr(message, begin);
-    assert_non_null(at);
-    snprintf(text, sizeof(text), "%.*s", (int)(strlen(begin) + strcspn(at + strlen(begin), ends)), at);
-    return text;
-}
-
-static void accept_loss_as_advised(void)
-{
-    assert_int_equal(recover(advice(warnings, "--accept-loss ", "\"")), 0);
 }
 
 static void set_directory_id(const char *line)
@@ -257,21 +45,6 @@ static void make_released(void)
 
 /* ---- journals that cannot be read -------------------------------------------------------------------------------- */
 
-enum damage { MISSING, FLIPPED_HEADER, ZEROED_HEADER, EMPTIED, SHORTENED, FLIPPED_BLOCK, DAMAGES };
-
-static void damage_journal(enum damage damage)
-{
-    struct file journal = load(journal_path);
-    uint8_t *bytes = journal.data;
-    if (damage == FLIPPED_HEADER || damage == FLIPPED_BLOCK)
-        bytes[damage == FLIPPED_HEADER ? 12 : 3 * JOURNAL_PAGE + 100] ^= 1;
-    if (damage == ZEROED_HEADER)
-        memset(bytes, 0, JOURNAL_PAGE);
-    store(journal_path, bytes, damage == EMPTIED ? 0 : damage == SHORTENED ? 4 * JOURNAL_PAGE : journal.length);
-    if (damage == MISSING)
-        erase(journal_path);
-}
-
 static void a_journal_that_cannot_be_read_keeps_its_directory_offline_until_it_is_put_back(void **state)
 {
     for (enum damage damage = 0; damage < DAMAGES; damage++) {
@@ -286,51 +59,6 @@ static void a_journal_that_cannot_be_read_keeps_its_directory_offline_until_it_i
             assert_unchanged(&damaged);
         store(journal_path, intact.data, intact.length);
         assert_start_serves_all();
-        close_broker(state);
-    }
-}
-
-static bool find_stray(void *context, const char *name, bool is_directory)
-{
-    if (strncmp(name, JOURNAL_NAME, strlen(JOURNAL_NAME)) == 0 && strstr(name, "-stray") != NULL)
-        *(struct file *)context = load(in(own, name));
-    return true;
-}
-
-static int64_t repair_offset_as_replica(void)
-{
-    struct log *log;
-    struct topic_config config = handler.host.config->topic_defaults;
-    const struct log_options options = {
-        .directory = in(own, "orders-0"), .topic_id = orders.id, .has_replicas = true, .config = &config};
-    sim_node_start(handler.host.node, 0);
-    struct io *io = sim_node_io(handler.host.node, 0);
-    assert_int_equal(log_open(io, io_fs(io), &options, &log), ERR_OK);
-    int64_t offset = log_repair_offset(log);
-    log_close(log);
-    crash();
-    return offset;
-}
-
-static void an_accepted_loss_keeps_the_file_and_marks_the_replicas_for_repair(void **state)
-{
-    for (enum damage damage = 0; damage < DAMAGES; damage++) {
-        open_crashed(state);
-        struct file damaged = {0}, kept = {0};
-        damage_journal(damage);
-        if (damage != MISSING)
-            damaged = load(journal_path);
-        assert_start_is_offline("a journal cannot be read");
-        accept_loss_as_advised();
-        assert_int_equal(fs_list(disk(), own, find_stray, &kept), ERR_OK);
-        assert_int_equal(kept.length, damaged.length);
-        assert_true(kept.length == 0 || memcmp(kept.data, damaged.data, kept.length) == 0);
-        int64_t repair_offset = repair_offset_as_replica();
-        assert_in_range(repair_offset, 0, RECORDS - 1);
-        start();
-        assert_null(strstr(warnings, "offline"));
-        assert_int_equal(log_dirs_previous_epoch(handler.host.broker->dirs), -1);
-        assert_int_equal(handler_produce(&orders, 0, handler_text("next"), -1)->base_offset, repair_offset);
         close_broker(state);
     }
 }
@@ -383,46 +111,6 @@ static void a_zeroed_header_is_noticed_in_a_journal_of_an_older_release(void **s
     make_released();
     damage_journal(ZEROED_HEADER);
     assert_start_is_offline("its header is corrupt");
-}
-
-static void configure(const char *setting)
-{
-    struct config_problems problems = {0};
-    assert_int_equal(config_add_override(setting, &handler.host.arena, &handler.host.settings, &problems), ERR_OK);
-    const struct config_layers layers = {.node = &handler.host.settings};
-    assert_int_equal(config_load(&layers, &handler.host.arena, &problems, &handler.host.config), ERR_OK);
-}
-
-/* The start must fsync the log, so that the next one does not take the gap for a power cut. The topic is compacted,
- * because a gap in another log counts as corruption, which causes an fsync anyway. */
-static void a_crash_after_an_accepted_loss_keeps_the_records_behind_a_gap(void **state)
-{
-    create_orders("cleanup.policy=compact");
-    handler_configure(&orders, "segment.ms", "1000");
-    handler_configure(&orders, "min.compaction.lag.ms", "3600000"); /* a compaction would explain the gap */
-    produce(&orders, 2);
-    wait_seconds(2);
-    produce(&orders, 1);
-    assert_int_equal(log_segment_count(partition_of(&orders)->log), 2);
-    handler_configure(&orders, "segment.ms", "3600000"); /* another roll would fsync the log */
-    crash();
-    struct file segment = load(in(own, "orders-0/00000000000000000000.log"));
-    store(segment.path, segment.data, segment.length / 2); /* offset 1 is lost */
-    damage_journal(MISSING);
-    assert_int_equal(recover("--accept-loss /a /b"), 0);
-    configure("log.cleaner.backoff.ms=3600000"); /* the cleaner would fsync the log too */
-    marks_reset();
-    start();
-    assert_int_equal(log_damage_count(partition_of(&orders)->log), 0);
-    produced *acknowledged = handler_produce(&orders, 0, handler_text("acknowledged"), -1);
-    assert_int_equal(acknowledged->error_code, KAFKA_ERROR_NONE);
-    assert_int_equal(acknowledged->base_offset, 3);
-    crash();
-    start();
-    assert_int_equal(handler_fetch(&orders, 0, 0, 0)->high_watermark, 4);
-    struct slice records = handler_fetch(&orders, 0, 3, 0)->records.data;
-    assert_non_null(memmem(records.data, records.length, "acknowledged", strlen("acknowledged")));
-    assert_mark_reached(accepted_loss_kept_segments_above_recovery_point);
 }
 
 static void a_directory_that_is_added_records_its_journals_at_once(void **state)
@@ -605,18 +293,6 @@ static void the_loss_of_one_partition_can_be_accepted(void **state)
 
 /* ---- ordinary crashes -------------------------------------------------------------------------------------------- */
 
-static struct {
-    struct sim_disk_watch watch;
-    struct sim_disk *disks[600];
-    int count;
-} cuts;
-
-static void cut_before(struct sim_disk_watch *watch, struct sim_disk *of)
-{
-    assert_true(cuts.count < (int)COUNT_OF(cuts.disks));
-    cuts.disks[cuts.count++] = sim_disk_after_cut(of, sim_prng(handler.host.sim));
-}
-
 static void delete_orders(void)
 {
     handler_commit(&(struct meta_record){.type = META_REMOVE_TOPIC, .remove_topic = {.topic_id = orders.id}});
@@ -760,20 +436,15 @@ static void a_deletion_that_the_journal_cannot_record_causes_no_alarm(void **sta
     assert_string_equal(warnings, "");
 }
 
-#define CRASHED_TEST(test) cmocka_unit_test_setup_teardown(test, open_crashed, close_broker)
-#define RUNNING_TEST(test) cmocka_unit_test_setup_teardown(test, open_broker, close_broker)
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_journal_that_cannot_be_read_keeps_its_directory_offline_until_it_is_put_back),
-        cmocka_unit_test(an_accepted_loss_keeps_the_file_and_marks_the_replicas_for_repair),
         CRASHED_TEST(a_foreign_journal_is_kept_until_the_directory_has_its_id_again),
         CRASHED_TEST(the_advice_for_a_lost_meta_properties_keeps_the_journal),
         CRASHED_TEST(a_meta_properties_without_a_directory_id_gets_that_of_the_journal),
         CRASHED_TEST(the_clean_shutdown_marker_of_an_older_backup_does_not_discard_the_journal),
         CRASHED_TEST(a_zeroed_header_is_noticed_in_a_journal_of_an_older_release),
-        RUNNING_TEST(a_crash_after_an_accepted_loss_keeps_the_records_behind_a_gap),
         CRASHED_TEST(a_directory_that_is_added_records_its_journals_at_once),
         cmocka_unit_test(entries_follow_a_partition_that_was_moved_by_hand),
         cmocka_unit_test(entries_do_not_go_to_a_copy_with_another_name),
