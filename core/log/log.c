@@ -29,10 +29,15 @@ int64_t log_cut_bytes(const struct log *log)
 {
     return log->recovery.truncated_bytes;
 }
+/* A gap is below the active segment, but an invalid batch may be in it. */
+int64_t log_presumed_end(const struct log *log)
+{
+    return log->corruption.count > 0 ? log->end_offset : log_active(log)->base_offset;
+}
 bool log_lacks_recovery_point(const struct log *log)
 {
     int64_t point = log_recovery_point(log);
-    return point < log->recovery.presumed_offset && point < log_active(log)->base_offset;
+    return point < MIN(log->recovery.presumed_offset, log_presumed_end(log));
 }
 int64_t log_missing_front(const struct log *log)
 {

@@ -151,6 +151,9 @@ static inline bool log_has_stable_paths(const struct log *log)
     return !log->retired && !log->is_renamed && log->truncation.running == NULL;
 }
 
+/* With a lower recovery point, a start after a crash might end the log at a gap or an invalid batch. */
+int64_t log_presumed_end(const struct log *log);
+
 /* A job that counts for log_writes_by_name has ended, so the deletion of the log may go on. */
 void log_named_write_done(struct log *log);
 

@@ -130,7 +130,9 @@ static enum err open_take_files(struct log *log, struct listing *listing)
         log->aborted.has_files |= strstr(listing_name(listing, file), ".txnindex") != NULL;
         if (file->kind == FILE_DISCARDED)
             log_note_discarded(log, file->number);
-        if (open_is_kind(file, FILE_DAMAGED) && log->corruption.repair_offset < 0)
+        if (open_is_kind(file, FILE_DAMAGED) && log_is_incomplete_mark(file->offset))
+            log->recovery.is_incomplete = true;
+        else if (open_is_kind(file, FILE_DAMAGED) && log->corruption.repair_offset < 0)
             log->corruption.repair_offset = file->offset;
     }
     enum err err = log_finish_swaps(listing);
@@ -310,6 +312,7 @@ static enum err open_contents(struct log *log, struct listing *listing, const st
     int64_t first = SEGMENT_OF(log->segments.next)->base_offset;
     log->end_offset = log_active(log)->end_offset;
     bool lacks_recovery_point = options->lacks_recovery_point || log_is_incomplete(log);
+    log->recovery.presumed_offset = lacks_recovery_point ? log_presumed_end(log) : 0;
     err = log->end_offset > END_OFFSET_MAX ? ERR_CORRUPT : log_resolve_incomplete(log, fs);
     if (err != ERR_OK)
         return err;
@@ -339,7 +342,6 @@ static enum err open_contents(struct log *log, struct listing *listing, const st
     if (active->first_timestamp >= 0 && active->first_timestamp < active->created_ms)
         active->created_ms = active->first_timestamp; /* A restart must not postpone the roll of an idle log. */
     log->recovery.used_manifest = options->description.length > 0;
-    log->recovery.presumed_offset = lacks_recovery_point ? active->base_offset : 0;
     if (!options->lacks_recovery_point && options->recovery_point < log->recovery.presumed_offset)
         COVERAGE_MARK(accepted_loss_kept_segments_above_recovery_point);
     log->completed_offset = options->recovery_point;

@@ -86,7 +86,7 @@ struct log_recovery_result { /* log_open.c, log_recover.c */
     enum log_stage stage;
     const struct log_options *options; /* NULL once the log is open */
     int64_t truncated_bytes;
-    int64_t presumed_offset;      /* without a recovery point, the segments below it were taken for durable */
+    int64_t presumed_offset;      /* without a recovery point, the batches below it were taken for durable */
     int64_t cleaned_offset;       /* as in struct log_options; compaction may have left gaps after those segments */
     int64_t replaced_offset;      /* the same by the *.deleted files, which a truncation leaves too */
     bool has_compacted_batches;   /* above the recovery point, which is therefore out of date */
@@ -94,6 +94,8 @@ struct log_recovery_result { /* log_open.c, log_recover.c */
     int64_t epochs_offset;        /* where the checkpoint's first epoch began; 0: it has none */
     int64_t missing_front_offset; /* -1: nothing is missing, or it is recorded as corruption */
     bool used_manifest, found_deleted; /* the latter: retention had deleted segments */
+    bool is_incomplete;                /* the directory has the mark of log_incomplete.h */
+    bool is_checkpointing_kept;        /* the checkpoint that is being written covers what recovery has kept */
 };
 
 #endif

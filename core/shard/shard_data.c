@@ -3,6 +3,7 @@
 #include "core/dirs/denied.h"
 #include "core/log/log_denied.h"
 #include "core/log/log_tiered.h"
+#include "core/log/recovery/log_incomplete.h"
 #include "core/partition/follower/follow.h"
 #include "core/partition/retention_bounds.h"
 #include "core/partition/retention_log.h"
@@ -368,6 +369,7 @@ static bool collect_entries(struct shard_data *data, int32_t *count)
         partition->_checkpoint.recovery_point =
             MAX(partition->_checkpoint.recovery_point, point);
         point = log_lacks_recovery_point(partition->log) ? -1 : point;
+        log_incomplete_begin_checkpoint(partition->log, point);
         data->report.entries[(*count)++] = (struct log_dirs_entry){.topic = slice_from_string(partition->topic),
                                                                    .partition = partition->index,
                                                                    .dir = partition->_dir,

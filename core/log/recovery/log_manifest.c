@@ -47,7 +47,7 @@ static void manifest_add_txn_sizes(const struct log *log, struct buffer *text)
 bool log_describe(const struct log *log, struct buffer *text)
 {
     if (log->sealed || log->corruption.count > 0 || log->corruption.repair_offset >= 0 ||
-        log->flushed_offset < log->end_offset || log->aborted.has_corrupt)
+        log->flushed_offset < log->end_offset || log->aborted.has_corrupt || log->recovery.is_incomplete)
         return false;
     add_i64(text, log->end_offset);
     add_i32(text, log->epochs.count);

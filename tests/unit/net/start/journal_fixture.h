@@ -102,7 +102,7 @@ static inline void crash(void)
     sim_node_crash(handler.host.node, SIM_KILL);
 }
 
-static inline void start(void)
+static inline void start_without_waiting(void)
 {
     warnings[0] = '\0';
     sim_broker_boot(&handler.host);
@@ -111,6 +111,11 @@ static inline void start(void)
     client_drop_responses(&handler.client);
     client_close(&handler.client);
     handler_connect();
+}
+
+static inline void start(void)
+{
+    start_without_waiting();
     wait_seconds(1);
 }
 
