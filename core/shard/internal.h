@@ -164,6 +164,7 @@ struct partition_task {
 };
 
 /* lifecycle.c: opening, deleting. */
+void lifecycle_checkpoint_written(struct shard_data *data); /* for the mark of core/log/recovery/log_incomplete.h */
 void shard_create_partition(struct shard_data *data, struct shard_data_apply *apply, const struct image_topic *topic,
                             int32_t index);
 /* Harmless when it is open, offline, or on its way. */

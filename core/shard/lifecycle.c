@@ -8,6 +8,7 @@
 #include "core/dirs/log_dirs_watch.h"
 #include "core/log/log_stall.h"
 #include "core/log/log_versions.h"
+#include "core/log/recovery/log_incomplete.h"
 #include "core/log/recovery/log_listed.h"
 #include "core/partition/leader/stalled_disk.h"
 #include "core/partition/remote_log.h"
@@ -435,6 +436,15 @@ static bool needs_first_checkpoint(const struct partition *partition, const stru
 {
     return log_dirs_count(partition->_context->dirs) > 1 && !place->clean && place->recovery_point == 0 &&
            place->high_watermark == 0 && log_end_offset(partition->log) > 0;
+}
+
+/* A checkpoint leaves an offline log directory out, and reports no error for it. */
+void lifecycle_checkpoint_written(struct shard_data *data)
+{
+    LIST_EACH_ENTRY (struct partition, partition, &data->in_order, _shard.link)
+        if (partition->state == PARTITION_ONLINE && data->stop == NULL && log_is_incomplete(partition->log) &&
+            checkpoint_is_written(data, partition->_dir) && !log_dirs_is_offline(data->context.dirs, partition->_dir))
+            log_incomplete_end_checkpoint(partition->log);
 }
 
 static enum err place_and_open(struct shard_data *data, struct partition *partition, struct shard_data_apply *apply)

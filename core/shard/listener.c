@@ -1,11 +1,13 @@
 /* What the shard does when one of its partitions reports something (struct partition_listener). Events that concern
  * replication or the operator are passed on to the broker (struct shard_data_events). */
+#include "core/log/recovery/log_incomplete.h"
 #include "core/shard/internal.h"
 
 static void listener_persisted(struct partition *partition)
 {
-    /* Data that is missing below the recovery point is reported as corruption, so full segments get there soon. */
-    if (log_completed_segment(partition->log))
+    /* Data that is missing below the recovery point is reported as corruption, so full segments get there soon.
+     * So does what recovery has kept in an incomplete log, which until then would also keep a gap in new records. */
+    if (log_completed_segment(partition->log) || log_is_incomplete(partition->log))
         shard_data_checkpoint_later(shard_of(partition));
     checkpoint_log_moved(partition);
     shard_retire_partition(partition);

@@ -300,7 +300,8 @@ static void report_done(struct log_dirs_report *report)
     data->report.done = NULL;
     data->report.err = report->err;
     data->report.unwritten_dirs = report->unwritten_dirs;
-    tiered_checkpoint_written(data); /* first, because the others may start the next report */
+    tiered_checkpoint_written(data); /* these two first, because the others may start the next report */
+    lifecycle_checkpoint_written(data);
     stalled_dirs_checkpoint_ended(data);
     report_resume_truncations(data);
     moves_described(data);

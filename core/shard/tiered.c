@@ -3,7 +3,6 @@
  * A broker without tiered storage can neither read nor expire remote segments. It does not open such a replica: the
  * partition is offline, and its files and checkpoint entries stay as they are. */
 #include "core/log/log_tiered.h"
-#include "core/log/recovery/log_incomplete.h"
 #include "core/partition/remote_log.h"
 #include "core/shard/internal.h"
 #include "io/reactor/diag.h"
@@ -70,10 +69,8 @@ void tiered_checkpoint_written(struct shard_data *data)
             data->context.checkpoints.written[dir] = data->context.checkpoints.begun;
     LIST_EACH_ENTRY (struct partition, partition, &data->in_order, _shard.link) {
         if (partition->state == PARTITION_ONLINE && checkpoint_is_written(data, partition->_dir) &&
-            data->stop == NULL) { /* deleting can start an fsync */
+            data->stop == NULL) /* deleting can start an fsync */
             log_saved_start(partition->log);
-            log_incomplete_end_checkpoint(partition->log);
-        }
     }
 }
 

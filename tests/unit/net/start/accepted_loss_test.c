@@ -176,6 +176,42 @@ static void records_after_an_accepted_loss_survive_a_crash_while_no_checkpoint_c
     }
 }
 
+/* Later checkpoints leave an offline log directory out, and do not fail. */
+static void kept_records_survive_a_checkpoint_that_takes_the_log_directory_offline(void **state)
+{
+    for (enum loss loss = 0; loss < LOSSES; loss++) {
+        open_broker(state);
+        accept_loss_above_recovery_point(loss);
+        char denied[FS_PATH_MAX];
+        snprintf(denied, sizeof(denied), "%s/recovery-point-offset-checkpoint.tmp", own);
+        start_without_waiting();
+        sim_disk_faults(sim_node_disk(handler.host.node))->denied_path = denied;
+        wait_seconds(4);
+        assert_non_null(strstr(warnings, "offline"));
+        crash();
+        sim_disk_faults(sim_node_disk(handler.host.node))->denied_path = NULL;
+        start();
+        assert_last_record(2, "value 0");
+        assert_mark_reached(incomplete_mark_awaits_checkpoint);
+        close_broker(state);
+    }
+}
+
+/* While the mark exists, the gap that a power cut leaves in new records would be kept too. */
+static void the_mark_of_an_accepted_loss_does_not_wait_for_the_periodic_checkpoint(void **state)
+{
+    for (enum loss loss = 0; loss < LOSSES; loss++) {
+        open_broker(state);
+        accept_loss_above_recovery_point(loss);
+        configure("log.flush.offset.checkpoint.interval.ms=3600000");
+        start();
+        wait_seconds(3);
+        assert_false(exists(in(own, MARK)));
+        assert_mark_reached(incomplete_mark_awaits_checkpoint);
+        close_broker(state);
+    }
+}
+
 /* The mark must go in the end, or a later power cut would be reported as corruption. */
 static void no_power_cut_after_an_accepted_loss_sets_the_kept_records_aside(void **state)
 {
@@ -236,6 +272,8 @@ int main(void)
         RUNNING_TEST(a_crash_after_an_accepted_loss_keeps_the_records_behind_a_gap),
         cmocka_unit_test(the_first_record_after_an_accepted_loss_survives_a_crash),
         cmocka_unit_test(records_after_an_accepted_loss_survive_a_crash_while_no_checkpoint_can_be_written),
+        cmocka_unit_test(kept_records_survive_a_checkpoint_that_takes_the_log_directory_offline),
+        cmocka_unit_test(the_mark_of_an_accepted_loss_does_not_wait_for_the_periodic_checkpoint),
         cmocka_unit_test(no_power_cut_after_an_accepted_loss_sets_the_kept_records_aside),
         cmocka_unit_test(a_replica_keeps_the_records_behind_an_accepted_loss_when_it_is_opened_again),
         RUNNING_TEST(a_start_after_a_clean_shutdown_removes_the_mark_of_an_accepted_loss),
