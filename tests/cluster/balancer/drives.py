@@ -27,7 +27,7 @@ def wait_until_even(cluster: Cluster, paths: list[Path]) -> None:
     print("the drives are used to", [f"{use_of(path):.0%}" for path in paths])
 
 
-@scenario(Tier.PRODUCT, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", start=False, settings=SETTINGS)
+@scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", start=False, settings=SETTINGS)
 def a_full_broker_gives_replicas_away_and_no_receiver_crosses_the_limit(cluster: Cluster) -> list[str]:
     """Receivers are filled to 95 % of the limit. Other files leave them space for two and three replicas, and later for none.
     A broker reports its free space to about 1 MiB."""
@@ -53,7 +53,7 @@ def a_full_broker_gives_replicas_away_and_no_receiver_crosses_the_limit(cluster:
     return []
 
 
-@scenario(Tier.PRODUCT, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", start=False, settings=SETTINGS)
+@scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", start=False, settings=SETTINGS)
 def drives_of_different_sizes_end_equally_full(cluster: Cluster) -> list[str]:
     with drives(cluster, [30], [60], [120]) as paths:
         cluster.start()
@@ -64,7 +64,7 @@ def drives_of_different_sizes_end_equally_full(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.PRODUCT, needs=[Need.NAMESPACES], nodes="Rbc", start=False, settings=SETTINGS)
+@scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="Rbc", start=False, settings=SETTINGS)
 def a_full_directory_shares_its_replicas_with_an_added_one(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     with drives(cluster, [25, 35]) as paths:
@@ -82,7 +82,7 @@ def a_full_directory_shares_its_replicas_with_an_added_one(cluster: Cluster) -> 
     return []
 
 
-@scenario(Tier.PRODUCT, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", start=False, settings=SETTINGS | {"ringmain.balancer.exclude.topic.names": "orders"})
+@scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", start=False, settings=SETTINGS | {"ringmain.balancer.exclude.topic.names": "orders"})
 def the_replicas_of_a_failed_directory_are_replaced(cluster: Cluster) -> list[str]:
     """The topic is excluded, so that nothing else moves it."""
     with drives(cluster, [20], [20, 20], [20]) as paths:

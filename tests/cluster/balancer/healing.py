@@ -80,7 +80,7 @@ def a_rolling_restart_does_not_wait_for_running_moves(cluster: Cluster) -> list[
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rb,Rb,Rb", settings={"ringmain.shards": "1", "ringmain.journal.bytes": "0"})
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb,Rb", settings={"ringmain.shards": "1", "ringmain.journal.bytes": "0"})
 def a_restarted_broker_catches_up_during_a_throttled_drain(cluster: Cluster) -> list[str]:
     """With its share of the throttle it would need a minute."""
     first, second = cluster.nodes[:2]

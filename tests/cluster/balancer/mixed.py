@@ -54,7 +54,7 @@ def replicas_move_both_ways_and_an_apache_controller_finishes_the_moves(cluster:
     return []
 
 
-@scenario(Tier.PRODUCT, needs=[Need.PREVIOUS_RELEASE], nodes="Rbc,Rb", start=False, prepare=programs.previous_release)
+@scenario(Tier.CI, needs=[Need.PREVIOUS_RELEASE], nodes="Rbc,Rb", start=False, prepare=programs.previous_release)
 def a_controller_of_the_previous_release_is_reported(cluster: Cluster) -> list[str]:
     cluster.node(1).binary = programs.previous_release()
     cluster.start()

@@ -36,7 +36,7 @@ def copying_stays_within_a_tenth_of_the_throttle(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rb", settings=SLOW | STABLE_LEADERS | {INTERVAL: "500"})
+@scenario(Tier.CI, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rb", settings=SLOW | STABLE_LEADERS | {INTERVAL: "500"})
 def a_throttle_below_the_incoming_rate_is_reported(cluster: Cluster) -> list[str]:
     cluster.assign("orders", [1], partitions=2)
     cluster.client_settings |= {"queue.buffering.max.messages": "40"}
@@ -49,7 +49,7 @@ def a_throttle_below_the_incoming_rate_is_reported(cluster: Cluster) -> list[str
     return load.stop()
 
 
-@scenario(Tier.PRODUCT, nodes="Rc,Rc,Rc,Rb,Rb", settings=SLOW)
+@scenario(Tier.CI, nodes="Rc,Rc,Rc,Rb,Rb", settings=SLOW)
 def only_the_operators_throttles_remain_after_a_failover(cluster: Cluster) -> list[str]:
     fill(cluster, "orders", [4], 4, 3000)
     must(cluster, "config", "alter", "topic", "orders", "--set", "leader.replication.throttled.replicas=0:4,1:4,2:4")
@@ -68,7 +68,7 @@ def only_the_operators_throttles_remain_after_a_failover(cluster: Cluster) -> li
     return []
 
 
-@scenario(Tier.PRODUCT, needs=[Need.KAFKA], nodes="Rbc,Rb,Rb", settings=OFF | STABLE_LEADERS)
+@scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc,Rb,Rb", settings=OFF | STABLE_LEADERS)
 def an_operators_reassignment_is_left_alone(cluster: Cluster) -> list[str]:
     """It outlasts moves that the balancer completes, and others that it cancels."""
     first = cluster.node(1)
@@ -89,7 +89,7 @@ def an_operators_reassignment_is_left_alone(cluster: Cluster) -> list[str]:
     return [line for line in logged(cluster, "started a move") + logged(cluster, "canceled a move") if "manual" in line]
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rb,Rb", settings=SLOW | STABLE_LEADERS)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=SLOW | STABLE_LEADERS)
 def cancel_drain_add_and_rebalance_work_beside_the_balancer(cluster: Cluster) -> list[str]:
     fill(cluster, "orders", [1], 6, 3000)
     must(cluster, "cluster", "balancer", "on")
@@ -114,7 +114,7 @@ def cancel_drain_add_and_rebalance_work_beside_the_balancer(cluster: Cluster) ->
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rb,Rb", settings=OFF)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=OFF)
 def a_broker_that_was_drained_while_down_stays_empty(cluster: Cluster) -> list[str]:
     third = cluster.node(3)
     fill(cluster, "orders", [1, 3], 6, 100)
@@ -134,7 +134,7 @@ def a_broker_that_was_drained_while_down_stays_empty(cluster: Cluster) -> list[s
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rb", settings=SLOW | STABLE_LEADERS)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SLOW | STABLE_LEADERS)
 def throttled_replicas_are_restored_without_waiting_for_a_round(cluster: Cluster) -> list[str]:
     """`--throttle` and kafka-reassign-partitions.sh replace both lists at their start, and delete them at their end."""
     leaders, followers = (f"{side}.replication.throttled.replicas" for side in ("leader", "follower"))

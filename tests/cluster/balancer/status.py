@@ -74,7 +74,7 @@ def three_replicas_on_two_brokers_stall_the_balancer(cluster: Cluster) -> list[s
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rc,Rb,Rb", start=False, settings=OFF | STABLE_LEADERS | {"ringmain.metrics.enable": "false"})
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", start=False, settings=OFF | STABLE_LEADERS | {"ringmain.metrics.enable": "false"})
 def a_secured_cluster_balances_and_applies_acls_to_the_status(cluster: Cluster) -> list[str]:
     security = secure(cluster, brokers="SASL_SSL/PLAIN", controllers="SSL")
     cluster.start()
@@ -102,7 +102,7 @@ def a_secured_cluster_balances_and_applies_acls_to_the_status(cluster: Cluster) 
     return security.leaks()
 
 
-@scenario(Tier.PRODUCT, needs=[Need.CHROMIUM], nodes="Rc,Rb,Rb,Rb", start=False, settings=OFF | {THROTTLE: "50000"})
+@scenario(Tier.CI, needs=[Need.CHROMIUM], nodes="Rc,Rb,Rb,Rb", start=False, settings=OFF | {THROTTLE: "50000"})
 def the_console_shows_the_plan_the_progress_and_a_stall(cluster: Cluster) -> list[str]:
     open_metrics_ports(cluster)
     url = url_of(cluster.node(2))

@@ -15,7 +15,7 @@ from tests.harness.wire import pack, unpack
 SETTINGS = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"}
 
 
-@scenario(Tier.PRODUCT, needs=[Need.KAFKA], nodes="Rbc", settings=SETTINGS)
+@scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", settings=SETTINGS)
 def a_producer_that_is_slow_to_send_its_offsets_stays_connected(cluster: Cluster) -> list[str]:
     """It has librdkafka's name and request versions."""
     with socket.create_connection((cluster.node(1).host, cluster.node(1).port), PATIENCE) as connection:

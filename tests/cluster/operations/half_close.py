@@ -65,7 +65,7 @@ def requests_before_a_half_close_get_their_responses_on_epoll(cluster: Cluster) 
     return check(cluster)
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rb", settings=LATE_FENCING)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=LATE_FENCING)
 def a_commit_that_is_queued_when_its_client_closes_is_dropped(cluster: Cluster) -> list[str]:
     """Otherwise it would replace the offset that the client has committed on its next connection."""
     node, follower = cluster.nodes

@@ -309,7 +309,7 @@ def overrides_of(page: str, heading: str) -> dict[str, str]:
     return dict(re.findall(r"--override ([\w.]+)=([^\s`]+)", section))
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def identity_two_static_survivors_continue_as_the_manual_says(cluster: Cluster) -> list[str]:
     other, forced, *lost = cluster.nodes
     start(cluster.nodes, "--cluster", cluster.hosts)
@@ -336,7 +336,7 @@ def identity_two_static_survivors_continue_as_the_manual_says(cluster: Cluster) 
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def identity_one_of_two_voters_is_removed_as_the_manual_says(cluster: Cluster) -> list[str]:
     first, second, third = found(cluster)
     upgrade_voters(cluster)

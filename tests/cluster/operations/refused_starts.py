@@ -255,7 +255,7 @@ def discard_as_printed(node: Node) -> None:
             subprocess.run(["sh", "-c", command], check=True)
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def a_voter_with_a_corrupt_quorum_state_starts_after_the_printed_command(cluster: Cluster) -> list[str]:
     node = cluster.node(3)
     for each in cluster.nodes:
@@ -269,7 +269,7 @@ def a_voter_with_a_corrupt_quorum_state_starts_after_the_printed_command(cluster
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc", settings=SETTINGS, start=False)
 def only_a_removed_directory_with_replicas_is_reported(cluster: Cluster) -> list[str]:
     node, warning = cluster.node(1), "its partitions are offline"
     first, second = node.data / "first", node.data / "second"

@@ -125,7 +125,7 @@ def what_cannot_outlast_a_stop_gives_only_a_warning(cluster: Cluster) -> list[st
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc", start=False, settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", start=False, settings=SETTINGS)
 def a_controller_that_has_lost_its_vote_is_not_in_sync(cluster: Cluster) -> list[str]:
     node = cluster.nodes[2]
     open_metrics_ports(cluster)

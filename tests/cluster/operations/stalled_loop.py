@@ -78,7 +78,7 @@ def the_main_thread_sleeps_after_the_last_connection_has_closed(cluster: Cluster
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc", settings=ONE_SHARD, start=False, mode=Mode.ALONE)
+@scenario(Tier.CI, nodes="Rbc", settings=ONE_SHARD, start=False, mode=Mode.ALONE)
 def a_paused_process_has_no_stall_and_repeated_stalls_get_one_line(cluster: Cluster) -> list[str]:
     """With two log directories, another thread makes the call, and the shard waits for a second."""
     node = cluster.node(1)

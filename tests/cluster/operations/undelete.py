@@ -101,7 +101,7 @@ def a_controller_of_apache_kafka_replays_deleted_and_undeleted_topics(cluster: C
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rc,Rb,Rb,Rb", settings=SETTINGS | {"transaction.state.log.num.partitions": "1"})
+@scenario(Tier.CI, nodes="Rc,Rb,Rb,Rb", settings=SETTINGS | {"transaction.state.log.num.partitions": "1"})
 def every_replica_of_an_undeleted_topic_has_its_open_transaction_aborted(cluster: Cluster) -> list[str]:
     def require_committed(when: str) -> None:
         words = ("consume", "orders", "--beginning", "--isolation", "committed", "--exit")

@@ -119,7 +119,7 @@ def a_wrong_value_stops_at_the_first_node(cluster: Cluster) -> list[str]:
     return load.stop()
 
 
-@scenario(Tier.PRODUCT, nodes="Rc,Rc,Rc,Rb", start=False, settings={"ringmain.shards": "1"})
+@scenario(Tier.CI, nodes="Rc,Rc,Rc,Rb", start=False, settings={"ringmain.shards": "1"})
 def a_controller_that_refuses_the_others_is_not_in_sync(cluster: Cluster) -> list[str]:
     secure(cluster, brokers="SASL_SSL/PLAIN", controllers="SSL")
     open_metrics_ports(cluster)
@@ -135,7 +135,7 @@ def a_controller_that_refuses_the_others_is_not_in_sync(cluster: Cluster) -> lis
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rb", start=False, settings={"ringmain.shards": "1"})
+@scenario(Tier.CI, nodes="Rbc,Rb", start=False, settings={"ringmain.shards": "1"})
 def the_only_controller_is_not_in_sync_after_it_has_fenced_the_others(cluster: Cluster) -> list[str]:
     secure(cluster, brokers="SASL_SSL/PLAIN", controllers="SSL")
     open_metrics_ports(cluster)

@@ -45,7 +45,7 @@ def a_new_replica_copies_no_flipped_header(cluster: Cluster) -> list[str]:
     return [problem for topic in flips for problem in compare(cluster, topic)]
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rb", settings=STABLE_LEADERS)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=STABLE_LEADERS)
 def a_broker_copies_no_flipped_header_of_the_metadata_log(cluster: Cluster) -> list[str]:
     controller, broker = cluster.nodes
     topics = [f"t{number}" for number in range(20)]
@@ -62,7 +62,7 @@ def a_broker_copies_no_flipped_header_of_the_metadata_log(cluster: Cluster) -> l
     return []
 
 
-@scenario(Tier.PRODUCT, settings=STABLE_LEADERS | {"log.cleaner.backoff.ms": "100"}, start=False)
+@scenario(Tier.CI, settings=STABLE_LEADERS | {"log.cleaner.backoff.ms": "100"}, start=False)
 def a_replica_is_repaired_from_a_leader_that_had_compacted_further(cluster: Cluster) -> list[str]:
     cluster.node(2).settings["log.cleaner.enable"] = "false"
     cluster.start()

@@ -69,7 +69,7 @@ def fill_every_block(path: Path) -> None:
             file.write(bytes(4096))
 
 
-@scenario(Tier.PRODUCT, needs=[Need.NAMESPACES], nodes="Rbc", start=False, settings={"ringmain.shards": "1", "ringmain.journal.bytes": str(32 << 20)})
+@scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="Rbc", start=False, settings={"ringmain.shards": "1", "ringmain.journal.bytes": str(32 << 20)})
 def a_broker_starts_on_a_full_btrfs(cluster: Cluster) -> list[str]:
     node, image, drive = cluster.node(1), cluster.folder / "image", cluster.folder / "drive"
     if shutil.which("mkfs.btrfs") is None or os.geteuid() != 0:

@@ -57,7 +57,7 @@ def long_bulk_load_in_both_directions_changes_no_isr(cluster: Cluster) -> list[s
     return lose_rack_after_bulk_load(cluster, [[1, 2, 3], [2, 1, 3], [3, 1, 2]], 60)
 
 
-@scenario(Tier.PRODUCT, nodes=NODES, namespaces=True, timed=True)
+@scenario(Tier.CI, nodes=NODES, namespaces=True, timed=True)
 def follower_joins_again_after_a_short_outage_during_a_bulk_load(cluster: Cluster) -> list[str]:
     assert cluster.network
     cluster.network.limit(3, MEGABITS)

@@ -75,11 +75,11 @@ def use_limited_broker(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rb", start=False, settings=SMALL)
+@scenario(Tier.CI, nodes="Rbc,Rb", start=False, settings=SMALL)
 def a_broker_with_only_its_acls_works_beside_a_combined_node(cluster: Cluster) -> list[str]:
     return use_limited_broker(cluster)
 
 
-@scenario(Tier.PRODUCT, nodes="Rc,Rb,Rb", start=False, settings=SMALL)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", start=False, settings=SMALL)
 def a_broker_with_only_its_acls_works_beside_a_dedicated_controller(cluster: Cluster) -> list[str]:
     return use_limited_broker(cluster)

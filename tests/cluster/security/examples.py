@@ -142,7 +142,7 @@ def printed_oauth_example_refuses_strangers(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc", needs=[Need.NAMESPACES, Need.KERBEROS], settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc", needs=[Need.NAMESPACES, Need.KERBEROS], settings=SETTINGS, start=False)
 def printed_kerberos_example_refuses_strangers(cluster: Cluster) -> list[str]:
     server = example("sasl", "properties", "mechanisms=GSSAPI").replace("/etc/ringmain", str(cluster.folder)).replace("EXAMPLE.COM", "TEST")
     login = jaas("GSSAPI", useKeyTab="true", keyTab=cluster.folder / "alice.keytab", principal="alice@TEST", serviceName="kafka")

@@ -91,7 +91,7 @@ def every_port_serves_a_renewed_secret(cluster: Cluster) -> list[str]:
     return site.problems
 
 
-@scenario(Tier.PRODUCT, nodes="")
+@scenario(Tier.CI, nodes="")
 def gateway_uses_a_renewed_secret(cluster: Cluster) -> list[str]:
     site, secret = Site(cluster), cluster.folder / "secret"
     renewed = site.issue_own("renewed")

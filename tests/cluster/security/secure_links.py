@@ -144,7 +144,7 @@ def failed_handshakes_and_logins_are_explained(cluster: Cluster) -> list[str]:
     return problems + refusals_of_commands(security) + security.leaks()
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rc", start=False)
+@scenario(Tier.CI, nodes="Rbc,Rc", start=False)
 def commands_cause_no_failed_handshakes_on_the_controllers(cluster: Cluster) -> list[str]:
     secure(cluster, brokers="SASL_SSL/PLAIN", controllers="SSL")
     first, added = cluster.nodes

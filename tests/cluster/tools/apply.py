@@ -121,7 +121,7 @@ def require_odd_names_survive(cluster: Cluster) -> None:
 
 
 @scenario(Tier.CI, nodes="Rbc", start=False)
-@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc", start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", start=False)
 @scenario(Tier.PRODUCT, nodes="Abc", start=False)
 def apply_is_repeatable_on_a_secured_cluster(cluster: Cluster) -> list[str]:
     security = secure(cluster, brokers="SASL_SSL/SCRAM-SHA-512", controllers="SSL")
@@ -211,7 +211,7 @@ def apply_waits_for_the_mutation_quota(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc", settings={"controller.quota.window.num": "1"})
+@scenario(Tier.CI, nodes="Rbc", settings={"controller.quota.window.num": "1"})
 def apply_names_the_timeout_that_a_quota_needs(cluster: Cluster) -> list[str]:
     changes(cluster, "quotas: [{userDefaults: true, controllerMutationRate: 5}]")
     text = "topics: [{name: a, partitions: 25}, {name: b}]"
@@ -220,7 +220,7 @@ def apply_names_the_timeout_that_a_quota_needs(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc")
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc")
 def apply_accepts_a_reassignment_and_a_stopped_broker(cluster: Cluster) -> list[str]:
     cluster.assign("orders", [1])
     cluster.assign("other", [2])

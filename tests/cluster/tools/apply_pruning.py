@@ -211,7 +211,7 @@ def require_caller_is_spared(cluster: Cluster, user: str, properties: dict[str, 
     require_stable(cluster, file)
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc", start=False)
+@scenario(Tier.CI, nodes="Rbc", start=False)
 @scenario(Tier.PRODUCT, nodes="Abc", start=False)
 def pruning_spares_a_caller_with_a_mapped_certificate(cluster: Cluster) -> list[str]:
     security = secure(cluster, brokers="SSL", controllers="SSL")
@@ -227,7 +227,7 @@ def pruning_spares_a_caller_with_a_mapped_certificate(cluster: Cluster) -> list[
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc", start=False, settings={"delegation.token.secret.key": "secret"})
+@scenario(Tier.CI, nodes="Rbc", start=False, settings={"delegation.token.secret.key": "secret"})
 @scenario(Tier.PRODUCT, nodes="Abc", start=False, settings={"delegation.token.secret.key": "secret"})
 def pruning_spares_the_owner_of_the_callers_token(cluster: Cluster) -> list[str]:
     security = secure(cluster, brokers="SASL_PLAINTEXT/SCRAM-SHA-256", controllers="SSL")
@@ -238,7 +238,7 @@ def pruning_spares_the_owner_of_the_callers_token(cluster: Cluster) -> list[str]
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc", start=False)
+@scenario(Tier.CI, nodes="Rbc", start=False)
 def pruning_spares_a_caller_with_oauth(cluster: Cluster) -> list[str]:
     security = secure(cluster, brokers="SASL_PLAINTEXT/OAUTHBEARER", controllers="SSL")
     cluster.start()

@@ -143,7 +143,7 @@ def require_round_trip(cluster: Cluster, seed: int) -> None:
 
 
 @scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc", start=False)
-@scenario(Tier.PRODUCT, needs=[Need.KAFKA], nodes="Rbc,Rb,Rb", start=False)
+@scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc,Rb,Rb", start=False)
 @scenario(Tier.PRODUCT, nodes="Abc", start=False)
 def an_export_applies_to_an_empty_cluster(cluster: Cluster) -> list[str]:
     require_round_trip(cluster, len(cluster.nodes) - 1)

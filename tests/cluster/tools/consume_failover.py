@@ -62,7 +62,7 @@ def run_in_background(cluster: Cluster, name: str, *words: str) -> Path:
     return path
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rb", settings={"share.coordinator.state.topic.num.partitions": "1"})
+@scenario(Tier.CI, nodes="Rbc,Rb", settings={"share.coordinator.state.topic.num.partitions": "1"})
 def a_share_consumer_and_a_watch_outlast_their_bootstrap_broker(cluster: Cluster) -> list[str]:
     other, first = cluster.brokers
     for topic in ("__consumer_offsets", "__share_group_state"):
@@ -110,7 +110,7 @@ def share_a_group(cluster: Cluster, group: str, *commands: list[str]) -> list[st
     return difference(f"the records of the members of {group}", wait_for_records(6), ["aabcc", "b"])
 
 
-@scenario(Tier.PRODUCT, needs=[Need.KCAT], nodes="Rbc", settings={"offsets.topic.replication.factor": "1"})
+@scenario(Tier.CI, needs=[Need.KCAT], nodes="Rbc", settings={"offsets.topic.replication.factor": "1"})
 def a_consumer_shares_a_group_with_librdkafka(cluster: Cluster) -> list[str]:
     def ours(name: str) -> list[str]:
         return [cluster.binary, "consume", name, "--group", name, "--bootstrap", cluster.bootstrap]

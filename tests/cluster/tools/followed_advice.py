@@ -303,7 +303,7 @@ def advice_ends_a_transaction_whose_log_was_lost(cluster: Cluster) -> list[str]:
     return difference("the committed records", must(cluster, "consume", "orders", "--isolation", "committed", "--exit").split(), ["next"])
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc", settings=SETTINGS, start=False)
 def advice_for_replicas_that_were_lost_with_their_disks(cluster: Cluster) -> list[str]:
     first, *others = cluster.nodes
     start(cluster.nodes, "--cluster", cluster.hosts)

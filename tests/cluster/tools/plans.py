@@ -237,7 +237,7 @@ def a_drain_warns_if_partitions_lose_a_rack(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rb", settings=SETTINGS | {"default.replication.factor": "2", "offsets.topic.replication.factor": "2",
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SETTINGS | {"default.replication.factor": "2", "offsets.topic.replication.factor": "2",
                                                          "transaction.state.log.replication.factor": "1"})
 def a_drain_warns_of_topics_that_can_no_longer_be_created(cluster: Cluster) -> list[str]:
     said = cluster.run("cluster", "drain", "2", "--execute").stderr
@@ -349,7 +349,7 @@ def cancel_names_a_broker_that_keeps_its_throttle(cluster: Cluster) -> list[str]
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rb,Rb,Rb", settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb,Rb", settings=SETTINGS)
 def a_drain_outlasts_a_restart_of_its_bootstrap_broker_and_the_failure_of_another(cluster: Cluster) -> list[str]:
     for broker in "34":
         must(cluster, "cluster", "cordon", broker)
@@ -366,7 +366,7 @@ def a_drain_outlasts_a_restart_of_its_bootstrap_broker_and_the_failure_of_anothe
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rb,Rb", settings=OFF | LATE_FENCING)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=OFF | LATE_FENCING)
 def a_drain_goes_on_without_its_bootstrap_broker(cluster: Cluster) -> list[str]:
     must(cluster, "cluster", "cordon", "3")
     cluster.excluded = cluster.nodes[:2]

@@ -68,7 +68,7 @@ def a_rack_may_fail_after_a_rebalance(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rbc,Rc,Rb", start=False, settings=SETTINGS)
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rc,Rb", start=False, settings=SETTINGS)
 def a_node_without_a_rack_may_be_in_any(cluster: Cluster) -> list[str]:
     start_in_racks(cluster, "a", "b", "")
     cluster.create("orders")
@@ -90,7 +90,7 @@ def a_node_without_a_rack_may_be_in_any(cluster: Cluster) -> list[str]:
     return []
 
 
-@scenario(Tier.PRODUCT, needs=[Need.CHROMIUM], nodes="Rbc,Rbc,Rbc", start=False, settings=SETTINGS)
+@scenario(Tier.CI, needs=[Need.CHROMIUM], nodes="Rbc,Rbc,Rbc", start=False, settings=SETTINGS)
 def console_shows_what_the_loss_of_a_rack_stops(cluster: Cluster) -> list[str]:
     start_in_racks(cluster, "east", "east", MARKUP)
     cluster.create("orders", partitions=5)

@@ -142,7 +142,7 @@ def wait_for_leaders(cluster: Cluster, leader: Node) -> None:
     wait_until(lambda: all(cluster.leader(topic) is leader for topic in TOPICS), f"broker {leader.id} leads all partitions")
 
 
-@scenario(Tier.PRODUCT, nodes="Rc,Rb,Rb", settings=SETTINGS, start=False, namespaces=True, timed=True, seconds=600)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", settings=SETTINGS, start=False, namespaces=True, timed=True, seconds=600)
 def our_clients_follow_the_leaders_of_a_replaced_pod(cluster: Cluster) -> list[str]:
     pods, (first, second) = Pods(cluster), cluster.brokers
     clients = Clients(cluster, f"pod{first.id}:{PORT}")
@@ -173,7 +173,7 @@ def our_clients_follow_the_leaders_of_a_replaced_pod(cluster: Cluster) -> list[s
     return problems + difference("the transaction", committed.split(), ["300000", "300000", "1"]) + clients.finish("idempotent")
 
 
-@scenario(Tier.PRODUCT, nodes="Rc,Rb", settings=SETTINGS, start=False, namespaces=True, timed=True)
+@scenario(Tier.CI, nodes="Rc,Rb", settings=SETTINGS, start=False, namespaces=True, timed=True)
 def our_clients_follow_the_only_broker_to_its_new_address(cluster: Cluster) -> list[str]:
     pods, [broker] = Pods(cluster), cluster.brokers
     clients = Clients(cluster, f"pod{broker.id}:{PORT}")
@@ -185,7 +185,7 @@ def our_clients_follow_the_only_broker_to_its_new_address(cluster: Cluster) -> l
     return clients.follow("the new address") + clients.finish("idempotent")
 
 
-@scenario(Tier.PRODUCT, nodes="Rc,Rb,Rb", settings=SETTINGS | STABLE_LEADERS, start=False, namespaces=True)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", settings=SETTINGS | STABLE_LEADERS, start=False, namespaces=True)
 def our_clients_wait_for_a_busy_broker_and_a_slow_link(cluster: Cluster) -> list[str]:
     """A producer without idempotence would write duplicates if it gave up a connection."""
     pods, leader = Pods(cluster), cluster.brokers[0]
@@ -218,7 +218,7 @@ def commands_wait_for_a_busy_controller(cluster: Cluster) -> list[str]:
     return difference("errors", [each.result().stderr for each in running if each.result().returncode != 0], [])
 
 
-@scenario(Tier.PRODUCT, needs=[Need.NFTABLES], nodes="Rbc", namespaces=True)
+@scenario(Tier.CI, needs=[Need.NFTABLES], nodes="Rbc", namespaces=True)
 def our_clients_start_although_the_service_sometimes_refuses(cluster: Cluster) -> list[str]:
     broker = cluster.node(1)
     rules = f"""table ip service {{ chain output {{ type nat hook output priority -100;

@@ -236,7 +236,7 @@ def sql_window_waits_for_a_leader_that_does_not_respond(cluster: Cluster) -> lis
     return checks.problems
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rb", settings=ONE_BROKER, timed=True)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=ONE_BROKER, timed=True)
 def sql_insert_and_gateway_leave_a_broker_that_hangs(cluster: Cluster) -> list[str]:
     """It is their bootstrap broker and both coordinators."""
     checks, (other, hung) = Checks(cluster), cluster.brokers
@@ -263,7 +263,7 @@ def sql_insert_and_gateway_leave_a_broker_that_hangs(cluster: Cluster) -> list[s
     return checks.problems
 
 
-@scenario(Tier.PRODUCT, nodes="Rbc,Rb", settings=ONE_BROKER, proxies=True)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=ONE_BROKER, proxies=True)
 def sql_window_does_not_trust_a_leader_that_is_cut_off(cluster: Cluster) -> list[str]:
     """The old leader is also the query's source of metadata. Another partition moves the stream time."""
     checks, (new, old) = Checks(cluster), cluster.brokers
