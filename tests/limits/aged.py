@@ -260,6 +260,7 @@ def main() -> int:
         directories = ",".join(f"{folder}/data-{number}" for number in range(options.directories))
         settings = [f"log.dirs={directories}", f"ringmain.shards={options.shards}", f"ringmain.memory.bytes={1 << 30}"]
         settings.append(f"ringmain.producer.ids.max={2 * options.partitions * options.producers}")
+        settings.append("ringmain.scrub.interval.ms=0")  # Scrubbing would rightly report the holes of the active segments.
         broker = Broker(options.binary, folder, *settings, "ringmain.metrics.partitions=false")
         with timed("generated"):
             generate(broker, history, options)
