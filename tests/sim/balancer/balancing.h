@@ -86,7 +86,7 @@ void seeds_finish(struct cluster *cluster);
 void differing_open(struct cluster *cluster);
 void differing_configure(struct cluster *cluster, int i);  /* after that node has been opened */
 int differing_count_others(const struct cluster *cluster); /* the nodes to which an operator may assign replicas */
-void differing_check_receiver(const struct cluster *cluster, const char *name, int32_t id);
+void differing_check_receiver(const struct cluster *cluster, const struct image *before, const char *name, int32_t id);
 void differing_finish(struct cluster *cluster); /* after the faults; the joiner then agrees with the others */
 
 #endif

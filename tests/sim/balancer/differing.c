@@ -1,6 +1,7 @@
 /* K28: a broker joins with a file that differs from the others in one setting. The balancer gives it no replica, no
  * record is deleted early, and the status names the key. Then the operator corrects the setting. */
 #include "core/log/log.h"
+#include "io/base/array.h"
 #include "net/broker/control.h"
 #include "tests/sim/balancer/balancing.h"
 
@@ -85,10 +86,28 @@ void differing_configure(struct cluster *cluster, int i)
 
 /* ---- the checks ---- */
 
-void differing_check_receiver(const struct cluster *cluster, const char *name, int32_t id)
+static bool differing_has_replica(const struct image *image, int32_t id)
+{
+    for (int t = 0; t < image->topic_count; t++)
+        for (int32_t p = 0; p < image->topics[t]->partition_count; p++) {
+            const struct image_partition *partition = &image->topics[t]->partitions[p];
+            if (ids_contain(partition->replicas, partition->replica_count, id))
+                return true;
+        }
+    return false;
+}
+
+/* A missing rack only keeps an empty broker from being filled, and the controller places new topics on it. */
+static bool differing_has_ceased_to_matter(const struct balancing *balancing, const struct image *image)
+{
+    return strcmp(balancing->differing->key, "broker.rack") == 0 && differing_has_replica(image, balancing->joiner + 1);
+}
+
+void differing_check_receiver(const struct cluster *cluster, const struct image *before, const char *name, int32_t id)
 {
     const struct balancing *balancing = cluster->balancing;
-    if (balancing->differing != NULL && id == balancing->joiner + 1)
+    if (balancing->differing != NULL && id == balancing->joiner + 1 &&
+        !differing_has_ceased_to_matter(balancing, before))
         cluster_broke(cluster, "K28: %s is given to broker %d, which differs in %s", name, id,
                       balancing->differing->key);
 }
@@ -166,10 +185,12 @@ void differing_finish(struct cluster *cluster)
     if (differing == NULL)
         return;
     cluster_await_recovery(cluster);
-    BALANCING_AWAIT(cluster, differing_is_reported(cluster));
+    BALANCING_AWAIT(cluster, differing_is_reported(cluster) ||
+                                 differing_has_ceased_to_matter(balancing, balancing->history.image));
     differing_create_topic(cluster);
     cluster_wait_ms(cluster, WATCHED_INTERVALS * balancing->interval_ms);
-    BALANCING_AWAIT(cluster, differing_is_reported(cluster));
+    BALANCING_AWAIT(cluster, differing_is_reported(cluster) ||
+                                 differing_has_ceased_to_matter(balancing, balancing->history.image));
     differing_check(cluster);
     balancing->differing = NULL;
     differing_correct(cluster, differing);

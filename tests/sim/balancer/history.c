@@ -116,7 +116,7 @@ static void history_check_start(const struct history_batch *batch, const char *n
 {
     const struct cluster *cluster = batch->cluster;
     for (int i = 0; i < now->adding_count; i++)
-        differing_check_receiver(cluster, name, now->adding[i]);
+        differing_check_receiver(cluster, batch->before, name, now->adding[i]);
     for (int i = 0; i < now->adding_count; i++)
         if (!history_is_up(batch->before, now->adding[i]))
             cluster_broke(cluster, "K25: %s moves to broker %d, which is down", name, now->adding[i]);
