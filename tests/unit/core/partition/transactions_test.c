@@ -1,5 +1,6 @@
 /* Transactions on a partition: where readers of committed records stop, what they are told to leave out, and that
  * restarts of every kind keep both. */
+#include "core/log/log_internal.h"
 #include "core/shard/internal.h"
 #include "core/wire/crc32c.h"
 #include "core/wire/marker.h"
@@ -186,6 +187,14 @@ static void compact(void)
         machine_turn(machine, true);
 }
 
+/* A compaction that began before the last records would end compact() too. No sealed segment has an open transaction. */
+static void compact_all_sealed_segments(void)
+{
+    compact();
+    while (first()->_cleaner.offset < log_active(first()->log)->base_offset)
+        machine_turn(machine, true);
+}
+
 /* The process dies, and of the snapshots only that one is there. */
 static void crash_with_snapshot(int64_t offset)
 {
@@ -291,7 +300,7 @@ static void compaction_leaves_what_ends_a_transaction_of_a_snapshot(void **state
             fill();
             if (variant >= GOES_ON && i == 2) /* nobody needs the marker for its epoch then */
                 stable = write_batch(producer, epoch, SLICE_LITERAL("key"), 1);
-            compact();
+            compact_all_sealed_segments();
         }
         data->context.jobs -= 10;
         if (stable < 0)
