@@ -12,7 +12,7 @@ from tests.histories.history import CLOCK_SECONDS, Event
 from tests.histories.traffic import Request, Traffic
 
 Partition = tuple[str, int]
-RARE_EVENTS = ("run", "stopped", "replaced", "fault", "created", "ends", "response", "rules", "recovery", "exit", "offsets", "replicas", "topics")
+RARE_EVENTS = ("run", "stopped", "replaced", "fault", "refused", "created", "ends", "response", "rules", "recovery", "exit", "offsets", "replicas", "topics")
 
 
 class Sent(NamedTuple):

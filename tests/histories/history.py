@@ -7,6 +7,7 @@
   replaced   session                                               a producer has a successor, and tries another transaction
   fault      name, targets, start                                  a fault has ended; the targets are its nodes or its topic
   request    the fields of traffic.Request                         the proxy has seen a request and its response, or the end of its connection
+  refused    node                                                  an Apache Kafka node has refused a connection, as it does while it starts
   created    topic                                                 the creation of a topic was acknowledged
   ends       acknowledged, ends                                    the end of a record with acks=1, and the ends that were reported next
   response   rule, node, text                                      a response has broken a rule of docs/responses.md

@@ -235,6 +235,7 @@ def _was_disturbed(facts: Facts, session: str, time: float) -> bool:
     start = max(facts.working_since.get(session, time), time - SETTLE_SECONDS)
     faults = facts.faults_between(start - FAILOVER_SECONDS, time)
     has_trouble = any(each.start <= time and start <= each.end and each.errors != ["UNSUPPORTED_VERSION"] for each in facts.traffic.troubles[session])
+    has_trouble |= any(start <= each["time"] <= time for each in facts.events["refused"])  # A JVM's start outlasts the fault.
     return has_trouble or any(_affects_nodes(fault) or fault["name"] == "pause_client" for fault in faults)
 
 

@@ -128,6 +128,9 @@ def stopped_clients() -> Cases:
     yield "a client stops after its own gap", Example().batch(0, 0).batch(2, 2, OUT_OF_ORDER).stop("new text"), KNOWN
     yield "a client runs out of retries without a fault", Example().batch(0, 0, "NOT_ENOUGH_REPLICAS").stop("timeout"), "client stopped"
     yield "a client reaches no broker without a fault", Example().stop("timeout"), "client stopped"
+    for refused_at, verdict in ((19, KNOWN), (4, "client stopped")):
+        starting = Example("franz-go", "Abc,Rbc,Rbc").fault().add("refused", node=1, time=refused_at).call("begin").call("commit", start=18, time=18)
+        yield f"a client stops long after a fault, and Apache Kafka has refused a connection at {refused_at} s", starting.stop("closed", time=20), verdict
     late = Example().fault().request("EndTxn", "NOT_COORDINATOR", start=100).stop("timeout", time=101)
     yield "a coordinator is unavailable long after a fault", late, "client stopped"
     for api, name, target, verdict in (

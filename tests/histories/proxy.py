@@ -154,7 +154,12 @@ class Proxy:
         return not self._tasks
 
     async def _carry(self, node: Node, from_client: asyncio.StreamReader, to_client: asyncio.StreamWriter) -> None:
-        from_broker, to_broker = await asyncio.wait_for(asyncio.open_connection(node.host, BROKER_PORT), REQUEST_SECONDS)
+        try:
+            from_broker, to_broker = await asyncio.wait_for(asyncio.open_connection(node.host, BROKER_PORT), REQUEST_SECONDS)
+        except ConnectionRefusedError:
+            if node.plan.kind == "A":
+                self.history.add("refused", node=node.id)
+            raise
         connection = Connection(self, node.id, to_client, to_broker)
         requests = asyncio.create_task(connection.carry_requests(from_client))
         receiver = asyncio.create_task(connection.receive_responses(from_broker))
