@@ -62,15 +62,15 @@ class Tree:
                     os.killpg(process.pid, signal.SIGKILL)
         return process.returncode == 0
 
-    def test(self, commands: list[Command]) -> Verdict:
-        """Neighboring mutations are mostly caught by the same test, so the one that fails moves to the front."""
+    def test(self, commands: list[Command], times: int = 1) -> Verdict:
+        """A test must fail that many times. Neighboring mutations are mostly caught by the same one, so it moves to the front."""
         for command in commands:
             programs = [word for word in command if word.startswith("build/")]
             # Without CI, a variable that the mutation leaves unused is no error.
             if not self._succeeds(["make", "-s", f"-j{os.cpu_count()}", "CI=", *programs]):
                 return Verdict.DOES_NOT_COMPILE
             try:
-                if self._succeeds(command):
+                if any(self._succeeds(command) for _ in range(times)):
                     continue
             except subprocess.TimeoutExpired:
                 return Verdict.HANGS
@@ -98,25 +98,25 @@ def stale_changes(mutation_lists: Sequence[MutationList]) -> list[str]:
             for each in mutation_lists for mutation in each.mutations for change in mutation.changes if not change.applies()]
 
 
-def run_list(tree: Tree, mutation_list: MutationList, is_verbose: bool) -> list[Verdict]:
+def run_list(tree: Tree, mutation_list: MutationList, arguments: argparse.Namespace) -> list[Verdict]:
     if tree.test(list(dict.fromkeys(test for mutation in mutation_list.mutations for test in mutation.tests))) != Verdict.SURVIVED:
         sys.exit(f"FAILED {mutation_list.path.name}: a test fails without a mutation{tree.last_lines(20)}")
     verdicts = []
     for mutation in mutation_list.mutations:
         with tree.mutated(mutation):
-            verdict = tree.test(mutation.tests)
+            verdict = tree.test(mutation.tests, arguments.times)
         verdicts.append(verdict)
         file, old, new = mutation.changes[0]
         by = f" (by {' '.join(mutation.tests[0])})" if verdict == Verdict.CAUGHT else ""
-        detail = tree.last_lines(12) if is_verbose or verdict == Verdict.DOES_NOT_COMPILE else ""
+        detail = tree.last_lines(12) if arguments.verbose or verdict == Verdict.DOES_NOT_COMPILE else ""
         print(f"{verdict.value:9}{mutation_list.path.name}:{mutation.line} {file}: {old}{lists.ARROW}{new}{by}{detail}", flush=True)
     return verdicts
 
 
-def run_lists(tree: Tree, mutation_lists: Sequence[MutationList], is_verbose: bool) -> int:
+def run_lists(tree: Tree, mutation_lists: Sequence[MutationList], arguments: argparse.Namespace) -> int:
     results, others = Results("mutations"), []
     for each in mutation_lists:
-        verdicts = run_list(tree, each, is_verbose)
+        verdicts = run_list(tree, each, arguments)
         if not each.removes_fixes:
             others += [verdict != Verdict.SURVIVED for verdict in verdicts]
             continue
@@ -133,6 +133,7 @@ def main() -> int:
     parser.add_argument("lists", nargs="*", type=Path, metavar="LIST", help="the default is all lists")
     parser.add_argument("--check", action="store_true", help="only verify that each mutation still applies")
     parser.add_argument("--only", metavar="LINE[,LINE...]", help="make only the mutations that begin in these lines")
+    parser.add_argument("--times", type=int, default=1, help="require that a test fails so many times in a row")
     parser.add_argument("--verbose", action="store_true", help="print the end of each test's output")
     arguments = parser.parse_args()
     mutation_lists = [lists.read(path) for path in arguments.lists] or lists.read_all()
@@ -146,7 +147,7 @@ def main() -> int:
     signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))  # so that the test is ended, and the copy removed
     (TOP / "build").mkdir(exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="mutation-", dir=TOP / "build") as folder:
-        return run_lists(Tree(Path(folder)), mutation_lists, arguments.verbose)
+        return run_lists(Tree(Path(folder)), mutation_lists, arguments)
 
 
 if __name__ == "__main__":
