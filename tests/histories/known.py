@@ -12,7 +12,7 @@ from tests.harness.nodes import START_SECONDS
 from tests.histories import responses
 from tests.histories.anomalies import ATOMICITY, Anomaly
 from tests.histories.facts import Facts, Stored, Transaction, session_of
-from tests.histories.history import OFFSETS_HUNG_SECONDS, OFFSETS_TOPIC, REQUEST_SECONDS, TRANSACTIONS_TOPIC, Event
+from tests.histories.history import OFFSETS_HUNG_SECONDS, OFFSETS_TOPIC, REQUEST_SECONDS, TRANSACTION_SECONDS, TRANSACTIONS_TOPIC, Event
 from tests.histories.traffic import ADDS, SEQUENCE_ERRORS, WRITES, Request
 
 NEAR_SECONDS = 30
@@ -213,8 +213,26 @@ def _apache_forgets_batches(facts: Facts, anomaly: Anomaly) -> bool:
     return anomaly.kind == "correct batch refused" and anomaly.request is not None and _was_forgotten_by_apache(facts, anomaly.request)
 
 
+def _follows_verification_by_apache(facts: Facts, batch: Request) -> bool:
+    """While Apache Kafka verifies a transaction, it refuses any sequence number above the lowest that it has been sent for that
+    (ProducerAppendInfo.checkSequence). That can be a late retry's, or one of the next epoch, which was not appended itself."""
+    if batch.api != "Produce" or batch.errors != ["OUT_OF_ORDER_SEQUENCE_NUMBER"] or not batch.is_transactional or not facts.is_apache(batch.node):
+        return False
+    return any(
+        (other.api, other.node, other.producer, other.partitions) == (batch.api, batch.node, batch.producer, batch.partitions)
+        and other.sequence < batch.sequence
+        and bool(other.errors)
+        for other in facts.traffic.between(batch.session, batch.sent - TRANSACTION_SECONDS, batch.end)
+    )
+
+
+def _apache_verifies_lower_sequence(facts: Facts, anomaly: Anomaly) -> bool:
+    return anomaly.kind == "correct batch refused" and anomaly.request is not None and _follows_verification_by_apache(facts, anomaly.request)
+
+
 def _has_wrong_error(facts: Facts, requests: list[Request]) -> bool:
-    return any(responses.wrong_errors(facts.traffic, each) and not _was_forgotten_by_apache(facts, each) for each in requests)
+    wrong = (each for each in requests if responses.wrong_errors(facts.traffic, each))
+    return any(not _was_forgotten_by_apache(facts, each) and not _follows_verification_by_apache(facts, each) for each in wrong)
 
 
 def _was_served(facts: Facts, requests: list[Request]) -> bool:
@@ -307,6 +325,7 @@ RULES: dict[str, Callable[[Facts, Anomaly], bool]] = {
     "a late EndTxn ended the next transaction at a coordinator that could not recognize it": _late_end,
     "a write of an aborted transaction joined the next one": _late_write,
     "Apache Kafka remembers only one batch after a restart": _apache_forgets_batches,
+    "Apache Kafka refuses a batch while it verifies a lower sequence number": _apache_verifies_lower_sequence,
     "Apache Kafka reads the offsets and the records of a Fetch at different times": _apache_reads_in_steps,
     "a coordinator that may have been replaced returned an offset from its memory": _asked_former_coordinator,
     "the client gave up, and every error code was correct": _gives_up,

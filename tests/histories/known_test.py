@@ -148,6 +148,9 @@ def stopped_clients() -> Cases:
     for nodes, name, verdict in (("Abc", "kill", KNOWN), ("Abc", "pause", REFUSED), ("Rbc", "kill", REFUSED)):
         restarted = Example(nodes=nodes).batch(0, 0, is_delivered=False).batch(1, 1, is_delivered=False).fault(name=name)
         yield f"{nodes} refuses a retry after a {name}", restarted.batch(0, 0, OUT_OF_ORDER), verdict
+    for nodes, errors, verdict in (("Abc", ["NOT_ENOUGH_REPLICAS"], KNOWN), ("Abc", [], REFUSED), ("Rbc", ["NOT_ENOUGH_REPLICAS"], REFUSED)):
+        retried = Example(nodes=nodes).begin().batch(0, 0).batch(0, 0, *errors, is_delivered=False)
+        yield f"{nodes} refuses a transaction's batch after a late retry with {errors}", retried.batch(1, 1, OUT_OF_ORDER), verdict
 
 
 def hung_clients() -> Cases:
