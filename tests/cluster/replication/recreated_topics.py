@@ -128,7 +128,7 @@ class LaggingBroker:
 
         def is_elected() -> bool:
             ask(self.old_leader, "ElectLeaders", {"TopicPartitions": [{"Topic": TOPIC, "Partitions": [0]}]})
-            return all(describe(node)["LeaderId"] == self.old_leader.id for node in self.cluster.brokers)
+            return all(describe(node).get("LeaderId") == self.old_leader.id for node in self.cluster.brokers)
 
         wait_until(is_elected, "both brokers know the preferred leader")
         wait_until_leading(self.old_leader, topic_id)  # with acks=all, so the other broker follows
