@@ -7,11 +7,12 @@ import subprocess
 import time
 
 from tests.harness.checks import must, require, require_equal, wait_until
-from tests.harness.nodes import Cluster
+from tests.harness.nodes import STABLE_LEADERS, Cluster
 from tests.harness.scenario import Tier, scenario
 
+# The paused broker stays unfenced, so the command cannot tell from the metadata that it will not respond.
 SETTINGS = {"transaction.state.log.replication.factor": "1", "transaction.state.log.min.isr": "1", "transaction.state.log.num.partitions": "1",
-            "broker.session.timeout.ms": "60000"}
+            **STABLE_LEADERS}
 SLOW_SECONDS = 6  # no timeout below is shorter
 Offsets = list[tuple[int | None, int | None]]
 

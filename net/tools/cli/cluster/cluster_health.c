@@ -404,7 +404,7 @@ void cluster_warn_without_quorum(struct cli *cli)
     struct cluster_view view;
     struct cluster_health health;
     fflush(stdout); /* the check takes seconds if it fails */
-    if (!health_may_read_quorum(cli) || !cluster_view_read_quorum(&view, cli))
+    if (!health_may_read_quorum(cli) || !cluster_view_read_majority(&view, cli))
         return;
     health_begin(&health, &view);
     if (health.first_error != NULL)

@@ -115,7 +115,7 @@ static void survey_query_broker(struct survey *survey, const struct cluster_brok
     query->request.resources.items = &query->resource;
     query->request.resources.count = 1;
     query->configs = survey_send(survey, broker->host, broker->port, API_DESCRIBE_CONFIGS, &query->request);
-    if (survey->scope != SURVEY_QUORUM)
+    if (survey->scope >= SURVEY_ALL)
         query->log_dirs =
             survey_send(survey, broker->host, broker->port, API_DESCRIBE_LOG_DIRS, &survey->log_dirs_request);
 }
@@ -528,7 +528,7 @@ static bool survey_begin(struct survey *survey)
     for (int32_t i = 0; i < view->broker_count; i++)
         if (view->brokers[i].state == CLUSTER_UP)
             survey_query_broker(survey, &view->brokers[i], &survey->brokers[i]);
-    if (survey->scope != SURVEY_QUORUM)
+    if (survey->scope >= SURVEY_ALL)
         survey->reassignments = survey_send(survey, view->bootstrap_host, view->bootstrap_port,
                                             API_LIST_PARTITION_REASSIGNMENTS, &survey->reassignments_request);
     return true;
@@ -538,15 +538,15 @@ static bool survey_begin(struct survey *survey)
 static bool survey_poll_brokers(struct survey *survey)
 {
     bool are_done = survey->reassignments == NULL || survey->reassignments->is_done;
-    are_done &= survey->scope == SURVEY_QUORUM || cluster_balancer_poll(&survey->balancer);
+    are_done &= survey->scope < SURVEY_ALL || cluster_balancer_poll(&survey->balancer);
     for (int32_t i = 0; i < survey->view->broker_count; i++) {
         struct survey_broker *query = &survey->brokers[i];
         if (survey_has_response(query->configs) && !query->has_taken_configs) {
             survey_take_configs(survey->view->cli, &survey->view->brokers[i], query->configs->response);
             query->has_taken_configs = true;
-            if (survey->scope != SURVEY_QUORUM)
+            if (survey->scope >= SURVEY_ALL)
                 survey_query_authorizer(survey, &survey->view->brokers[i], query);
-            if (survey->scope != SURVEY_QUORUM && survey->view->brokers[i].has_configs)
+            if (survey->scope >= SURVEY_ALL && survey->view->brokers[i].has_configs)
                 survey_query_settings(survey, &survey->view->brokers[i], query);
         }
         are_done &= query->settings == NULL || query->settings->is_done;
@@ -572,7 +572,7 @@ static void survey_run(struct survey *survey, int64_t deadline_ns)
         if (!is_known && survey->is_widened && survey_now_ns(survey) - start_ns >= (deadline_ns - start_ns) / 2)
             survey_widen_to_controllers(survey);
         survey_poll_quorum(survey);
-        if (are_brokers_done && survey_quorum_is_done(survey))
+        if ((are_brokers_done || survey->scope == SURVEY_MAJORITY) && survey_quorum_is_done(survey))
             return;
         bool is_patient = survey->scope == SURVEY_ALL_PATIENTLY && is_known && !are_brokers_done &&
                           survey->view->cli->timeout == NULL;

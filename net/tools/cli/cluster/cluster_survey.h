@@ -15,7 +15,8 @@
 
 #include "net/tools/cli/cluster/cluster_view.h"
 
-enum survey_scope { SURVEY_QUORUM, SURVEY_ALL, SURVEY_ALL_PATIENTLY };
+/* Each scope includes those before it. cluster_view.h describes them. */
+enum survey_scope { SURVEY_MAJORITY, SURVEY_QUORUM, SURVEY_ALL, SURVEY_ALL_PATIENTLY };
 
 /* What does not respond by the deadline is recorded in the view. False: out of memory or interrupted. */
 bool cluster_survey(struct cluster_view *view, enum survey_scope scope, int64_t deadline_ns);

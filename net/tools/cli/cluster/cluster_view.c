@@ -321,7 +321,7 @@ static bool view_build(struct cluster_view *view, struct cli *cli, enum survey_s
     int64_t deadline_ns = io_now_ns(cli->client.io) + limit_ms * NS_PER_MS;
     *view = (struct cluster_view){.cli = cli, .is_whole = true, .quorum_leader = -1, .quorum_epoch = -1};
     cli->client.timeout_ms = limit_ms;
-    bool ok = cluster_request_brokers(view) && (scope == SURVEY_QUORUM || cluster_request_partitions(view));
+    bool ok = cluster_request_brokers(view) && (scope < SURVEY_ALL || cluster_request_partitions(view));
     cli->client.timeout_ms = timeout_ms;
     if (!ok || !cluster_survey(view, scope, deadline_ns))
         return false;
@@ -342,6 +342,11 @@ bool cluster_view_read_patiently(struct cluster_view *view, struct cli *cli)
 bool cluster_view_read_quorum(struct cluster_view *view, struct cli *cli)
 {
     return view_build(view, cli, SURVEY_QUORUM);
+}
+
+bool cluster_view_read_majority(struct cluster_view *view, struct cli *cli)
+{
+    return view_build(view, cli, SURVEY_MAJORITY);
 }
 
 bool cluster_view_read_brokers(struct cluster_view *view, struct cli *cli)

@@ -114,6 +114,8 @@ bool cluster_view_read(struct cluster_view *view, struct cli *cli);
 bool cluster_view_read_patiently(struct cluster_view *view, struct cli *cli);
 /* Without partitions and sizes. */
 bool cluster_view_read_quorum(struct cluster_view *view, struct cli *cli);
+/* Only whether the quorum has a leader and a majority. It does not wait for the settings of brokers that hang. */
+bool cluster_view_read_majority(struct cluster_view *view, struct cli *cli);
 /* Only the addresses and states of the brokers. */
 bool cluster_view_read_brokers(struct cluster_view *view, struct cli *cli);
 void cluster_take_reassignments(struct cluster_view *view,
