@@ -5,6 +5,7 @@ cause, so a history without them has no excuse. No rule reads a client's error t
 
 from __future__ import annotations
 
+import functools
 import math
 from collections.abc import Callable
 
@@ -13,7 +14,7 @@ from tests.histories import responses
 from tests.histories.anomalies import ATOMICITY, Anomaly
 from tests.histories.facts import Facts, Stored, Transaction, session_of
 from tests.histories.history import OFFSETS_HUNG_SECONDS, OFFSETS_TOPIC, REQUEST_SECONDS, TRANSACTION_SECONDS, TRANSACTIONS_TOPIC, Event
-from tests.histories.traffic import ADDS, SEQUENCE_ERRORS, WRITES, Request
+from tests.histories.traffic import ADDS, FENCING_ERRORS, SEQUENCE_ERRORS, STATE_ERRORS, WRITES, Request
 
 NEAR_SECONDS = 30
 SETTLE_SECONDS = 60  # after a fault, for which a client may still meet its effects
@@ -209,10 +210,6 @@ def _was_forgotten_by_apache(facts: Facts, batch: Request) -> bool:
     )
 
 
-def _apache_forgets_batches(facts: Facts, anomaly: Anomaly) -> bool:
-    return anomaly.kind == "correct batch refused" and anomaly.request is not None and _was_forgotten_by_apache(facts, anomaly.request)
-
-
 def _follows_verification_by_apache(facts: Facts, batch: Request) -> bool:
     """While Apache Kafka verifies a transaction, it refuses any sequence number above the lowest that it has been sent for that
     (ProducerAppendInfo.checkSequence). That can be a late retry's, or one of the next epoch, which was not appended itself."""
@@ -226,13 +223,35 @@ def _follows_verification_by_apache(facts: Facts, batch: Request) -> bool:
     )
 
 
-def _apache_verifies_lower_sequence(facts: Facts, anomaly: Anomaly) -> bool:
-    return anomaly.kind == "correct batch refused" and anomaly.request is not None and _follows_verification_by_apache(facts, anomaly.request)
+def _was_judged_by_former_coordinator(facts: Facts, request: Request) -> bool:
+    """A node of Apache Kafka that has missed the election of a transaction coordinator judges requests by the state that it had before
+    (tests/cluster/groups/former_coordinator.py). Another node has granted the epoch or begun the transaction."""
+    if not facts.is_apache(request.node) or not (FENCING_ERRORS | STATE_ERRORS).issuperset(request.errors):
+        return False
+    pair = [request.producer, request.epoch]
+    accepted = (each for each in facts.traffic.by_session[request.session] if each.has_succeeded and each.end <= request.sent)
+    coordinated = [each for each in accepted if each.granted == pair or (each.api in ADDS and [each.producer, each.epoch] == pair)]
+    if not coordinated or max(coordinated, key=lambda each: each.end).node == request.node:
+        return False
+    faults = facts.faults_between(request.sent - FAILOVER_SECONDS, request.end)
+    return any(request.node in fault["targets"] or TRANSACTIONS_TOPIC in fault["targets"] for fault in faults)
+
+
+# The error codes that do not follow from the requests, and that Apache Kafka returns all the same.
+ERRORS_OF_APACHE: dict[str, Callable[[Facts, Request], bool]] = {
+    "Apache Kafka remembers only one batch after a restart": _was_forgotten_by_apache,
+    "Apache Kafka refuses a batch while it verifies a lower sequence number": _follows_verification_by_apache,
+    "Apache Kafka judges a request as a coordinator that has been replaced": _was_judged_by_former_coordinator,
+}
+
+
+def _is_error_by(cause: Callable[[Facts, Request], bool], facts: Facts, anomaly: Anomaly) -> bool:
+    return anomaly.kind in ("correct batch refused", "wrong error") and anomaly.request is not None and cause(facts, anomaly.request)
 
 
 def _has_wrong_error(facts: Facts, requests: list[Request]) -> bool:
     wrong = (each for each in requests if responses.wrong_errors(facts.traffic, each))
-    return any(not _was_forgotten_by_apache(facts, each) and not _follows_verification_by_apache(facts, each) for each in wrong)
+    return any(not any(cause(facts, each) for cause in ERRORS_OF_APACHE.values()) for each in wrong)
 
 
 def _was_served(facts: Facts, requests: list[Request]) -> bool:
@@ -324,8 +343,7 @@ RULES: dict[str, Callable[[Facts, Anomaly], bool]] = {
     "the client delivered a record that the broker had marked as aborted": _delivers_aborted,
     "a late EndTxn ended the next transaction at a coordinator that could not recognize it": _late_end,
     "a write of an aborted transaction joined the next one": _late_write,
-    "Apache Kafka remembers only one batch after a restart": _apache_forgets_batches,
-    "Apache Kafka refuses a batch while it verifies a lower sequence number": _apache_verifies_lower_sequence,
+    **{name: functools.partial(_is_error_by, cause) for name, cause in ERRORS_OF_APACHE.items()},
     "Apache Kafka reads the offsets and the records of a Fetch at different times": _apache_reads_in_steps,
     "a coordinator that may have been replaced returned an offset from its memory": _asked_former_coordinator,
     "the client gave up, and every error code was correct": _gives_up,

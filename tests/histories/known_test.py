@@ -153,6 +153,21 @@ def stopped_clients() -> Cases:
         yield f"{nodes} refuses a transaction's batch after a late retry with {errors}", retried.batch(1, 1, OUT_OF_ORDER), verdict
 
 
+def former_coordinators() -> Cases:
+    def refused(nodes: str = "Abc,Rbc", coordinator: int = 2, error: str = "INVALID_PRODUCER_EPOCH", **fault: Any) -> Example:
+        return Example("librdkafka", nodes).begin(node=coordinator).fault(**{"name": "pause"} | fault).batch(0, 0, error, start=7)
+
+    yield "Apache Kafka fences the current epoch after its pause", refused(), KNOWN
+    yield "that stops the client", refused().stop("fenced", time=8), KNOWN
+    yield "Apache Kafka misses a transaction after an election", refused(error="INVALID_TXN_STATE", name="elect", targets=["__transaction_state"]), KNOWN
+    yield "Ringmain fences the current epoch after its pause", refused("Rbc,Abc"), WRONG
+    yield "Apache Kafka fences an epoch that it has accepted itself", refused(coordinator=1), WRONG
+    yield "Apache Kafka fences the current epoch after a pause of the coordinator", refused(targets=[2]), WRONG
+    yield "Apache Kafka fences the current epoch after another election", refused(name="elect", targets=["plain"]), WRONG
+    yield "Apache Kafka fences the current epoch long after its pause", refused(start=0, time=1), WRONG
+    yield "Apache Kafka returns another code after its pause", refused(error="UNKNOWN_SERVER_ERROR"), WRONG
+
+
 def hung_clients() -> Cases:
     responses: list[dict[str, Any]] = [
         {"referred": [1]}, {"referred": [-1]}, {"referred": [99]}, {"errors": ["COORDINATOR_NOT_AVAILABLE"]}, {"end": 215}, {"is_cut_off": True},
@@ -183,4 +198,4 @@ def hung_clients() -> Cases:
     yield "librdkafka hangs, and its offsets were never added", hang(unadded, "offsets"), "client hung"
 
 
-CASES = (faults_that_resemble_bugs_of_clients, records, transactions, aborts_after_retries, stopped_clients, hung_clients)
+CASES = (faults_that_resemble_bugs_of_clients, records, transactions, aborts_after_retries, stopped_clients, former_coordinators, hung_clients)
