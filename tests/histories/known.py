@@ -210,15 +210,21 @@ def _was_forgotten_by_apache(facts: Facts, batch: Request) -> bool:
     )
 
 
+def _repeats_ended_batch(facts: Facts, batch: Request) -> bool:
+    """The broker may have stored it in a transaction that has ended, so it verifies the next one and then finds a duplicate."""
+    stored = [other.sent for other in facts.traffic.batches_before(batch) if other.sequence == batch.sequence]
+    return bool(stored) and any(end.last_effect >= min(stored) for end in facts.traffic.before(batch, "EndTxn"))
+
+
 def _follows_verification_by_apache(facts: Facts, batch: Request) -> bool:
     """While Apache Kafka verifies a transaction, it refuses any sequence number above the lowest that it has been sent for that
-    (ProducerAppendInfo.checkSequence). That can be a late retry's, or one of the next epoch, which was not appended itself."""
+    (ProducerAppendInfo.checkSequence). Only an append resets that, so the lower number is that of a refused batch or of a duplicate."""
     if batch.api != "Produce" or batch.errors != ["OUT_OF_ORDER_SEQUENCE_NUMBER"] or not batch.is_transactional or not facts.is_apache(batch.node):
         return False
     return any(
         (other.api, other.node, other.producer, other.partitions) == (batch.api, batch.node, batch.producer, batch.partitions)
         and other.sequence < batch.sequence
-        and bool(other.errors)
+        and (bool(other.errors) or _repeats_ended_batch(facts, other))
         for other in facts.traffic.between(batch.session, batch.sent - TRANSACTION_SECONDS, batch.end)
     )
 

@@ -151,6 +151,9 @@ def stopped_clients() -> Cases:
     for nodes, errors, verdict in (("Abc", ["NOT_ENOUGH_REPLICAS"], KNOWN), ("Abc", [], REFUSED), ("Rbc", ["NOT_ENOUGH_REPLICAS"], REFUSED)):
         retried = Example(nodes=nodes).begin().batch(0, 0).batch(0, 0, *errors, is_delivered=False)
         yield f"{nodes} refuses a transaction's batch after a late retry with {errors}", retried.batch(1, 1, OUT_OF_ORDER), verdict
+    for nodes, sequence, verdict in (("Abc", 0, KNOWN), ("Abc", 1, REFUSED), ("Rbc", 0, REFUSED)):
+        reused = Example("kafkajs", nodes).begin().batch(0, 0, is_delivered=False).end("abort").begin().batch(1, sequence)
+        yield f"{nodes} refuses the batch after one with sequence {sequence} in the next transaction", reused.batch(2, sequence + 1, OUT_OF_ORDER), verdict
 
 
 def former_coordinators() -> Cases:
