@@ -1,6 +1,8 @@
 #include "tests/sim/balancer/history.h"
 
 #include "core/controller/controller.h"
+#include "core/meta/leadership.h"
+#include "io/base/array.h"
 #include "io/real/mem_real.h"
 #include "net/broker/control.h"
 #include "tests/sim/balancer/balancing.h"
@@ -105,6 +107,28 @@ static int history_factor(const struct image_partition *partition)
     return partition->replica_count - partition->removing_count;
 }
 
+static struct history_target history_target_of(int32_t index, const struct image_partition *partition)
+{
+    int32_t ids[NODES_MAX];
+    int count = 0;
+    for (int i = 0; i < partition->replica_count; i++)
+        if (!ids_contain(partition->removing, partition->removing_count, partition->replicas[i]))
+            ids[count++] = partition->replicas[i];
+    return history_target(index, ids, count);
+}
+
+/* An unclean election keeps the removing replicas that were in sync last (docs/decisions/leader-recovery.md). */
+static bool history_keeps_complete_replicas(const struct image_partition *old, const struct image_partition *now)
+{
+    unsigned last_in_sync = history_bits(old->isr, old->isr_count) | history_bits(old->elr, old->elr_count) |
+                            history_bits(old->last_known_elr, old->last_known_elr_count);
+    unsigned removing = history_bits(old->removing, old->removing_count);
+    bool is_unclean = now->leader != old->leader && now->leader_recovery_state == LEADER_RECOVERING;
+    return is_unclean && now->replica_count == old->replica_count &&
+           memcmp(now->replicas, old->replicas, (size_t)old->replica_count * sizeof *old->replicas) == 0 &&
+           history_bits(now->removing, now->removing_count) == (removing & ~(last_in_sync & ~(1U << now->leader)));
+}
+
 static bool history_is_up(const struct image *image, int32_t id)
 {
     const struct image_broker *broker = image_broker_by_id(image, id);
@@ -148,8 +172,7 @@ static void history_check_partition(struct history_batch *batch, const struct im
     struct history_partition *known = history_partition(history, topic, index);
     const struct image_partition *old = &topic->partitions[index];
     const struct image_partition *now = &image_topic_by_id(batch->after, topic->id)->partitions[index];
-    struct history_target from = history_target(index, old->replicas, history_factor(old));
-    struct history_target to = history_target(index, now->replicas, history_factor(now));
+    struct history_target from = history_target_of(index, old), to = history_target_of(index, now);
     bool ends = history_is_moving(old) && !history_is_moving(now);
     char name[3 * HISTORY_NAME_BYTES];
     snprintf(name, sizeof name, "%s-%s -> %s at offset %" PRId64, topic->name, from.text, to.text, batch->offset);
@@ -161,6 +184,8 @@ static void history_check_partition(struct history_batch *batch, const struct im
         known->left |= completes ? history_bits(old->removing, old->removing_count) : 0;
         return;
     }
+    if (history_keeps_complete_replicas(old, now))
+        return;
     bool is_requested =
         history_is_expected(history, topic->name, "target", to.text) ||
         (ends && history_is_expected(history, topic->name, "target", history_target(index, NULL, 0).text));

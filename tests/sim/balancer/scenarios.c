@@ -519,6 +519,25 @@ static void a_move_without_a_leader_is_reported(struct cluster *cluster, struct 
     AWAIT(balancing_status(cluster).state == BALANCER_STALLED && balancing_reports(cluster, "no_leader"));
 }
 
+/* The controller changes the operator's target here, which K23 and K24 must not take for the balancer's doing. */
+static void an_unclean_election_keeps_a_removing_replica(struct cluster *cluster, struct history *history)
+{
+    balancing_create(cluster, "data", 1, 2);
+    balancing_alter(cluster, CONFIG_RESOURCE_TOPIC, "data", "min.insync.replicas", "1");
+    balancing_alter(cluster, CONFIG_RESOURCE_TOPIC, "data", "unclean.leader.election.enable", "true");
+    balancing_reassign(cluster, "data", 0, "45");
+    AWAIT(scenarios_shares(cluster, "data").replicas[FIFTH] == 1 &&
+          scenarios_topic(cluster, "data")->partitions[0].replica_count == 2);
+    balancing_keep_down(cluster, FOURTH);
+    AWAIT(scenarios_topic(cluster, "data")->partitions[0].isr_count == 1);
+    balancing_keep_down(cluster, FIFTH);
+    AWAIT(scenarios_topic(cluster, "data")->partitions[0].leader < 0);
+    balancing_reassign(cluster, "data", 0, "12");
+    scenarios_start(cluster, FOURTH);
+    AWAIT(scenarios_shares(cluster, "data").replicas[FOURTH] == 0);
+    EXPECT(scenarios_shares(cluster, "data").replicas[FIFTH] == 1 && history->started == 0);
+}
+
 /* The first broker is lost, and its replicas move to the fourth and the fifth. */
 static void scenarios_replace_slowly(struct cluster *cluster, struct history *history)
 {
@@ -653,6 +672,7 @@ static const struct scenario {
     SCENARIO(an_operator_takes_over_a_move, .nodes = 4, .joins = true),
     SCENARIO(a_failover_repeats_no_move_and_shortens_no_wait, .nodes = 4, .joins = true),
     SCENARIO(a_move_without_a_leader_is_reported, .nodes = 5),
+    SCENARIO(an_unclean_election_keeps_a_removing_replica, .nodes = 5),
     SCENARIO(a_move_to_a_dead_broker_is_planned_again, .nodes = 5),
     SCENARIO(moves_to_a_broker_whose_settings_change_are_canceled, .nodes = 4, .joins = true),
     SCENARIO(a_move_without_progress_is_planned_again, .nodes = 5),
