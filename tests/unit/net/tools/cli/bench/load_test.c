@@ -63,6 +63,7 @@ struct broker {
     struct wire_writer out;
     int64_t end_offset;
     int answers; /* to produce, fetch or ping */
+    bool has_listed_offsets;
     uint8_t bytes[READ_BATCHES][4096];
 };
 
@@ -151,10 +152,11 @@ static void answer_ends(struct broker *broker, int16_t version)
     wire_set_defaults(&list_offsets_response_list_offsets_topic_response_struct, &topic);
     wire_set_defaults(&list_offsets_response_list_offsets_partition_response_struct, &partition);
     partition.offset = broker->end_offset;
-    if (lies(broker, LIE_RECORDS_LOST))
+    if (broker->has_listed_offsets && broker->lie == LIE_RECORDS_LOST)
         partition.offset -= BATCH_RECORDS;
-    if (lies(broker, LIE_RECORDS_TWICE))
+    if (broker->has_listed_offsets && broker->lie == LIE_RECORDS_TWICE)
         partition.offset += BATCH_RECORDS;
+    broker->has_listed_offsets = true;
     topic.name = SLICE_LITERAL("t");
     topic.partitions.items = &partition;
     response.topics.items = &topic;
@@ -364,6 +366,7 @@ static pid_t start_broker(struct broker *broker, enum lie lie)
     socklen_t length = sizeof(name);
     memset(broker, 0, sizeof(*broker));
     broker->lie = lie;
+    broker->end_offset = STORED;
     broker->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_int_equal(bind(broker->listener, (struct sockaddr *)&name, length), 0);
     assert_int_equal(listen(broker->listener, CONNS_MAX), 0);
@@ -382,10 +385,10 @@ static _Noreturn void run_bench(uint16_t port, const char *workload, const char 
     char address[32];
     snprintf(address, sizeof(address), "127.0.0.1:%u", port);
     const char *arguments[] = {"bench",         workload, "--topic",     "t", "--records",   "10",
-                               "--seconds",     seconds,  "--warm-up",   "0", "--timeout",   "3000",
+                               "--seconds",     seconds,  "--warm-up",   "0", "--timeout",   "30000",
                                "--connections", "2",      "--in-flight", "2", "--bootstrap", address,
                                "--delete",      "--replication-factor", "3"};
-    alarm(20); /* a broker that is believed forever ends here */
+    alarm(120); /* a broker that is believed forever ends here */
     dup2(output, STDOUT_FILENO);
     dup2(output, STDERR_FILENO);
     int code = bench_command(COUNT_OF(arguments), (char **)(uintptr_t)arguments);
@@ -416,12 +419,19 @@ static struct outcome bench_for(const char *workload, enum lie lie, const char *
     return outcome;
 }
 
-/* On a busy machine a short run may be over before anything has come: then there is a longer one. */
+static bool runs_to_its_end(enum lie lie)
+{
+    return lie == LIE_NONE || lie == LIE_TOPIC_KEPT || lie == LIE_RECORDS_LOST || lie == LIE_RECORDS_TWICE ||
+           lie == LIE_FETCH_NOTHING;
+}
+
+/* A run that the wrong response ends is long, so that it reaches that response on a busy machine too. A short run can
+ * be over before any record has been read, and is then repeated for longer. */
 static struct outcome bench(const char *workload, enum lie lie)
 {
-    struct outcome outcome = bench_for(workload, lie, "0.3");
-    if (lie != LIE_FETCH_NOTHING && strstr(outcome.text, "No record was") != NULL)
-        outcome = bench_for(workload, lie, "5");
+    struct outcome outcome = bench_for(workload, lie, runs_to_its_end(lie) ? "0.3" : "60");
+    if (lie == LIE_NONE && strstr(outcome.text, "No record was") != NULL)
+        outcome = bench_for(workload, lie, "10");
     return outcome;
 }
 
