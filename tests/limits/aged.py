@@ -55,8 +55,9 @@ class History:
         self.active = segments - 1
         self.tail = self.active + HOLE_RECORDS
         self.recovery_point, self.end = self.tail + 2, self.tail + TAIL_RECORDS
-        self.readable = [*range(segments), *range(self.tail, self.end)]
-        self.batches = {offset: self.stored_batch(offset) for offset in self.readable}
+        self.batches = {offset: self.stored_batch(offset) for offset in (*range(segments), *range(self.tail, self.end))}
+        # The search for a batch with an index entry can begin at the previous entry. For the first one of the tail, that is in the hole.
+        self.readable = {offset: batch for offset, batch in self.batches.items() if offset != self.tail}
         self.indexes = {is_full: self.active_indexes(1 if is_full else 256) for is_full in (False, True)}
         self.sealed_files: dict[str, bytes] = {}
         for offset in range(self.active):
@@ -197,6 +198,14 @@ def generate(broker: Broker, history: History, options: argparse.Namespace) -> N
             (directory / name).write_text(f"0\n{len(folders)}\n{lines}")
 
 
+def evict_first_partition(broker: Broker) -> None:
+    """A read that misses the page cache searches differently. The kernel can evict any partition, so one is always read like that."""
+    for path in broker.folder.glob(f"data-*/{TOPIC}-0/*.log"):
+        with path.open("rb") as file:
+            os.fsync(file.fileno())
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 def open_and_use(broker: Broker, history: History, partitions: int, results: Results, written: list[bytes]) -> None:
     """`written` has the batches that earlier runs have appended to every partition, and gets one more."""
     began, end, sequence = time.monotonic(), history.end + 2 * len(written), len(written) + 1
@@ -220,8 +229,9 @@ def open_and_use(broker: Broker, history: History, partitions: int, results: Res
         codes = with_retries(partitions, lambda pending: frames.produce(connection, TOPIC, pending, written[-1], acks=-1))
         results.check("every partition accepts a record with acks=all", codes == {0}, codes)
         report(broker, "written to", began)
+        evict_first_partition(broker)
         appended = {history.end + 2 * run + 1: batch for run, batch in enumerate(written)}
-        for offset, batch in (history.batches | appended).items():
+        for offset, batch in (history.readable | appended).items():
             codes = with_retries(partitions, functools.partial(read_back, connection, offset, batch))
             if codes != {0}:
                 break
@@ -260,7 +270,6 @@ def main() -> int:
         directories = ",".join(f"{folder}/data-{number}" for number in range(options.directories))
         settings = [f"log.dirs={directories}", f"ringmain.shards={options.shards}", f"ringmain.memory.bytes={1 << 30}"]
         settings.append(f"ringmain.producer.ids.max={2 * options.partitions * options.producers}")
-        settings.append("ringmain.scrub.interval.ms=0")  # Scrubbing would rightly report the holes of the active segments.
         broker = Broker(options.binary, folder, *settings, "ringmain.metrics.partitions=false")
         with timed("generated"):
             generate(broker, history, options)
