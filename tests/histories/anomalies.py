@@ -145,7 +145,8 @@ def _late_ends(facts: Facts) -> Iterator[Anomaly]:
     for end in (each for each in traffic.requests if each.api == "EndTxn" and each.has_succeeded and not each.is_delivered):
         adds = [add for add in traffic.before(end, *ADDS) if add.has_succeeded and add.end <= end.sent]
         # The client sent it after the last response on its connection, which can be an old one if the coordinator has moved.
-        in_use = max((add.start for add in adds if add.connection == end.connection and add.is_delivered), default=0.0)
+        earlier = (each for each in traffic.by_session[end.session] if each.connection == end.connection and each.start <= end.start)
+        in_use = max((each.start for each in earlier if each.is_delivered), default=0.0)
         added = [add.end for add in adds if add.connection > end.connection and add.end >= in_use]
         others = (other for other in traffic.before(end, "EndTxn") if other.commits == end.commits)
         if added and facts.decisions_of(end) and not any(other.last_effect >= max(added) for other in others):

@@ -13,7 +13,7 @@ from tests.harness.nodes import START_SECONDS
 from tests.histories import responses
 from tests.histories.anomalies import ATOMICITY, Anomaly
 from tests.histories.facts import Facts, Stored, Transaction, session_of
-from tests.histories.history import OFFSETS_HUNG_SECONDS, OFFSETS_TOPIC, REQUEST_SECONDS, TRANSACTION_SECONDS, TRANSACTIONS_TOPIC, Event
+from tests.histories.history import CLOCK_SECONDS, OFFSETS_HUNG_SECONDS, OFFSETS_TOPIC, REQUEST_SECONDS, TRANSACTION_SECONDS, TRANSACTIONS_TOPIC, Event
 from tests.histories.traffic import ADDS, FENCING_ERRORS, SEQUENCE_ERRORS, STATE_ERRORS, WRITES, Request
 
 NEAR_SECONDS = 30
@@ -159,7 +159,7 @@ def _fits_late_end(facts: Facts, anomaly: Anomaly, end: Request) -> bool:
 
 def _late_end(facts: Facts, anomaly: Anomaly) -> bool:
     if anomaly.kind == "late EndTxn applied" and (late := anomaly.request):
-        return _could_not_be_recognized(facts, late, late.start, late.end)
+        return _could_not_be_recognized(facts, late, late.start - CLOCK_SECONDS, late.end)
     return anomaly.kind in ATOMICITY and any(
         _could_not_be_recognized(facts, request, transaction.start, transaction.end)
         for transaction in _transactions_of(facts, anomaly)
@@ -229,6 +229,11 @@ def _follows_verification_by_apache(facts: Facts, batch: Request) -> bool:
     )
 
 
+def _may_have_missed_election(facts: Facts, request: Request) -> bool:
+    faults = facts.faults_between(request.sent - FAILOVER_SECONDS, request.end)
+    return any(request.node in fault["targets"] or TRANSACTIONS_TOPIC in fault["targets"] for fault in faults)
+
+
 def _was_judged_by_former_coordinator(facts: Facts, request: Request) -> bool:
     """A node of Apache Kafka that has missed the election of a transaction coordinator judges requests by the state that it had before
     (tests/cluster/groups/former_coordinator.py). Another node has granted the epoch or begun the transaction."""
@@ -237,17 +242,31 @@ def _was_judged_by_former_coordinator(facts: Facts, request: Request) -> bool:
     pair = [request.producer, request.epoch]
     accepted = (each for each in facts.traffic.by_session[request.session] if each.has_succeeded and each.end <= request.sent)
     coordinated = [each for each in accepted if each.granted == pair or (each.api in ADDS and [each.producer, each.epoch] == pair)]
-    if not coordinated or max(coordinated, key=lambda each: each.end).node == request.node:
+    return bool(coordinated) and max(coordinated, key=lambda each: each.end).node != request.node and _may_have_missed_election(facts, request)
+
+
+def _was_added_by_former_coordinator(facts: Facts, request: Request) -> bool:
+    """Such a node also reports success for a partition of a transaction that another node has ended since, and writes nothing
+    (tests/cluster/groups/former_coordinator.py). The real coordinator then rightly refuses the next transaction's requests."""
+    ends = [end for end in facts.traffic.before(request, "EndTxn") if end.has_succeeded]
+    if not ends or not STATE_ERRORS.issuperset(request.errors):
         return False
-    faults = facts.faults_between(request.sent - FAILOVER_SECONDS, request.end)
-    return any(request.node in fault["targets"] or TRANSACTIONS_TOPIC in fault["targets"] for fault in faults)
+    end = max(ends, key=lambda each: each.sent)
+    accepted = [add for add in facts.traffic.before(request, *ADDS) if add.has_succeeded]
+    earlier = {(add.api, *add.partitions) for add in accepted if add.sent < end.sent}
+    adds = [add for add in accepted if add.sent >= end.sent and set(request.partitions) <= set(add.partitions)]
+    return bool(adds) and all(
+        facts.is_apache(add.node) and add.node != end.node and (add.api, *add.partitions) in earlier and _may_have_missed_election(facts, add)
+        for add in adds
+    )
 
 
-# The error codes that do not follow from the requests, and that Apache Kafka returns all the same.
+# The error codes that do not follow from the requests, and that Apache Kafka returns or causes all the same.
 ERRORS_OF_APACHE: dict[str, Callable[[Facts, Request], bool]] = {
     "Apache Kafka remembers only one batch after a restart": _was_forgotten_by_apache,
     "Apache Kafka refuses a batch while it verifies a lower sequence number": _follows_verification_by_apache,
     "Apache Kafka judges a request as a coordinator that has been replaced": _was_judged_by_former_coordinator,
+    "Apache Kafka has added a partition as a coordinator that has been replaced": _was_added_by_former_coordinator,
 }
 
 

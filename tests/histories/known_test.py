@@ -82,6 +82,14 @@ def transactions() -> Cases:
     returned.request("EndTxn", connection=0, start=11.5, commits=True, is_delivered=False).call("commit", outcome="error").log(1)
     returned.add("decisions", decisions=[(PRODUCER, 0, True, 4, 11.5, False)])
     yield "a transaction begins and ends on an older connection than the one before it", returned, ""
+    moved = Example("kafkajs").begin(node=2, connection=9).produce(1, 0, 0, connection=0)
+    moved.request("EndTxn", connection=0, start=8.5, commits=True, is_delivered=False).call("commit", outcome="error").log(1)
+    moved.add("decisions", decisions=[(PRODUCER, 0, True, 4, 8.5, False)])
+    yield "a transaction ends on an older connection that it has written on", moved, ""
+    rounded = Example("kafkajs").begin(node=2, connection=9).produce(1, 0, 0)
+    rounded.request("EndTxn", connection=0, start=8.5001, commits=True, is_delivered=False).call("commit", outcome="error").log(1)
+    rounded.add("decisions", decisions=[(PRODUCER, 0, True, 4, 8.5, True)])
+    yield "a coordinator that has moved decides in the millisecond of the request", rounded, KNOWN
     yield "a late EndTxn reaches Apache Kafka", late_end("Abc", has_moved=False), KNOWN
     yield "the coordinator has moved during the earlier transaction", late_end("Rbc", has_moved=True, decided=6), "torn transaction"
     yield "a late commit cannot lose a record", late_end("Rbc", has_moved=True, commits=True), f"{KNOWN}, torn transaction"
@@ -169,6 +177,19 @@ def former_coordinators() -> Cases:
     yield "Apache Kafka fences the current epoch after another election", refused(name="elect", targets=["plain"]), WRONG
     yield "Apache Kafka fences the current epoch long after its pause", refused(start=0, time=1), WRONG
     yield "Apache Kafka returns another code after its pause", refused(error="UNKNOWN_SERVER_ERROR"), WRONG
+
+    def added(nodes: str = "Abc,Rbc", coordinator: int = 2, partition: int = 0, error: str = "INVALID_TXN_STATE", **fault: Any) -> Example:
+        history = Example("kafkajs", nodes).call("begin").request("AddPartitionsToTxn", partitions=[partition])
+        history.request("EndTxn", node=coordinator, commits=True).call("commit").fault(**{"name": "pause"} | fault)
+        return history.call("begin").request("AddPartitionsToTxn", partitions=[0]).batch(0, 0, error, node=2)
+
+    yield "Apache Kafka adds a partition to an ended transaction after its pause", added(), KNOWN
+    yield "the abort then fails too", added().request("EndTxn", "INVALID_TXN_STATE", node=2).stop("invalid state"), KNOWN
+    yield "Ringmain adds a partition to an ended transaction", added("Rbc,Abc"), WRONG
+    yield "Apache Kafka has ended that transaction itself", added(coordinator=1), WRONG
+    yield "the ended transaction did not have the partition", added(partition=1), WRONG
+    yield "Apache Kafka adds the partition after a pause of the coordinator", added(targets=[2]), WRONG
+    yield "the producer is fenced after Apache Kafka has added the partition", added(error="INVALID_PRODUCER_EPOCH"), WRONG
 
 
 def hung_clients() -> Cases:
