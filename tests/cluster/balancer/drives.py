@@ -14,6 +14,7 @@ from tests.harness.topics import records
 from tests.packaging.support import mount
 
 LIMIT = 0.85
+TOLERANCE = 0.1  # the default of ringmain.balancer.tolerance
 SETTINGS = OFF | STABLE_LEADERS | {"ringmain.disk.reserve.bytes": "0", THROTTLE: "8000000", "replica.fetch.max.bytes": "65536",
                                    "ringmain.balancer.disk.max.load": str(LIMIT)}
 
@@ -25,6 +26,15 @@ def wait_until_even(cluster: Cluster, paths: list[Path]) -> None:
 
     wait_for_cluster(cluster, "the drives are equally full", is_even)
     print("the drives are used to", [f"{use_of(path):.0%}" for path in paths])
+
+
+def brokers_have_their_shares(seen: Any) -> bool:
+    """To within the tolerance and one replica. A share follows the space for replicas below 95 % of the limit."""
+    stored = [broker["bytes"] for broker in seen["brokers"]]
+    capacities = [broker["bytes"] + broker["free_bytes"] - (1 - 0.95 * LIMIT) * broker["disk_bytes"] for broker in seen["brokers"]]
+    shares = [sum(stored) * capacity / sum(capacities) for capacity in capacities]
+    replica_bytes = sum(stored) / sum(broker["replicas"] for broker in seen["brokers"])
+    return all(abs(size - share) <= TOLERANCE * share + replica_bytes for size, share in zip(stored, shares, strict=True))
 
 
 @scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", start=False, settings=SETTINGS)
@@ -55,12 +65,12 @@ def a_full_broker_gives_replicas_away_and_no_receiver_crosses_the_limit(cluster:
 
 @scenario(Tier.CI, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", start=False, settings=SETTINGS)
 def drives_of_different_sizes_end_equally_full(cluster: Cluster) -> list[str]:
-    with drives(cluster, [30], [60], [120]) as paths:
+    with drives(cluster, [30], [60], [120]):
         cluster.start()
         for node in cluster.brokers:
             fill(cluster, f"orders{node.id}", [node.id], 24, 900)
         must(cluster, "cluster", "balancer", "on")
-        wait_until_even(cluster, paths)
+        wait_for_cluster(cluster, "each broker has its share", lambda seen: seen["balancer"]["state"] == "ready" and brokers_have_their_shares(seen))
     return []
 
 
