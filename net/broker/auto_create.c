@@ -4,11 +4,11 @@
 #include "core/tier/catalog/record.h"
 #include "core/wire/error.h"
 #include "core/wire/text.h"
+#include "io/base/coverage_mark.h"
 #include "io/base/hash.h"
 #include "io/reactor/diag.h"
 #include "net/broker/control.h"
 #include "net/broker/control_change.h"
-#include "net/conn/request_client.h"
 #include "replication/cluster/topic_ids.h"
 
 /* On the control shard, with its memory: the creation that a message asked for. */
@@ -44,11 +44,6 @@ static void finish(struct creation *creation)
     io_post(io, asked->shard->index, &asked->_msg);
 }
 
-static struct client_name creation_client(const struct creation *creation)
-{
-    return creation->asked->request == NULL ? (struct client_name){0} : request_client_name(creation->asked->request);
-}
-
 /* All names have the same settings, and each further one would cost the controller another image. */
 static void creation_refuse_rest(struct creation *creation)
 {
@@ -66,7 +61,7 @@ static bool creation_admit(struct metadata_change *change, const struct image *b
     struct metadata_excess excess = controller_check_budget(&creation->control->member.active, before, after);
     if (excess.what == NULL)
         return true;
-    control_change_log_excess(creation->control->shard->io, &excess, creation_client(creation));
+    control_change_log_excess(creation->control->shard->io, &excess, creation->asked->client);
     creation_refuse_rest(creation);
     return false;
 }
@@ -109,7 +104,7 @@ static void tell_refused(struct creation *creation, const struct create_topics_r
                 text_quotable(name, topic, sizeof topic), kafka_error_name(error),
                 text_quotable(message.length > 0 ? message : slice_from_string(kafka_error_text(error)), reason,
                               sizeof reason),
-                setting, client_name_format(creation_client(creation), client));
+                setting, client_name_format(creation->asked->client, client));
 }
 
 static void answered(struct channel_call *call)
@@ -117,7 +112,8 @@ static void answered(struct channel_call *call)
     struct creation *creation = CONTAINER_OF(call, struct creation, call);
     struct create_topics_response response;
     creation->is_calling = false;
-    if (call->err != ERR_OK) { /* each further topic would wait as long, and the client's other requests with it */
+    if (call->err != ERR_OK) { /* each further topic would wait as long */
+        creation->asked->is_unanswered = true;
         finish(creation);
         return;
     }
@@ -129,16 +125,19 @@ static void answered(struct channel_call *call)
     create_next(creation); /* whoever asked looks for it, whatever was said */
 }
 
-/* Counts the next topic against the client's quota. A client that is over it sees an unknown topic and asks again. */
+bool auto_create_charge(struct control *control, const struct auto_create *asked, struct slice name)
+{
+    const struct image *image = metadata_latest(control->metadata);
+    struct quota_mutations mutations;
+    if (asked->request == NULL || image_topic_by_name(image, name) != NULL)
+        return true;
+    quota_mutations_init(&mutations, control, asked->request);
+    return mutations.quota.admit(&mutations.quota, image->config->num_partitions);
+}
+
 static bool creation_is_throttled(const struct creation *creation)
 {
-    const struct auto_create *asked = creation->asked;
-    const struct image *image = metadata_latest(creation->control->metadata);
-    struct quota_mutations mutations;
-    if (asked->request == NULL || image_topic_by_name(image, asked->names[creation->next]) != NULL)
-        return false;
-    quota_mutations_init(&mutations, creation->control, asked->request);
-    return !mutations.quota.admit(&mutations.quota, image->config->num_partitions);
+    return !auto_create_charge(creation->control, creation->asked, creation->asked->names[creation->next]);
 }
 
 static enum err creation_next_request(struct creation *creation, struct controller *controller)
@@ -155,7 +154,6 @@ static enum err creation_next_request(struct creation *creation, struct controll
 /* Another node decides: with the settings that this one has for such a topic. */
 static void ask_next(struct creation *creation)
 {
-    enum { CREATION_TIMEOUT_MS = 5000 }; /* clients come again, and do not wait much longer than 30 s */
     struct control *control = creation->control;
     arena_reset(&creation->arena);
     struct controller controller = {.image = metadata_latest(control->metadata), .arena = &creation->arena};
@@ -166,7 +164,7 @@ static void ask_next(struct creation *creation)
     }
     creation->call = (struct channel_call){.done = answered,
                                           .api_key = API_CREATE_TOPICS,
-                                          .timeout_ms = CREATION_TIMEOUT_MS,
+                                          .timeout_ms = AUTO_CREATE_TIMEOUT_MS,
                                           .request = &creation->request,
                                           .arena = &creation->arena};
     creation->is_calling = true;
@@ -209,10 +207,23 @@ static void create_next(struct creation *creation)
     finish(creation);
 }
 
+/* An active controller with other voters waits for them, and they can be silent. */
+static bool creation_needs_other_nodes(const struct control *control)
+{
+    return control_is_elsewhere(control) || !quorum_is_only_voter(metadata_quorum(control->metadata));
+}
+
 static void arrived(struct io_msg *msg, struct io *io)
 {
     struct auto_create *asked = CONTAINER_OF(msg, struct auto_create, _msg);
-    struct creation *creation = MEM_NEW(io_mem(io), struct creation);
+    struct control *control = broker_control(asked->shard->broker)->control;
+    struct creation *creation = NULL;
+    if (asked->holds_connection && creation_needs_other_nodes(control)) {
+        COVERAGE_MARK(automatic_creation_is_queued);
+        creation_queue_add(&control->creations, asked);
+    } else {
+        creation = MEM_NEW(io_mem(io), struct creation);
+    }
     if (creation == NULL) {
         msg->run = back;
         io_post(io, asked->shard->index, msg);
@@ -220,7 +231,7 @@ static void arrived(struct io_msg *msg, struct io *io)
     }
     asked->_creation = creation;
     creation->asked = asked;
-    creation->control = broker_control(asked->shard->broker)->control;
+    creation->control = control;
     arena_init(&creation->arena, io_mem(io), 16 << 20);
     create_next(creation);
 }
@@ -231,7 +242,7 @@ void auto_create_topics(struct shard *shard, struct auto_create *create)
     create->refused_from = create->count;
     create->_creation = NULL;
     create->_away_count = 1;
-    create->is_accepted = false;
+    create->is_accepted = create->is_unanswered = false;
     create->_msg.run = arrived;
     io_post(shard->io, io_control_shard(shard->io), &create->_msg);
 }

@@ -177,6 +177,7 @@ enum err control_init(struct control *control, struct shard *shard)
 {
     struct broker *broker = shard->broker;
     *control = (struct control){.shard = shard, .publisher.publish = control_publish};
+    creation_queue_init(&control->creations, control);
     log_level_init(&control->log_level, broker);
     mirror_statuses_init(&control->mirror_statuses, io_mem(shard->io));
     control->publications =
@@ -228,6 +229,7 @@ void control_begin(struct control *control, struct shard_data *const *shards)
 
 void control_stop(struct control *control)
 {
+    creation_queue_stop(&control->creations);
     cluster_member_stop(&control->member);
     if (control->monitor != NULL)
         control->monitor->stop(control->monitor);
@@ -236,7 +238,7 @@ void control_stop(struct control *control)
 bool control_is_stopped(const struct control *control)
 {
     return cluster_member_is_stopped(&control->member) && forwardable_is_idle(&control->forwardable) &&
-           quotas_is_idle(control) &&
+           quotas_is_idle(control) && creation_queue_is_idle(&control->creations) &&
            node_tls_is_idle(control->shard->broker->tls);
 }
 
@@ -247,6 +249,7 @@ void control_fini(struct control *control)
         broker_sender_fini(&control->txn_asks.sender);
     }
     conn_gate_fini(&control->gate);
+    creation_queue_fini(&control->creations);
     quotas_fini(control);
     mirror_statuses_fini(&control->mirror_statuses);
     mem_free(io_mem(control->shard->io), control->publications,

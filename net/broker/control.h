@@ -12,6 +12,7 @@
 #include "core/clients/id_sources.h"
 #include "io/reactor/scatter.h"
 #include "replication/cluster/member.h"
+#include "net/broker/creation_queue.h"
 #include "net/broker/log_level.h"
 #include "net/broker/mirror_statuses.h"
 #include "net/broker/quotas.h"
@@ -48,6 +49,7 @@ struct control {
     struct publication *publications; /* one per data shard */
     struct conn_gate gate;
     struct quotas quotas;
+    struct creation_queue creations;
     struct log_level log_level;
     struct mirror_statuses mirror_statuses;
     struct cluster_member member;

@@ -8,6 +8,7 @@
 #include "net/broker/endpoints.h"
 #include "net/handlers/authorize.h"
 #include "net/broker/shard.h"
+#include "net/conn/request_client.h"
 
 #include <stdlib.h>
 
@@ -373,6 +374,8 @@ void handle_metadata(struct request *request)
             waiting->request = request;
             waiting->create.done = on_created;
             waiting->create.request = request;
+            waiting->create.client = request_client_name(request);
+            waiting->create.holds_connection = true;
             request->created_count = (uint32_t)waiting->create.count;
             request->waits_ns = io_now_ns(request->io);
             auto_create_topics(request->shard, &waiting->create);

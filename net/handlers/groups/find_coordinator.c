@@ -1,6 +1,7 @@
 /* FindCoordinator: which broker looks after a group, a transactional id or the state of a share partition (KIP-699
- * asks for many at once). The coordinators' topics are made when the first client asks: it is answered when they are
- * there. Share keys come from Apache Kafka's brokers in the same cluster, which ask any broker. */
+ * asks for many at once). The coordinators' topics are made when the first client asks: a single broker responds when
+ * they are there, and a cluster at once. Share keys come from Apache Kafka's brokers in the same cluster, which ask any
+ * broker. */
 #include "core/controller/controller.h"
 #include "core/coordinator/coordinator.h"
 #include "net/handlers/api.h"
@@ -138,7 +139,8 @@ void handle_find_coordinator(struct request *request)
         answer(state);
         return;
     }
-    state->create = (struct auto_create){.done = on_created, .names = &state->topic, .count = 1};
+    state->create =
+        (struct auto_create){.done = on_created, .names = &state->topic, .count = 1, .holds_connection = true};
     request->waits_ns = io_now_ns(request->io);
     auto_create_topics(request->shard, &state->create);
 }

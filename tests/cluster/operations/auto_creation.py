@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import time
-
 from tests.harness import wire
 from tests.harness.nodes import Cluster
 from tests.harness.scenario import Need, Tier, scenario
@@ -24,16 +22,3 @@ def every_broker_returns_the_error_that_clients_of_a_version_retry(cluster: Clus
             if error != wanted:
                 problems.append(f"broker {node.id} returns error {error} in version {version}, not {wanted}")
     return problems
-
-
-@scenario(Tier.CI, nodes="Rc,Rb", needs=[Need.KAFKA])
-def metadata_waits_only_once_for_a_controller_that_is_down(cluster: Cluster) -> list[str]:
-    broker = cluster.brokers[0]
-    cluster.node(1).kill()
-    request = {"Topics": [{"Name": f"new-{number}"} for number in range(4)], "AllowAutoTopicCreation": True}
-    began = time.monotonic()
-    wire.call((broker.host, broker.port), "Metadata", request, version=12)
-    seconds = time.monotonic() - began
-    problems = [f"the response took {seconds:.0f} s"] if seconds > 15 else []
-    slow = cluster.run("slow").stdout
-    return problems + ([] if "a coordinator or the controller" in slow else [f"the wait has another cause: {slow}"])

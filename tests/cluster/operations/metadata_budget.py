@@ -52,8 +52,12 @@ def a_broker_is_drained_while_the_metadata_is_beyond_its_limit(cluster: Cluster)
     cluster.assign("orders", [2], partitions=4)
     must(cluster, "config", "alter", "broker", "", "--set", "ringmain.metadata.max.bytes=500")
     second = cluster.node(2)
-    response = wire.call((second.host, second.port), "Metadata", {"Topics": [{"Name": "a"}, {"Name": "b"}], "AllowAutoTopicCreation": True})
-    require_equal("automatic creation", [topic["ErrorCode"] for topic in response["Topics"]], [POLICY_VIOLATION] * 2)
+
+    def creation_errors() -> list[int]:
+        response = wire.call((second.host, second.port), "Metadata", {"Topics": [{"Name": "a"}, {"Name": "b"}], "AllowAutoTopicCreation": True})
+        return [topic["ErrorCode"] for topic in response["Topics"]]
+
+    wait_until(lambda: creation_errors() == [POLICY_VIOLATION] * 2, "a retry of the automatic creation is refused")
     said = refusal(cluster, "topic", "alter", "orders", "--replication-factor", "2")
     require("ringmain.metadata.max.bytes" in said, f"the refusal of more replicas: {said}")
     must(cluster, "cluster", "drain", "2", "--execute")

@@ -567,14 +567,6 @@ static void send_create(const char *name, int32_t timeout_ms)
     wait_ms(300);
 }
 
-static void send_metadata(const char *name)
-{
-    struct metadata_request_metadata_request_topic topic = {.name = slice_from_string(name)};
-    struct metadata_request request = {.topics = {&topic, 1}, .allow_auto_topic_creation = true};
-    assert_int_equal(client_send(&client, CLIENT_ANY_BROKER, API_METADATA, &request), ERR_OK);
-    wait_ms(300);
-}
-
 static void give_up(void)
 {
     client_drop_responses(&client);
@@ -611,15 +603,6 @@ static void a_request_that_waits_for_a_controller_is_dropped_with_its_client(voi
     send_create("stale", 60000);
     give_up();
     start(&nodes[0], false);
-    assert_never_created("stale");
-}
-
-static void automatic_creation_is_dropped_with_its_client(void **state)
-{
-    cut_link(true);
-    send_metadata("stale");
-    give_up();
-    cut_link(false);
     assert_never_created("stale");
 }
 
@@ -778,7 +761,6 @@ int main(void)
         TEST(the_broker_state_follows_the_lifecycle),
         TEST(a_request_in_flight_is_dropped_with_its_client),
         TEST(a_request_that_waits_for_a_controller_is_dropped_with_its_client),
-        TEST(automatic_creation_is_dropped_with_its_client),
         TEST(a_request_is_not_sent_after_its_timeout),
         TEST(a_client_that_waits_gets_its_topic_after_the_repair),
         TEST(a_paused_node_drops_what_arrived_on_a_closed_connection),
