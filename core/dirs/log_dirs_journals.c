@@ -35,90 +35,17 @@ bool log_dirs_have_journals(const struct log_dirs *dirs)
     return false;
 }
 
-/* A log that the broker has written here is in the checkpoints or, if it is newer, usually in the journal. */
-int log_dirs_note_moved(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id)
+int log_dirs_find_unrecorded(const struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id)
 {
-    struct log_dirs_found *found = log_dirs_lookup_topic(dirs, topic, partition, topic_id);
+    const struct log_dirs_found *found = log_dirs_lookup_topic(dirs, topic, partition, topic_id);
     if (!log_dirs_has(dirs, topic, partition, topic_id) || found->known_offsets != 0 || found->replayed_offset > 0)
         return -1;
-    found->was_checkpointed = true;
     return found->dir;
 }
 
-/* A recovery point that was lost must stay unknown, and not become 0. */
-static bool found_is_journal_only(const struct log_dirs *dirs, const struct log_dirs_found *found)
+void log_dirs_note_moved(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id)
 {
-    return !found->is_gone && found->known_offsets == 0 && found->replayed_offset > 0 &&
-           !log_dirs_lacks_offset(dirs, found, CHECKPOINT_RECOVERY_POINT);
-}
-
-/* `lines` has `count` entries. A missing file is created, and a corrupt one stays as it is. */
-static enum err checkpoint_extend(const struct log_dirs *dirs, struct fs *fs, int dir, enum checkpoint_kind kind,
-                                  struct slice lines, int64_t count)
-{
-    char path[FS_PATH_MAX];
-    void *old;
-    size_t length;
-    struct buffer old_lines, text;
-    if (!log_dirs_path_of(dirs->dirs[dir].path, checkpoint_file_name(kind), path))
-        return ERR_INVALID;
-    buffer_init(&old_lines, dirs->mem, CHECKPOINT_FILE_MAX);
-    buffer_init(&text, dirs->mem, CHECKPOINT_FILE_MAX);
-    enum err err = fs_read_file(fs, dirs->mem, path, CHECKPOINT_FILE_MAX, &old, &length);
-    if (err == ERR_OK) {
-        struct checkpoint_reader reader;
-        struct checkpoint_entry entry;
-        err = checkpoint_begin(&reader, slice_of(old, length));
-        for (; err == ERR_OK && (err = checkpoint_next(&reader, &entry)) == ERR_OK; count++)
-            checkpoint_printf(&old_lines, "%.*s %d %lld\n", SLICE_ARG(entry.topic), entry.partition,
-                              (long long)entry.offset);
-        mem_free(dirs->mem, old, length + 1);
-    }
-    if (err == ERR_NOT_FOUND) { /* no file, or no further entry */
-        checkpoint_printf(&text, "0\n%lld\n", (long long)count);
-        buffer_append(&text, buffer_slice(&old_lines));
-        buffer_append(&text, lines);
-        err = old_lines.failed || text.failed ? ERR_NO_MEMORY : fs_write_file(fs, path, text.data, text.length);
-    }
-    buffer_fini(&old_lines);
-    buffer_fini(&text);
-    return err;
-}
-
-/* Only the file's modification time shows that such an entry is not a successor's (log_dirs_match_deleted). */
-static bool checkpoint_has_deleted_log(const struct log_dirs *dirs, int dir)
-{
-    MAP_EACH (i, &dirs->found) {
-        const struct log_dirs_found *found = dirs->found.entries[i].value;
-        if (found->dir == dir && found->is_gone && !uuid_is_zero(found->deleted_id))
-            return true;
-    }
-    return false;
-}
-
-enum err log_dirs_checkpoint_journal_only(const struct log_dirs *dirs, struct fs *fs, int dir)
-{
-    if (checkpoint_has_deleted_log(dirs, dir))
-        return ERR_OK;
-    struct buffer lines;
-    int64_t count = 0;
-    buffer_init(&lines, dirs->mem, CHECKPOINT_FILE_MAX);
-    MAP_EACH (i, &dirs->found) {
-        const struct log_dirs_found *found = dirs->found.entries[i].value;
-        if (found->dir != dir || !found_is_journal_only(dirs, found))
-            continue;
-        checkpoint_printf(&lines, "%.*s %d 0\n", (int)found->topic_length, found->topic, found->partition);
-        count++;
-    }
-    enum err err = lines.failed ? ERR_NO_MEMORY : ERR_OK;
-    if (err == ERR_OK && count > 0)
-        err = checkpoint_extend(dirs, fs, dir, CHECKPOINT_RECOVERY_POINT, buffer_slice(&lines), count);
-    if (err == ERR_OK && count > 0) {
-        enum err ignored = checkpoint_extend(dirs, fs, dir, CHECKPOINT_HIGH_WATERMARK, buffer_slice(&lines), count);
-        MAYBE(ignored != ERR_OK); /* after another crash, the high watermark is then unknown */
-    }
-    buffer_fini(&lines);
-    return err;
+    log_dirs_lookup_topic(dirs, topic, partition, topic_id)->was_checkpointed = true;
 }
 
 static bool found_path(const struct log_dirs *dirs, int dir, const struct log_dirs_found *found, char path[FS_PATH_MAX])

@@ -29,12 +29,10 @@ void log_dirs_fail_replay(struct log_dirs *dirs, int dir);
 
 /* Whether the node has crashed, and the journal of some directory has not been recovered since. */
 bool log_dirs_have_journals(const struct log_dirs *dirs);
-/* The partition may have been in a log directory that is missing. If it has been put into another one by hand,
- * its recovery point becomes unknown, and the result is that directory. Otherwise it is -1. */
-int log_dirs_note_moved(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id);
-/* Adds the partitions that are in the directory's journal, but in none of its checkpoints, to its recovery points and
- * high watermarks, with offset 0. It runs before the shards start, and may be repeated only after an error. */
-enum err log_dirs_checkpoint_journal_only(const struct log_dirs *dirs, struct fs *fs, int dir) MUST_CHECK;
+/* The log directory of a log that is in neither the checkpoints nor the journal there. -1: there is no such log. */
+int log_dirs_find_unrecorded(const struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id);
+/* Such a log was moved there by hand, so its recovery point is unknown. */
+void log_dirs_note_moved(struct log_dirs *dirs, struct slice topic, int32_t partition, struct uuid topic_id);
 int64_t log_dirs_log_bytes(struct fs *fs, const char *directory); /* of its segments; -1: it cannot be listed */
 
 /* Finds the logs for the journal of one log directory. */

@@ -604,7 +604,5 @@ enum err journal_replay(struct journal_replay *replay)
     }
     if (err != ERR_OK || replay->faults != 0)
         return err;
-    if (replay->had_any && replay->before_clear != NULL)
-        replay->before_clear(replay);
     return journal_clear_files(replay);
 }

@@ -52,7 +52,6 @@ struct journal_replay {
     void (*flushed)(struct journal_replay *replay, struct uuid topic_id, int32_t partition, int64_t offset,
                     int64_t replayed_offset);
     void (*report)(struct journal_replay *replay, const struct journal_fault *fault); /* may be NULL */
-    void (*before_clear)(struct journal_replay *replay); /* after a replay without faults; may be NULL */
     struct fs *fs;
     struct mem *mem;
     const char *directory;

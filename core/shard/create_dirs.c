@@ -3,6 +3,7 @@
  * producers wait for the drive, a syncfs would put all dirty files into its queue ahead of their writes. Small groups
  * are then fsynced file by file. The batches of a log directory run one after the other, which leaves worker threads
  * free for other jobs. */
+#include "core/dirs/log_origin.h"
 #include "core/files/listing.h"
 #include "core/log/log.h"
 #include "core/shard/internal.h"
@@ -27,13 +28,19 @@ static struct partition_task *task_of(struct list *link)
     return CONTAINER_OF(link, struct partition_task, link);
 }
 
+enum err create_dirs_prepare(struct fs *fs, const struct partition *partition, const char *path)
+{
+    enum err err = log_origin_record(fs, path, log_dirs_id(partition->_context->dirs, partition->_dir));
+    return err == ERR_OK ? log_prepare(fs, path, partition->topic_id, true) : err;
+}
+
 /* syncfs may have failed because of an unrelated file, so each directory is fsynced separately. */
 static void create_dirs_separately(struct create_batch *batch, struct fs *fs)
 {
     LIST_EACH (link, &batch->tasks) {
         struct partition_task *task = task_of(link);
         if (task->err == ERR_OK)
-            task->err = log_prepare(fs, task->path, task->partition->topic_id, true);
+            task->err = create_dirs_prepare(fs, task->partition, task->path);
     }
 }
 
@@ -44,7 +51,9 @@ static struct list *create_dirs_unsynced(struct create_batch *batch, struct fs *
     for (; link != &batch->tasks && count-- > 0; link = link->next) {
         struct partition_task *task = task_of(link);
         log_dirs_begin_io(dirs, batch->dir);
-        task->err = log_prepare(fs, task->path, task->partition->topic_id, false);
+        task->err = log_origin_record(fs, task->path, log_dirs_id(dirs, batch->dir));
+        if (task->err == ERR_OK)
+            task->err = log_prepare(fs, task->path, task->partition->topic_id, false);
         log_dirs_end_io(dirs, batch->dir);
     }
     return link;

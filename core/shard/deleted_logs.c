@@ -4,6 +4,7 @@
  *   undelete:  find the directory -> rename it back -> recover the log as after a crash -> abort its transactions
  *
  * lifecycle.c runs these steps. */
+#include "core/dirs/log_origin.h"
 #include "core/meta/deleted_topics.h"
 #include "core/shard/internal.h"
 #include "core/wire/error.h"
@@ -145,6 +146,8 @@ void deleted_logs_restore_work(struct io_job *job, struct fs *fs)
     struct partition *partition = task->partition;
     log_dirs_begin_io(partition->_context->dirs, partition->_dir);
     task->err = log_dirs_restore(fs, task->path, task->stamp, task->random, &task->offsets);
+    if (task->err == ERR_OK) /* the checkpoints do not have it any more, and an earlier release may have created it */
+        log_origin_adopt(fs, task->path, log_dirs_id(partition->_context->dirs, partition->_dir));
     if (task->err == ERR_OK && task->is_newest)
         task->err = log_dirs_mark_newest(fs, task->path, NULL, task->wall_ms);
     log_dirs_end_io(partition->_context->dirs, partition->_dir);

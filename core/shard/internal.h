@@ -186,6 +186,8 @@ bool shard_unmap_partition(struct shard_data *data, struct partition *partition)
 void create_dirs_add(struct shard_data *data, struct partition_task *task);
 void create_dirs_start(struct shard_data *data);
 void create_dirs_fail(struct shard_data *data, uint64_t dirs, enum err err); /* before that: those in these */
+/* In a job: durably creates the directory of a log in the partition's log directory. */
+enum err create_dirs_prepare(struct fs *fs, const struct partition *partition, const char *path) MUST_CHECK;
 /* deleted_logs.c */
 void deleted_logs_begin(struct partition_task *task, const struct image *image); /* which has deleted its topic */
 bool deleted_logs_end_flush(struct partition_task *task) MUST_CHECK;             /* false: not yet */

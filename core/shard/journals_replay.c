@@ -2,10 +2,12 @@
 
 #include "core/controller/controller.h"
 #include "core/dirs/log_dirs_journals.h"
+#include "core/dirs/log_origin.h"
 #include "core/journal/files.h"
 #include "core/log/recovery/log_incomplete.h"
 #include "core/log/recovery/log_overwrite.h"
 #include "io/base/array.h"
+#include "io/base/coverage_mark.h"
 #include "io/reactor/diag.h"
 
 /* The replay of one log directory. */
@@ -13,7 +15,7 @@ struct replay {
     struct journal_replay journal;
     struct journals_replay *all;
     struct log_dirs_search search;
-    enum err search_err, checkpoint_err;
+    enum err search_err;
     struct log_overwrite overwrite;
 };
 
@@ -73,15 +75,6 @@ static void replay_flushed(struct journal_replay *journal, struct uuid topic_id,
                            int64_t replayed_offset)
 {
     log_dirs_note_flushed(&replay_of(journal)->search, topic_id, partition, offset, replayed_offset);
-}
-
-/* The journal may be the only evidence that a log was created in this directory. Without it, a log that replaces one of
- * a lost drive would seem to have been moved here by hand (journals_check_moved). */
-static void replay_checkpoint(struct journal_replay *journal)
-{
-    struct replay *replay = replay_of(journal);
-    replay->checkpoint_err = log_dirs_checkpoint_journal_only(replay->all->dirs, journal->fs, replay->search.dir);
-    MAYBE(replay->checkpoint_err != ERR_OK); /* at worst, the next start asks for `ringmain recover` */
 }
 
 /* ---- messages ---------------------------------------------------------------------------------------------------- */
@@ -146,7 +139,6 @@ static struct replay *replay_new(struct journals_replay *all, int dir)
     replay->all = all;
     replay->journal = (struct journal_replay){.check = replay_check,
                                               .flushed = replay_flushed,
-                                              .before_clear = replay_checkpoint,
                                               .fs = io_fs(all->io),
                                               .mem = io_mem(all->io),
                                               .directory = log_dirs_path(all->dirs, dir),
@@ -164,14 +156,10 @@ static enum err replay_run(struct replay *replay, int dir)
     enum err err = log_dirs_search_open(&replay->search, replay->all->dirs, journal->fs, dir);
     if (err == ERR_OK)
         err = journal_replay(journal);
-    if (err == ERR_OK && replay->checkpoint_err == ERR_NO_SPACE) /* clearing the journal may have freed space */
-        replay_checkpoint(journal);
     log_overwrite_reset(&replay->overwrite);
     log_dirs_search_close(&replay->search);
     if (!journal->forget && (journal->had_any || journal->faults != 0))
         log_dirs_note_unclean(replay->all->dirs, dir);
-    if (journal->had_any)
-        replay->all->replayed_dirs |= log_dirs_bit(dir);
     if (err == ERR_OK && journal->faults == 0)
         replay_report_success(replay);
     return err == ERR_OK ? replay->search_err : err;
@@ -232,26 +220,12 @@ static void journals_fail_destination(const struct journals_replay *all, int dir
     log_dirs_fail_replay(all->dirs, dir);
 }
 
-/* A log that the broker created just before the crash is in no checkpoint or journal either. But the metadata does
- * not have it in another registered directory, and it is empty unless an interrupted start has cleared the journal. */
-static bool journals_may_be_new(const struct journals_replay *all, const struct image_partition *partition, int dir,
-                                const char *path)
+/* A log that is in no checkpoint or journal of its directory is either new or was moved there by hand. If it has
+ * neither a recorded origin nor records, its creation may have been interrupted. */
+static bool journals_is_new_log(const struct journals_replay *all, int dir, const char *path)
 {
-    const struct image_broker *broker = image_broker_by_id(all->image, all->image->node_id);
-    struct uuid assigned = controller_directory_of(partition, all->image->node_id);
-    if (broker != NULL && uuids_contain(broker->log_dirs, broker->log_dir_count, assigned))
-        return false;
-    return (all->replayed_dirs & log_dirs_bit(dir)) == 0 || log_dirs_log_bytes(io_fs(all->io), path) == 0;
-}
-
-/* The broker has registered without that directory and crashed since. So it has fetched the replica again, and its own
- * copy of the metadata may not have the new assignment yet. */
-static bool journals_was_fetched_again(const struct journals_replay *all, const struct image_partition *partition,
-                                       struct uuid from, int dir)
-{
-    const struct image_broker *broker = image_broker_by_id(all->image, all->image->node_id);
-    return partition->replica_count > 1 && log_dirs_journal_file_count(all->dirs, dir) > 0 && broker != NULL &&
-           !uuids_contain(broker->log_dirs, broker->log_dir_count, from);
+    enum log_origin origin = log_origin_read(io_fs(all->io), path, log_dirs_id(all->dirs, dir));
+    return origin == LOG_ORIGIN_HERE || (origin == LOG_ORIGIN_UNKNOWN && log_dirs_log_bytes(io_fs(all->io), path) == 0);
 }
 
 /* The journal of the missing directory may have the partition's newest records. A replica fetches them again. */
@@ -261,23 +235,24 @@ static void journals_check_moved(const struct journals_replay *all, const struct
     if (!replay_is_assigned(all->image, topic, index))
         return;
     struct uuid from = journals_find_origin(all, &topic->partitions[index]);
-    int dir = uuid_is_zero(from) ? -1 : log_dirs_note_moved(all->dirs, name, index, topic->id);
+    int dir = uuid_is_zero(from) ? -1 : log_dirs_find_unrecorded(all->dirs, name, index, topic->id);
     char path[FS_PATH_MAX], id[UUID_TEXT_SIZE];
-    if (dir < 0 || log_dirs_is_offline(all->dirs, dir) || !log_dirs_join(all->dirs, dir, name, index, path) ||
-        journals_was_fetched_again(all, &topic->partitions[index], from, dir))
+    if (dir < 0 || log_dirs_is_offline(all->dirs, dir) || !log_dirs_join(all->dirs, dir, name, index, path))
         return;
-    bool may_be_new = (!log_dirs_have_journals(all->dirs) || log_dirs_journal_file_count(all->dirs, dir) > 0) &&
-                      journals_may_be_new(all, &topic->partitions[index], dir, path);
+    if (journals_is_new_log(all, dir, path)) {
+        COVERAGE_MARK(new_log_beside_missing_directory);
+        return;
+    }
+    log_dirs_note_moved(all->dirs, name, index, topic->id);
     uuid_format(from, id);
-    if (!may_be_new)
-        DIAG(all->io, DIAG_WARN,
-             "a partition may have been moved from a log directory that is missing; unless that one was shut down "
-             "cleanly or recovered, the newest records may be lost",
-             "directory=\"%s\" old_directory_id=%s", path, id);
+    DIAG(all->io, DIAG_WARN,
+         "a partition may have been moved from a log directory that is missing; unless that one was shut down "
+         "cleanly or recovered, the newest records may be lost",
+         "directory=\"%s\" old_directory_id=%s", path, id);
     if (!log_dirs_have_journals(all->dirs) ||
         (topic->partitions[index].replica_count > 1 && log_mark_incomplete(io_fs(all->io), path) == ERR_OK))
-        return;
-    if (!may_be_new)
+        log_origin_adopt(io_fs(all->io), path, log_dirs_id(all->dirs, dir));
+    else
         journals_fail_destination(all, dir);
 }
 

@@ -21,9 +21,8 @@ struct journals_replay {
     const struct image *image; /* for journals_replay_rest; it may be outdated. NULL: there is none. */
     bool accepts_loss;         /* a directory is not taken offline for a fault; its replicas are marked for repair */
     /* Out, sets of directories: */
-    uint64_t pending_dirs;  /* left to journals_replay_rest */
-    uint64_t replayed_dirs; /* their journals were in use */
-    uint64_t faulty_dirs;   /* something could not be replayed */
+    uint64_t pending_dirs; /* left to journals_replay_rest */
+    uint64_t faulty_dirs;  /* something could not be replayed */
 };
 enum err journals_replay_local(struct journals_replay *replay) MUST_CHECK;
 enum err journals_replay_rest(struct journals_replay *replay) MUST_CHECK;

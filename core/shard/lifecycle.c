@@ -311,7 +311,7 @@ static void create_work(struct io_job *job, struct fs *fs)
     task->is_name_free = task->err == ERR_OK;
     task->put_aside = task->put_aside && stray[0] != '\0';
     if (task->err == ERR_OK)
-        task->err = log_prepare(fs, task->path, task->partition->topic_id, true);
+        task->err = create_dirs_prepare(fs, task->partition, task->path);
     if (task->err == ERR_OK && task->is_newest)
         task->err = log_dirs_mark_newest(fs, task->path, NULL, task->wall_ms);
     log_dirs_end_io(task->partition->_context->dirs, task->partition->_dir);
@@ -430,14 +430,6 @@ static bool is_checkpointed_beyond_end(const struct partition *partition, const 
     return place->start_offset > end || place->high_watermark > end || place->cleaned_offset > end;
 }
 
-/* The journal that showed a young log to be this directory's has been replayed. Without a checkpoint, the log would
- * seem to have been moved here by hand if the next crash loses another drive (journals_replay.c). */
-static bool needs_first_checkpoint(const struct partition *partition, const struct log_dirs_place *place)
-{
-    return log_dirs_count(partition->_context->dirs) > 1 && !place->clean && place->recovery_point == 0 &&
-           place->high_watermark == 0 && log_end_offset(partition->log) > 0;
-}
-
 /* A checkpoint leaves an offline log directory out, and reports no error for it. */
 void lifecycle_checkpoint_written(struct shard_data *data)
 {
@@ -493,7 +485,7 @@ static enum err place_and_open(struct shard_data *data, struct partition *partit
     /* Beyond the end it is of another log. Appends would pass it, and the records below would count as compacted. */
     if (err != ERR_OK || place.cleaned_offset <= log_end_offset(partition->log))
         partition->_cleaner.offset = place.cleaned_offset;
-    if (err == ERR_OK && (is_checkpointed_beyond_end(partition, &place) || needs_first_checkpoint(partition, &place)))
+    if (err == ERR_OK && is_checkpointed_beyond_end(partition, &place))
         data->report.stale_dirs |= log_dirs_bit(place.dir);
     come_online(partition, apply, err);
     if (partition->state == PARTITION_OFFLINE && partition->log == NULL)

@@ -180,7 +180,7 @@ bool partition_copy_of(const struct partition *partition, struct partition_copy 
 static void move_create_dir_work(struct io_job *job, struct fs *fs)
 {
     struct partition_move *move = CONTAINER_OF(job, struct partition_move, job);
-    move->err = log_prepare(fs, move->path, move->copy->topic_id, true);
+    move->err = create_dirs_prepare(fs, move->copy, move->path);
     if (move->err == ERR_OK)
         move->err = log_dirs_mark_newest(fs, move->path, move->from, move->wall_ms);
     if (move->err == ERR_OK)

@@ -1,7 +1,6 @@
 /* Goal: data directories as Kafka has them: whose they are, what lies in them, checkpoints of all shards together, the
  * clean marker, one failing alone. Method: real directories, written and read as text; one shard turned by the test. */
 #include "core/dirs/log_dirs_internal.h"
-#include "core/dirs/log_dirs_journals.h"
 #include "tests/unit/core/log/tree.h"
 
 #include <utime.h>
@@ -497,28 +496,6 @@ static void the_checkpoints_of_a_deleted_topic_say_nothing_about_its_successor(v
     }
 }
 
-static void checkpoint_after_replay_of_partition_1(struct tree *tree)
-{
-    tree_write(tree, "a/recovery-point-offset-checkpoint", "0\n1\nevents 0 10\n");
-    struct log_dirs *dirs = open_ok(tree, one, 1);
-    log_dirs_lookup(dirs, EVENTS, 1)->replayed_offset = 5;
-    assert_int_equal(log_dirs_checkpoint_journal_only(dirs, tree->fs, 0), ERR_OK);
-    log_dirs_close(dirs, tree->fs, false);
-}
-
-static void a_replay_does_not_renew_the_entry_of_a_deleted_topic(void **state)
-{
-    struct tree *tree = *state;
-    add_partition(tree, "a/events-0.00112233445566778899aabbccddeeff-delete");
-    add_partition(tree, "a/events-1");
-    checkpoint_after_replay_of_partition_1(tree);
-    tree_expect(tree, "a/recovery-point-offset-checkpoint", "0\n1\nevents 0 10\n");
-    add_partition(tree, "a/events-0");
-    checkpoint_after_replay_of_partition_1(tree);
-    tree_expect(tree, "a/recovery-point-offset-checkpoint", "0\n2\nevents 0 10\nevents 1 0\n");
-    tree_expect(tree, "a/replication-offset-checkpoint", "0\n1\nevents 1 0\n");
-}
-
 static void only_a_new_partition_has_a_recovery_point_of_0_without_an_entry(void **state)
 {
     struct tree *tree = *state;
@@ -710,7 +687,6 @@ int main(void)
         IN_TREE(a_long_name_keeps_its_partition_when_it_gets_a_suffix),
         IN_TREE(an_unfinished_copy_that_has_more_than_its_source_is_kept),
         IN_TREE(the_checkpoints_of_a_deleted_topic_say_nothing_about_its_successor),
-        IN_TREE(a_replay_does_not_renew_the_entry_of_a_deleted_topic),
         IN_TREE(only_a_new_partition_has_a_recovery_point_of_0_without_an_entry),
         IN_TREE(a_lost_checkpoint_of_recovery_points_is_told_from_one_that_was_never_written),
         IN_TREE(only_a_name_that_a_broker_has_given_marks_a_directory_as_deleted),

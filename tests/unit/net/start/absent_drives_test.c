@@ -3,6 +3,7 @@
  * is started without one of them. */
 #include "core/controller/controller.h"
 #include "tests/support/handler_test.h"
+#include "tests/support/marks.h"
 
 #include <stdio.h>
 
@@ -162,6 +163,68 @@ static void a_new_partition_does_not_take_a_surviving_drive_offline(void **state
         }
         close_node();
     }
+}
+
+/* The journal is in use, but has nothing of the partition, because large batches bypass it. */
+static void a_new_partition_with_only_large_batches_does_not_take_a_surviving_drive_offline(void **state)
+{
+    static const uint8_t value[200 << 10];
+    open_node(false);
+    struct topic events = handler_topic("events", 2, NULL);
+    for (int32_t index = 0; index < 2; index++)
+        assert_int_equal(handler_produce(&events, index, handler_text("value"), -1)->error_code, KAFKA_ERROR_NONE);
+    struct slice batch = handler_batch(SLICE_NULL, slice_of(value, sizeof value), NULL);
+    assert_int_equal(handler_produce(&orders, 0, batch, -1)->error_code, KAFKA_ERROR_NONE);
+    crash();
+    marks_reset();
+    assert_false(misses_the_journal(own));
+    crash();
+    start();
+    assert_mark_reached(new_log_beside_missing_directory);
+    assert_null(strstr(warnings, "may have been moved"));
+    assert_int_equal(handler_fetch(&orders, 0, 0, 0)->high_watermark, 1);
+    close_node();
+}
+
+/* So many logs are created in batches. */
+static void no_log_of_a_large_new_topic_is_taken_for_a_moved_one(void **state)
+{
+    enum { PARTITION_COUNT = 80 };
+    static const uint8_t value[200 << 10];
+    open_node(false);
+    struct topic events = handler_topic("events", PARTITION_COUNT, NULL);
+    struct slice batch = handler_batch(SLICE_NULL, slice_of(value, sizeof value), NULL);
+    for (int32_t index = 0; index < PARTITION_COUNT; index++)
+        assert_int_equal(handler_produce(&events, index, batch, -1)->error_code, KAFKA_ERROR_NONE);
+    sim_node_crash(handler.host.node, SIM_POWER_CUT);
+    assert_false(misses_the_journal(own));
+    assert_null(strstr(warnings, "may have been moved"));
+    close_node();
+}
+
+static void a_new_partition_that_was_moved_needs_its_journal_too(void **state)
+{
+    open_node(false);
+    produce();
+    crash();
+    assert_int_equal(fs_rename(disk(), join(own, "/orders-0"), join(other, "/orders-0")), ERR_OK);
+    assert_true(misses_the_journal(other));
+    close_node();
+}
+
+static void a_partition_that_was_moved_after_a_clean_shutdown_is_served_after_a_crash(void **state)
+{
+    open_node(false);
+    produce();
+    sim_broker_stop(&handler.host);
+    assert_int_equal(fs_rename(disk(), join(own, "/orders-0"), join(other, "/orders-0")), ERR_OK);
+    for (int starts = 0; starts < 2; starts++) {
+        assert_false(misses_the_journal(other));
+        sim_node_crash(handler.host.node, SIM_POWER_CUT);
+    }
+    start();
+    assert_int_equal(handler_fetch(&orders, 0, 0, 0)->high_watermark, RECORDS);
+    close_node();
 }
 
 static int16_t elect(void)
@@ -332,6 +395,10 @@ int main(void)
         cmocka_unit_test(a_voter_that_the_majority_needs_does_not_get_a_second_metadata_log),
         cmocka_unit_test(a_partition_that_was_moved_to_a_surviving_drive_needs_its_journal),
         cmocka_unit_test(a_new_partition_does_not_take_a_surviving_drive_offline),
+        cmocka_unit_test(a_new_partition_with_only_large_batches_does_not_take_a_surviving_drive_offline),
+        cmocka_unit_test(no_log_of_a_large_new_topic_is_taken_for_a_moved_one),
+        cmocka_unit_test(a_new_partition_that_was_moved_needs_its_journal_too),
+        cmocka_unit_test(a_partition_that_was_moved_after_a_clean_shutdown_is_served_after_a_crash),
         cmocka_unit_test(an_unclean_election_does_not_replace_a_log_in_an_offline_directory),
         cmocka_unit_test(a_start_warns_once_when_it_creates_an_only_replica),
         cmocka_unit_test(a_partition_on_a_failed_drive_has_no_leader_until_a_start_with_that_drive),

@@ -2,6 +2,7 @@
  * the broker's copy of the metadata still has it on the lost drive.
  * Method: a simulated broker crashes before its first checkpoint, and loses power at each step of its next start. */
 #include "tests/support/handler_test.h"
+#include "tests/support/marks.h"
 
 enum { CUTS_MAX = 400, SECOND = 1000000000 };
 
@@ -44,10 +45,9 @@ static void start_and_expect_record(const struct topic *topic)
     assert_int_equal(log_end_offset(partition->log), 1);
 }
 
-static void no_power_cut_during_the_next_start_takes_it_offline(void **state)
+static struct topic crash_with_new_replica(void)
 {
     static const char *const settings[] = {"log.dirs=/a", "metadata.log.dir=/m", "ringmain.journal.bytes=1048576"};
-    struct sim_disk_watch watch = {.before = cut_before};
     sim_broker_open(&handler.host, 1, settings, COUNT_OF(settings));
     handler_connect();
     arena_init(&handler.arena, test_mem(), 1 << 20);
@@ -56,22 +56,49 @@ static void no_power_cut_during_the_next_start_takes_it_offline(void **state)
     assert_int_equal(handler_produce(&topic, 0, handler_text("x"), -1)->error_code, KAFKA_ERROR_NONE);
     assign_to_lost_drive(&topic);
     sim_node_crash(handler.host.node, SIM_KILL);
+    return topic;
+}
 
+static void cut_power_during_start(const struct topic *topic)
+{
+    struct sim_disk_watch watch = {.before = cut_before};
+    cut_count = 0;
+    marks_reset();
     sim_disk_set_watch(sim_node_disk(handler.host.node), &watch);
-    start_and_expect_record(&topic);
+    start_and_expect_record(topic);
     sim_disk_set_watch(sim_node_disk(handler.host.node), NULL);
     assert_true(cut_count > 0);
     for (int i = 0; i < cut_count; i++) {
         sim_node_crash(handler.host.node, SIM_KILL);
         sim_node_set_disk(handler.host.node, cuts[i]);
-        start_and_expect_record(&topic);
+        start_and_expect_record(topic);
     }
+    assert_mark_reached(new_log_beside_missing_directory);
+}
+
+static void no_power_cut_during_the_next_start_takes_it_offline(void **state)
+{
+    struct topic topic = crash_with_new_replica();
+    cut_power_during_start(&topic);
+}
+
+/* The first crash came between the renaming of another log and the checkpoint that drops it. */
+static void an_interrupted_deletion_of_another_log_does_not_take_it_offline(void **state)
+{
+    static const char deleted[] = "/a/events-0.00112233445566778899aabbccddeeff-delete";
+    static const char checkpoint[] = "0\n1\nevents 0 10\n";
+    struct topic topic = crash_with_new_replica();
+    struct fs *fs = sim_disk_fs(sim_node_disk(handler.host.node));
+    assert_int_equal(log_prepare(fs, deleted, (struct uuid){{9}}, true), ERR_OK);
+    assert_int_equal(fs_write_file(fs, "/a/recovery-point-offset-checkpoint", checkpoint, strlen(checkpoint)), ERR_OK);
+    cut_power_during_start(&topic);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(no_power_cut_during_the_next_start_takes_it_offline, handler_close),
+        cmocka_unit_test_teardown(an_interrupted_deletion_of_another_log_does_not_take_it_offline, handler_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
