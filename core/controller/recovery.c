@@ -6,6 +6,7 @@
 #include "core/controller/undelete.h"
 #include "core/meta/leadership.h"
 #include "io/base/array.h"
+#include "io/base/coverage_mark.h"
 
 enum {
     RECOVERY_ELECTIONS_MAX = 5000,   /* per batch of records */
@@ -18,8 +19,9 @@ enum {
 struct recovery_tally {
     const struct recovery_replica *best; /* NULL: no report */
     bool best_is_member;
-    bool lacks_source; /* the only replica is being copied, and is empty or behind the copy */
-    bool is_undecided; /* two members diverge, and nothing shows which one has the committed records */
+    bool has_one_source; /* a reassignment copies an only replica */
+    bool lacks_source;   /* the only replica is being copied, and is empty or behind the copy */
+    bool is_undecided;   /* two members diverge, and nothing shows which one has the committed records */
     int32_t reported, reported_members, durable_members, missing_members;
     int32_t missing;   /* replicas without a report that may have a log */
     int32_t discarded; /* replicas whose log is known to be gone */
@@ -181,8 +183,6 @@ static void recovery_count_members(const struct recovery_partition *partition, c
 static bool recovery_lacks_source(const struct recovery_partition *partition, const struct image_partition *state,
                                   const struct recovery_replica *best)
 {
-    if (state->adding_count == 0 || state->replica_count - state->adding_count != 1)
-        return false;
     for (int32_t i = 0; i < partition->replica_count; i++) {
         const struct recovery_replica *replica = &partition->replicas[i];
         if (!ids_contain(state->adding, state->adding_count, replica->broker_id))
@@ -215,7 +215,9 @@ static struct recovery_tally recovery_count(const struct recovery_partition *par
             tally.best = replica;
     }
     tally.best_is_member = tally.best != NULL && controller_was_in_sync(state, tally.best->broker_id);
-    tally.lacks_source = tally.best != NULL && recovery_lacks_source(partition, state, tally.best);
+    tally.has_one_source = state->adding_count > 0 && state->replica_count - state->adding_count == 1;
+    tally.lacks_source =
+        tally.has_one_source && tally.best != NULL && recovery_lacks_source(partition, state, tally.best);
     recovery_count_members(partition, image, topic, &tally);
     return tally;
 }
@@ -230,7 +232,7 @@ int32_t recovery_best_replica(const struct recovery *recovery, const struct imag
     return best == NULL ? -1 : best->broker_id;
 }
 
-/* Rules 1 to 3 of recovery.h. */
+/* Rules 1 to 4 of recovery.h. */
 static enum recovery_outcome recovery_judge(struct recovery_partition *partition, const struct recovery_tally *tally,
                                             int64_t wait_ms, int64_t now_ms)
 {
@@ -247,6 +249,11 @@ static enum recovery_outcome recovery_judge(struct recovery_partition *partition
     bool awaits_others = tally->is_undeleted && tally->pending > 0 && now_ms - partition->_changed_ms < wait_ms;
     if ((tally->durable_members >= 2 && !awaits_others) || (tally->missing == 0 && tally->reported_members > 0))
         return RECOVERY_COMPLETE;
+    if (tally->has_one_source && tally->best_is_member && tally->durable_members > 0 && tally->missing_members == 0 &&
+        tally->pending == 0) {
+        COVERAGE_MARK(only_replica_elected_without_its_receivers);
+        return RECOVERY_COMPLETE;
+    }
     /* No member is left and every replica has a log, so waiting cannot bring back more. A broker without its disk does
      * not report. A deleted partition directory or an unregistered broker can still be restored, and so can the disk
      * of a move's only source, on which an earlier release creates an empty log. */

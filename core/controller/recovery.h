@@ -11,7 +11,9 @@
  *   1. every replica has reported; or
  *   2. two members of the last known ISR have reported that fsync before they acknowledge; or
  *   3. all members have reported, or one that fsyncs and some other replica; no replica is ahead of the best member;
- *      and the missing replicas have had ringmain.recovery.wait.ms to return.
+ *      and the missing replicas have had ringmain.recovery.wait.ms to return; or
+ *   4. a reassignment copies an only replica; all members and all live replicas have reported; a member fsyncs; and no
+ *      replica is ahead of the best member. Without the reassignment that replica would be elected at once too.
  *
  * A log with a newer leader epoch may have an uncommitted tail in place of another log's committed records. So two logs
  * with different last epochs are queried for the offset at which they diverge, and recovery_decide decides between
@@ -76,7 +78,7 @@ struct recovery_partition {
 
 enum recovery_outcome {
     RECOVERY_WAIT,
-    RECOVERY_COMPLETE,   /* rules 1 and 2 */
+    RECOVERY_COMPLETE,   /* rules 1, 2 and 4 */
     RECOVERY_AFTER_WAIT, /* rule 3 */
     RECOVERY_UNDECIDED,  /* likewise after the wait: two members diverge, and nothing shows which one is right */
     RECOVERY_UNCLEAN,    /* acknowledged records may be lost */

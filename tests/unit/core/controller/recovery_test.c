@@ -324,6 +324,17 @@ static void a_replica_that_is_being_added_is_not_elected_automatically(void **st
     assert_string_equal(partition_text(cluster), "1 1 - -");
 }
 
+static void the_source_of_a_move_waits_for_a_live_receiver(void **state)
+{
+    struct cluster *cluster = *state;
+    reassign(cluster, 1);
+    reassign(cluster, 4);
+    cut_power(cluster);
+    restart(cluster, 1, NO_MARKER, LOG(1000, 100));
+    restart(cluster, 4, NO_MARKER, (struct paper_log){.is_silent = true});
+    assert_string_equal(recover(cluster, 0), "-1 - - 1");
+}
+
 static void a_partial_copy_is_not_elected_when_its_only_source_starts_without_the_log(void **state)
 {
     struct cluster *cluster = *state;
@@ -754,6 +765,7 @@ int main(void)
         RECOVERY_TEST(an_intact_member_leads_at_once_beside_one_that_has_lost_its_end),
         RECOVERY_TEST(electing_a_log_that_ends_before_the_lost_end_of_the_only_member_is_unclean),
         RECOVERY_TEST(a_replica_that_is_being_added_is_not_elected_automatically),
+        RECOVERY_TEST(the_source_of_a_move_waits_for_a_live_receiver),
         RECOVERY_TEST(an_unclean_election_on_request_keeps_the_replica_that_was_to_be_removed),
         RECOVERY_TEST(a_partial_copy_is_not_elected_when_its_only_source_starts_without_the_log),
         RECOVERY_TEST(a_new_target_does_not_get_a_partial_copy_elected),

@@ -1,0 +1,107 @@
+/* Goal: a partition gets its leader and its replicas back by itself when its faults have ended.
+ * Method: scripted faults in a simulated cluster. Where their instant matters, each of many instants is tried. */
+#include "core/log/follower/log_follow.h"
+#include "tests/support/marks.h"
+#include "tests/unit/net/start/brokers_fixture.h"
+
+enum { RECORDS = 10, PROMPTLY_MS = 2000 };
+
+static void produce_records(void)
+{
+    for (int key = 0; key < RECORDS; key++)
+        produce(key, 0);
+}
+
+static void the_source_of_a_move_leads_again_without_its_receiver(void **state)
+{
+    for (int32_t receiver_count = 1; receiver_count <= 2; receiver_count++) {
+        open_cluster(1);
+        start_cluster();
+        create_orders(1);
+        produce_records();
+        crash(3, SIM_KILL);
+        crash(4, SIM_KILL);
+        reassign((int32_t[]){3, 4}, receiver_count);
+        crash(2, SIM_POWER_CUT);
+        AWAIT(leader() < 0, PATIENCE_MS);
+        marks_reset();
+        start(2);
+        AWAIT(leader() == 2, PROMPTLY_MS);
+        assert_mark_reached(only_replica_elected_without_its_receivers);
+        start(3);
+        start(4);
+        AWAIT(leader() == 3, PATIENCE_MS);
+        assert_int_equal(end_offset_on(3), RECORDS);
+        close_cluster();
+    }
+}
+
+/* The receiver may have records that the source has lost from its page cache. */
+static void the_source_of_a_move_that_does_not_fsync_waits_for_its_receiver(void **state)
+{
+    open_cluster(1);
+    for (int id = CONTROLLER; id <= LAST_NODE; id++)
+        configure(id, "ringmain.durability=os");
+    start_cluster();
+    create_orders(1);
+    crash(3, SIM_KILL);
+    reassign((int32_t[]){3}, 1);
+    crash(2, SIM_POWER_CUT);
+    AWAIT(leader() < 0, PATIENCE_MS);
+    start(2);
+    wait_ms(PROMPTLY_MS);
+    assert_true(leader() < 0);
+    AWAIT(leader() == 2, PATIENCE_MS);
+    close_cluster();
+}
+
+/* Returns false if the broker had already joined the ISR after so many disk operations. */
+static bool crash_during_replacement(const char *drive, uint64_t operations)
+{
+    open_cluster(operations);
+    start_cluster();
+    create_orders(3);
+    produce_records();
+    stop(4);
+    mount_new_drive(4, "/a");
+    mount_new_drive(4, drive);
+    boot(4);
+    uint64_t due = sim_disk_operations(disk_of(4)) + operations;
+    AWAIT(sim_disk_operations(disk_of(4)) >= due || is_in_sync(4), PATIENCE_MS);
+    bool is_early = !is_in_sync(4);
+    for (int id = 2; id <= LAST_NODE; id++)
+        crash(id, SIM_KILL);
+    return is_early;
+}
+
+static void a_crash_after_a_drive_was_replaced_leaves_no_replica_out_of_elections(void **state)
+{
+    static const char *const drives[] = {"/a", "/m"};
+    marks_reset();
+    for (size_t i = 0; i < COUNT_OF(drives); i++) {
+        bool is_early = true;
+        for (uint64_t operations = 0; is_early; operations += 4) {
+            is_early = crash_during_replacement(drives[i], operations);
+            AWAIT(leader() < 0, PATIENCE_MS);
+            start(4);
+            AWAIT(replica_on(4) != NULL, PATIENCE_MS);
+            assert_int_equal(log_repair_offset(replica_on(4)->log), -1);
+            start(3);
+            AWAIT(leader() >= 0 && is_in_sync(3) && is_in_sync(4), PATIENCE_MS);
+            assert_int_equal(end_offset_on(4), RECORDS);
+            assert_null(strstr(warnings, "may have been moved"));
+            close_cluster();
+        }
+    }
+    assert_mark_reached(new_log_beside_missing_directory);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_source_of_a_move_leads_again_without_its_receiver),
+        cmocka_unit_test(the_source_of_a_move_that_does_not_fsync_waits_for_its_receiver),
+        cmocka_unit_test(a_crash_after_a_drive_was_replaced_leaves_no_replica_out_of_elections),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
