@@ -91,20 +91,13 @@ static int64_t retain_emptied_timestamp(struct log *log, struct segment *segment
 /* Kafka's largestTimestamp: without one, when the file was written last. */
 static int64_t newest_ms(struct log *log, struct segment *segment)
 {
-    char path[SEGMENT_PATH_MAX];
-    struct fs_info info;
     if (segment->max_timestamp < 0 && !segment->index_loaded) {
         /* Kept until it is known. */
         log->deletion.retention_waits = log_want_index(log, segment, NULL) == ERR_OK;
         return INT64_MAX;
     }
     int64_t timestamp = segment->max_timestamp >= 0 ? segment->max_timestamp : retain_emptied_timestamp(log, segment);
-    if (timestamp >= 0)
-        return timestamp;
-    if (!segment_path(log->directory, segment->base_offset, ".log", path) ||
-        fs_info(log_fs(log), path, &info) != ERR_OK)
-        return INT64_MAX;
-    return info.modified_ms;
+    return timestamp >= 0 ? timestamp : untimed_written_ms(log, segment);
 }
 
 int64_t log_last_written_ms(struct log *log)

@@ -1,6 +1,7 @@
 #include "core/log/log_sealed.h"
 
 #include "core/log/log_internal.h"
+#include "core/log/log_untimed.h"
 
 static int64_t sealed_end_offset(const struct log *log, const struct segment *segment)
 {
@@ -35,8 +36,6 @@ struct log_backlog log_backlog_from(const struct log *log, int64_t offset)
 /* A segment with timestamps in the future ages by its file's time (KAFKA-20609). INT64_MAX: not known yet. */
 static int64_t sealed_newest_ms(struct log *log, struct segment *segment, int64_t now_ms)
 {
-    char path[SEGMENT_PATH_MAX];
-    struct fs_info info;
     if (segment->max_timestamp < 0 && !segment->index_loaded) {
         enum err err = log_want_index(log, segment, NULL);
         MAYBE(err != ERR_OK); /* it is requested again at the next check */
@@ -44,9 +43,7 @@ static int64_t sealed_newest_ms(struct log *log, struct segment *segment, int64_
     }
     if (segment->max_timestamp >= 0 && segment->max_timestamp <= now_ms && !segment->untimed.is_present)
         return segment->max_timestamp;
-    bool is_known = !log_is_stalled(log) && segment_path(log->directory, segment->base_offset, ".log", path) &&
-                    fs_info(log_fs(log), path, &info) == ERR_OK;
-    return is_known ? info.modified_ms : INT64_MAX;
+    return untimed_written_ms(log, segment);
 }
 
 static int64_t sealed_local_limit(const struct topic_config *config, int64_t local, int64_t total)

@@ -2,6 +2,7 @@
 
 #include "core/log/log_internal.h"
 #include "core/log/walk.h"
+#include "io/base/coverage_mark.h"
 
 enum {
     UNTIMED_SAMPLE_BYTES = 256 << 10,
@@ -29,19 +30,37 @@ static enum err untimed_step(struct log *log, struct untimed_scan *scan);
 static void untimed_work(struct io_job *job, struct fs *fs);
 static void untimed_work_done(struct io_job *job);
 
+int64_t untimed_written_ms(struct log *log, const struct segment *segment)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct fs_info info;
+    if (segment == log_active(log) && log_has_buffered_bytes(log)) {
+        COVERAGE_MARK(buffered_bytes_count_as_written_now);
+        return io_wall_ms(log->io);
+    }
+    bool is_known = !log_is_stalled(log) && segment_path(log->directory, segment->base_offset, ".log", path) &&
+                    fs_info(log_fs(log), path, &info) == ERR_OK;
+    return is_known ? info.modified_ms : INT64_MAX;
+}
+
+static bool untimed_is_aged_by_file(const struct segment_untimed *untimed)
+{
+    return untimed->is_present || untimed->lacks_timestamp;
+}
+
 bool untimed_may_be_recent(struct log *log, struct segment *segment, int64_t since_ms)
 {
     const struct segment_untimed *untimed = &segment->untimed;
-    char path[SEGMENT_PATH_MAX];
-    struct fs_info info;
-    if (!untimed->is_present && untimed->checked_pos >= segment->size)
+    if (!untimed_is_aged_by_file(untimed) && untimed->checked_pos >= segment->size)
         return false;
-    if (log_is_stalled(log) || !segment_path(log->directory, segment->base_offset, ".log", path) ||
-        fs_info(log_fs(log), path, &info) != ERR_OK)
+    int64_t written_ms = untimed_written_ms(log, segment);
+    if (written_ms < since_ms)
+        return false;
+    if (untimed->lacks_timestamp)
+        COVERAGE_MARK(record_without_timestamp_keeps_its_segment);
+    if (written_ms == INT64_MAX || untimed_is_aged_by_file(untimed))
         return true;
-    if (info.modified_ms < since_ms)
-        return false;
-    if (!untimed->is_present && untimed_start(log, segment, -1) == ERR_OK) /* else the next call tries again */
+    if (untimed_start(log, segment, -1) == ERR_OK) /* else the next call tries again */
         untimed->scan->reads_all = true;
     return true;
 }
@@ -170,6 +189,7 @@ static enum err untimed_walk(struct untimed_scan *scan, int64_t below_pos)
         struct batch_header header;
         int64_t pos;
         err = walk_next(walk, &header, &pos);
+        scan->found.lacks_timestamp |= err == ERR_OK && untimed_lacks_timestamp(&header);
         if (err == ERR_OK && batch_is_untimed(&header))
             err = untimed_note(scan, &header, pos);
         else if (err == ERR_OK)
@@ -262,6 +282,7 @@ static void untimed_take(struct segment *segment, struct untimed_scan *scan)
     } else if (found.checked_pos == scan->walk.size) {
         found.checked_pos = segment->size;
     }
+    found.lacks_timestamp |= segment->untimed.lacks_timestamp;
     found.scan = scan;
     segment->untimed = found;
 }
@@ -277,8 +298,8 @@ static void untimed_work_done(struct io_job *job)
         return;
     }
     untimed_take(segment, scan);
-    bool continues =
-        scan->reads_all && list_empty(&scan->waiters) && !untimed->is_present && untimed->checked_pos < segment->size;
+    bool continues = scan->reads_all && list_empty(&scan->waiters) && !untimed_is_aged_by_file(untimed) &&
+                     untimed->checked_pos < segment->size;
     scan->timestamp = -1;
     if (!continues || untimed_step(segment->ref.log, scan) != ERR_OK)
         untimed_finish(scan, ERR_OK);

@@ -7,6 +7,7 @@
  *   a search by timestamp              the batches at both ends; every batch, if one of those is untimed
  *
  * A batch that is newer than its segment's time index, which was then shortened, counts like an untimed one.
+ * For retention and compaction, so does a batch whose records have no timestamp.
  *
  * Invariants: nothing is written, and what was found is kept in memory only. Segments that this process has written
  * without untimed batches are never read. Core: the log's shard. Memory: the log's. Errors: the disk's, and shortages.
@@ -17,6 +18,16 @@
 
 #include "core/log/segment.h"
 #include "core/wire/batch_time.h"
+
+/* The old formats do not count: their logs are compacted again from the start, which renews the file's time. */
+static inline bool untimed_lacks_timestamp(const struct batch_header *header)
+{
+    return UNLIKELY(header->max_timestamp < 0) && header->magic == BATCH_MAGIC && header->record_count > 0;
+}
+
+/* When the segment was last appended to, as its file tells it. Bytes in the write buffer have not changed the file's
+ * time yet, so they count as written now. INT64_MAX: not known. */
+int64_t untimed_written_ms(struct log *log, const struct segment *segment);
 
 /* Whether an untimed batch may have been written to the segment at or after since_ms. While that is not known the
  * result is true, and untimed.scan is the job that finds out. */

@@ -1,5 +1,5 @@
 #include "core/log/log_internal.h"
-#include "core/wire/batch_time.h"
+#include "core/log/log_untimed.h"
 #include "io/base/array.h"
 
 #include <stdio.h>
@@ -93,6 +93,7 @@ bool segment_note(struct mem *mem, struct segment *segment, const struct batch_h
     int64_t last_offset = base_offset + header->last_offset_delta;
     if (segment->first_timestamp < 0)
         segment->first_timestamp = batch_known_timestamp(header);
+    segment->untimed.lacks_timestamp |= untimed_lacks_timestamp(header);
     if (UNLIKELY(batch_is_untimed(header))) {
         segment->untimed.is_present = true;
         segment->untimed.noted_count++;

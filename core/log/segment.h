@@ -43,6 +43,7 @@ struct segment_untimed {
     int64_t modified_ms;       /* of the file; 0: not known */
     uint32_t noted_count;      /* by segment_note */
     bool is_present;           /* one was seen */
+    bool lacks_timestamp;      /* a batch was seen whose records have no timestamp at all */
     bool is_sampled;           /* the first and the last batches were read */
     struct untimed_scan *scan; /* NULL: no job is reading */
 };

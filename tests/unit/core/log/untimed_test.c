@@ -5,6 +5,7 @@
 #include "core/log/follower/log_follow.h"
 #include "core/log/log_export.h"
 #include "core/wire/compress.h"
+#include "tests/support/marks.h"
 #include "tests/unit/core/log/fixture.h"
 
 enum { HOUR_MS = 3600000, WEEK_MS = 168 * HOUR_MS, RECORDS = 10 };
@@ -123,6 +124,22 @@ static void an_expired_batch_does_not_take_newer_untimed_ones_with_it(void **sta
         log = restart(log, how);
         assert_int_equal(start_after_retention(log, now_ms), 0);
         assert_int_equal(start_after_retention(log, now_ms + WEEK_MS - HOUR_MS), 0);
+        assert_int_equal(start_after_retention(log, now_ms + WEEK_MS + HOUR_MS), log_end_offset(log));
+        close_log(log);
+    }
+}
+
+static void an_expired_batch_does_not_take_newer_records_without_a_timestamp_with_it(void **state)
+{
+    for (enum restart how = 0; how < RESTARTS; how++) {
+        struct log *log = open_empty();
+        int64_t now_ms = io_wall_ms(io);
+        append_many(log, now_ms - 2LL * WEEK_MS);
+        append(log, 1, 100, BATCH_NO_TIMESTAMP);
+        log = restart(log, how);
+        marks_reset();
+        assert_int_equal(start_after_retention(log, now_ms + WEEK_MS - HOUR_MS), 0);
+        assert_mark_reached(record_without_timestamp_keeps_its_segment);
         assert_int_equal(start_after_retention(log, now_ms + WEEK_MS + HOUR_MS), log_end_offset(log));
         close_log(log);
     }
@@ -324,6 +341,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         ON_DISK(an_expired_batch_does_not_take_newer_untimed_ones_with_it),
+        ON_DISK(an_expired_batch_does_not_take_newer_records_without_a_timestamp_with_it),
         ON_DISK(a_new_file_with_only_expired_batches_is_deleted),
         ON_DISK(a_shortened_time_index_does_not_expire_recent_records),
         ON_DISK(an_untimed_batch_rolls_a_segment_by_age),

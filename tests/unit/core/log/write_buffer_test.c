@@ -4,6 +4,7 @@
 #include "io/reactor/backend.h"
 #include "io/sim/sim_drive.h"
 #include "core/journal/replay.h"
+#include "tests/support/marks.h"
 #include "tests/unit/core/log/room.h"
 
 enum { CHUNK = 256 << 10, SMALL = 16000, MODEL_BYTES = 8 << 20, BATCHES_MAX = 4096, MS = 1000000 };
@@ -15,10 +16,12 @@ static struct log_budget budget;
 static uint8_t model[MODEL_BYTES], actual[MODEL_BYTES]; /* the segment; each batch has one record */
 static int64_t positions[BATCHES_MAX];                  /* by offset */
 static struct batch_header header;
+static bool has_timestamps;
 
 static void buffer_open(uint64_t seed)
 {
     room_open(seed);
+    has_timestamps = true;
     config.segment_bytes = 1 << 30;
     config.index_interval_bytes = 4096;
     budget = (struct log_budget){.limit_bytes = 1 << 30, .write_buffer_bytes = CHUNK};
@@ -60,7 +63,8 @@ static struct log_piece buffer_next_piece(size_t size)
     assert_true(offset + 1 < BATCHES_MAX);
     memset(value, (int)prng_below(sim_prng(sim), 256), size);
     batch_builder_init(&builder, bytes, (size_t)(MODEL_BYTES - positions[offset]));
-    assert_true(batch_builder_add(&builder, 1000 + offset, SLICE_NULL, slice_of(value, size), SLICE_NULL, 0));
+    int64_t timestamp_ms = has_timestamps ? 1000 + offset : BATCH_NO_TIMESTAMP;
+    assert_true(batch_builder_add(&builder, timestamp_ms, SLICE_NULL, slice_of(value, size), SLICE_NULL, 0));
     struct slice batch = batch_builder_finish(&builder, NULL);
     batch_set_offset(bytes, offset, 0);
     assert_int_equal(batch_read_header(batch.data, batch.length, &header), ERR_OK);
@@ -223,6 +227,21 @@ static void the_size_of_the_buffer_follows_the_rate_of_the_log(void **state)
     buffer_produce_slowly(1, 0);
     assert_null(tested->buffer);
     buffer_expect_in_file(log_end_offset(tested));
+}
+
+static void a_buffered_record_without_a_timestamp_is_kept_for_the_retention_time(void **state)
+{
+    enum { RETENTION_MS = 300, PAUSE_MS = 20 };
+    has_timestamps = false;
+    config.retention_ms = RETENTION_MS;
+    marks_reset();
+    for (int i = 0; i < 300; i++) {
+        buffer_produce_slowly(1, PAUSE_MS);
+        assert_int_equal(log_retain(tested, io_wall_ms(io), log_end_offset(tested)), 0);
+    }
+    assert_mark_reached(buffered_bytes_count_as_written_now);
+    buffer_run_for(INT64_C(2000) * MS); /* the buffer is written after a second */
+    assert_int_equal(log_retain(tested, io_wall_ms(io), log_end_offset(tested)), 1);
 }
 
 static void a_slow_log_allocates_nothing_ahead_on_a_drive_with_little_space(void **state)
@@ -645,6 +664,7 @@ int main(void)
         BUFFER_TEST(an_append_that_is_acknowledged_at_once_is_in_the_file),
         BUFFER_TEST(an_idle_log_completes_its_file_and_frees_its_buffer),
         BUFFER_TEST(the_size_of_the_buffer_follows_the_rate_of_the_log),
+        BUFFER_TEST(a_buffered_record_without_a_timestamp_is_kept_for_the_retention_time),
         BUFFER_TEST(a_slow_log_allocates_nothing_ahead_on_a_drive_with_little_space),
         BUFFER_TEST(a_log_is_not_buffered_when_memory_is_short),
         BUFFER_TEST(a_stopped_log_has_a_complete_file),
