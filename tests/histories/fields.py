@@ -121,7 +121,7 @@ def _fetched_fields(position: Fields, entry: Fields) -> Verdicts:
 
 
 def _fetch_progress(request: Fields, session: FetchSession, sizes: dict[Key, int]) -> Verdicts:
-    """No client of these tests reads a compacted or tiered topic."""
+    """No client of these tests reads a compacted topic."""
     for key, entry in session.reported.items():
         position = session.positions[key]
         if entry["ErrorCode"] or _is_redirected(entry) or _end(request, entry) <= position["FetchOffset"]:

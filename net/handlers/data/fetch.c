@@ -312,7 +312,8 @@ void handle_fetch(struct request *request)
     message->max_bytes = MIN(message->max_bytes, most);
     message->min_bytes = MIN(message->min_bytes, message->max_bytes);
     int64_t wait_ms = MAX(message->max_wait_ms, 0);
-    fetch->deadline_ns = io_now_ns(request->io) + wait_ms * 1000000;
+    fetch->begun_ns = io_now_ns(request->io);
+    fetch->deadline_ns = fetch->begun_ns + wait_ms * 1000000;
     if (!make_parts(fetch))
         fetch_give_up(fetch);
     else if (fetch->error != KAFKA_ERROR_NONE)

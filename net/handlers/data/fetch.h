@@ -89,11 +89,12 @@ struct fetch {
     struct watch_wait wait;
     struct fetch_part *triggered; /* what the shard that ended the wait has read; its `watch` is NULL if nothing */
     struct io_timer timer;
-    int64_t deadline_ns;
+    int64_t begun_ns, deadline_ns; /* of the wait that the client has asked for */
     int64_t wait_ns; /* when the last wait began */
     int64_t waiting_bytes; /* what the present wait counts against the broker's waiting_fetch_bytes */
-    bool timed_out, has_read;
-    bool awaits_pending; /* the client's own wait is over, and deadline_ns is that for pending records */
+    bool timed_out;
+    bool awaits_pending; /* that wait is over, and the fetch waits for records below the end that it would report */
+    int64_t pending_since_ns, pending_until_ns;
 };
 
 /* fetch.c */

@@ -1,5 +1,6 @@
 /* The rounds of a fetch; fetch.h has the diagram. Kafka: DelayedFetch. */
 #include "core/wire/error.h"
+#include "io/base/coverage_mark.h"
 #include "io/base/duration.h"
 #include "net/broker/endpoints.h"
 #include "net/conn/conn_watch.h"
@@ -13,7 +14,7 @@ enum {
     FETCH_WIDE_BYTES = 32 << 10,
     FETCH_PAUSE_MAX_MS = 500,
     FETCH_PENDING_MS = 10000,      /* an fsync on a busy drive may take seconds */
-    FETCH_URGENT_PENDING_MS = 500, /* while another partition has an error to report */
+    FETCH_URGENT_PENDING_MS = 100, /* while another partition's error or the connection's next request waits */
 };
 
 static void fetch_wait(struct fetch *fetch, int64_t missing_bytes);
@@ -169,51 +170,55 @@ static bool fetch_may_wait(const struct fetch *fetch)
 }
 
 /* Clients take a response without any records for a gap from compaction if it reports an end above the fetch offset,
- * and skip that offset (docs/responses.md). The broker's own readers do not. */
+ * and skip that offset (docs/responses.md). Followers and the broker's own readers do not. */
 static bool fetch_part_looks_compacted(const struct fetch *fetch, const struct fetch_part *part)
 {
-    return part->read.is_pending && fetch->total_bytes == 0 && !fetch_part_is_urgent(part) &&
+    bool lacks_records = part->read.is_pending || part->read.awaits_remote;
+    return lacks_records && fetch->total_bytes == 0 && !fetch_part_is_urgent(part) && fetch->replica_id < 0 &&
            request_has_conn(fetch->request);
 }
 
-/* Such a fetch waits for its first records, whatever its min_bytes and max_wait_ms. False: it responds now. */
-static bool fetch_extend_for_pending(struct fetch *fetch)
+/* Until when a fetch without any records waits for those of this part. 0: there are none to wait for. */
+static int64_t fetch_part_pending_deadline_ns(const struct fetch *fetch, const struct fetch_part *part)
 {
-    bool looks_compacted = false;
-    for (int32_t i = 0; i < fetch->count && fetch->total_bytes == 0; i++)
-        looks_compacted |= fetch_part_looks_compacted(fetch, &fetch->parts[i]);
-    if (LIKELY(!looks_compacted) || fetch->request->is_abandoned)
-        return false;
-    int64_t now_ns = io_now_ns(fetch->request->io);
-    int64_t deadline_ns = now_ns + (fetch_is_urgent(fetch) ? FETCH_URGENT_PENDING_MS : FETCH_PENDING_MS) * NS_PER_MS;
-    fetch->deadline_ns = fetch->awaits_pending ? MIN(fetch->deadline_ns, deadline_ns) : deadline_ns;
-    fetch->awaits_pending = true;
-    return now_ns < fetch->deadline_ns;
+    if (UNLIKELY(part->read.awaits_remote) && !fetch_part_is_urgent(part)) {
+        int64_t wait_ms = fetch->request->shard->image->config->remote_fetch_max_wait_ms;
+        return MAX(fetch->deadline_ns, fetch->begun_ns + wait_ms * NS_PER_MS);
+    }
+    return fetch_part_looks_compacted(fetch, part) ? fetch->pending_since_ns + FETCH_PENDING_MS * NS_PER_MS : 0;
 }
 
-/* A partition whose records are still pending gets the error that every client retries. */
+/* A fetch waits for its first records if they await an fsync or a download, whatever its min_bytes and max_wait_ms.
+ * Records of other partitions end that wait as usual. Returns its end, or 0 if the fetch responds now. */
+static int64_t fetch_extend_for_pending(struct fetch *fetch)
+{
+    if (LIKELY(fetch->total_bytes > 0) || fetch->watches == NULL || fetch->request->is_abandoned)
+        return 0;
+    int64_t now_ns = io_now_ns(fetch->request->io), deadline_ns = 0;
+    if (!fetch->awaits_pending)
+        fetch->pending_since_ns = now_ns;
+    for (int32_t i = 0; i < fetch->count; i++)
+        deadline_ns = MAX(deadline_ns, fetch_part_pending_deadline_ns(fetch, &fetch->parts[i]));
+    if (LIKELY(deadline_ns <= now_ns))
+        return 0;
+    if (fetch->request->is_in_the_way)
+        COVERAGE_MARK(pending_fetch_gives_way);
+    if (fetch->request->is_in_the_way || fetch_is_urgent(fetch))
+        deadline_ns = MIN(deadline_ns, fetch->pending_since_ns + FETCH_URGENT_PENDING_MS * NS_PER_MS);
+    fetch->awaits_pending = true;
+    return now_ns < deadline_ns ? deadline_ns : 0;
+}
+
+/* A partition whose records are still not available gets the error that every client retries. */
 static void fetch_respond(struct fetch *fetch)
 {
-    for (int32_t i = 0; i < fetch->count && fetch->total_bytes == 0; i++)
-        if (UNLIKELY(fetch_part_looks_compacted(fetch, &fetch->parts[i])))
-            partition_refuse_read(&fetch->parts[i].read, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
-    fetch_answer(fetch);
-}
-
-/* A fetch that has only remote records to return waits remote.fetch.max.wait.ms for them, even if its client asked for
- * less. Other partitions end that wait as usual. */
-static void fetch_extend_for_remote(struct fetch *fetch)
-{
-    const struct broker_config *config = fetch->request->shard->image->config;
-    if (fetch->total_bytes > 0 || !config->remote_log_storage_system_enable)
-        return;
-    int64_t deadline_ns = io_now_ns(fetch->request->io) + config->remote_fetch_max_wait_ms * NS_PER_MS;
-    for (int32_t i = 0; i < fetch->count; i++) {
-        if (!fetch->parts[i].read.awaits_remote)
+    for (int32_t i = 0; i < fetch->count && fetch->total_bytes == 0; i++) {
+        if (LIKELY(!fetch_part_looks_compacted(fetch, &fetch->parts[i])))
             continue;
-        fetch->deadline_ns = MAX(deadline_ns, fetch->deadline_ns);
-        fetch->message.min_bytes = fetch->message.min_bytes > 0 ? fetch->message.min_bytes : 1;
+        COVERAGE_MARK(fetch_reports_unavailable_records);
+        partition_refuse_read(&fetch->parts[i].read, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
     }
+    fetch_answer(fetch);
 }
 
 /* Only now is it known which bytes the response takes. Verifying all that were found would read far more. */
@@ -251,19 +256,24 @@ void fetch_round_read_done(struct fetch *fetch)
     }
     fetch_restore_order(fetch);
     fetch_divide_bytes(fetch);
-    if (!fetch->has_read)
-        fetch_extend_for_remote(fetch);
-    fetch->has_read = true;
     int64_t missing_bytes = fetch_missing_bytes(fetch);
-    if (missing_bytes > 0 && fetch_may_wait(fetch))
+    if (missing_bytes > 0 && fetch_may_wait(fetch)) {
         fetch_wait(fetch, missing_bytes);
-    else if (fetch_extend_for_pending(fetch))
+        return;
+    }
+    fetch->pending_until_ns = fetch_extend_for_pending(fetch);
+    if (fetch->pending_until_ns != 0)
         fetch_wait(fetch, 1);
     else
         fetch_verify_and_respond(fetch);
 }
 
 /* ---- waiting ----------------------------------------------------------------------------------------------------- */
+
+static int64_t fetch_wait_deadline_ns(const struct fetch *fetch)
+{
+    return fetch->awaits_pending ? fetch->pending_until_ns : fetch->deadline_ns;
+}
 
 /* A consumer's fetch of many partitions holds far more memory than its request has bytes. */
 static bool fetch_take_room(struct fetch *fetch)
@@ -288,7 +298,7 @@ static void fetch_return_room(struct fetch *fetch)
 static void fetch_skip_wait(struct fetch *fetch)
 {
     struct request *request = fetch->request;
-    int64_t left_ms = (fetch->deadline_ns - io_now_ns(request->io)) / NS_PER_MS;
+    int64_t left_ms = (fetch_wait_deadline_ns(fetch) - io_now_ns(request->io)) / NS_PER_MS;
     struct client_limit limit = {"memory of waiting fetches", "ringmain.memory.bytes",
                                  budget_total(&request->shard->broker->waiting_fetch_bytes),
                                  "responded without waiting"};
@@ -317,7 +327,7 @@ static void fetch_timed_out(struct io_timer *timer)
         fetch_wait_done(&fetch->wait);
 }
 
-/* The connection has ended, or a follower has sent another request: the wait ends in the next iteration. */
+/* The connection has ended, or the fetch gives way to its next request: the wait ends in the next iteration. */
 static void fetch_abandoned(struct request *request)
 {
     struct fetch *fetch = request->handler_state;
@@ -354,14 +364,14 @@ static void fetch_wait(struct fetch *fetch, int64_t missing_bytes)
     }
     fetch_watches_note_wait(fetch);
     fetch->timer.fire = fetch_timed_out;
-    if (io_timer_start(request->io, &fetch->timer, fetch->deadline_ns) != ERR_OK) {
+    if (io_timer_start(request->io, &fetch->timer, fetch_wait_deadline_ns(fetch)) != ERR_OK) {
         fetch_return_room(fetch);
         fetch_verify_and_respond(fetch);
         return;
     }
     request->handler_state = fetch;
     request->abandoned = fetch_abandoned;
-    request->gives_way = fetch->replica_id >= 0;
+    request->gives_way = fetch->replica_id >= 0 || (fetch->awaits_pending && !request->is_in_the_way);
     fetch->wait_ns = io_now_ns(request->io);
     if (request->waits_ns == 0)
         request->waits_ns = fetch->wait_ns;

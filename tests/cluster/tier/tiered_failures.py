@@ -133,7 +133,7 @@ def without_the_catalog_remote_reads_wait_and_nothing_expires(cluster: Cluster) 
         alter(cluster, "retention.ms=1")
         remote, local = (fetch(leader, {TOPIC: [at]}, 3000)[TOPIC][0] for at in (0, 3))
         problems = differences({
-            "a remote fetch": ((0, False), (remote["ErrorCode"], bool(remote["Records"]))),
+            "a remote fetch": ((wire.Code.NOT_LEADER_OR_FOLLOWER, False), (remote["ErrorCode"], bool(remote["Records"]))),
             "a local fetch": ((0, True), (local["ErrorCode"], bool(local["Records"]))),
             "the start": (0, offset(leader, TOPIC, EARLIEST)),
         })  # fmt: skip

@@ -7,7 +7,7 @@ import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.harness import frames
+from tests.harness import frames, wire
 from tests.harness.minio import FaultProxy, Minio
 from tests.harness.monitoring import metrics, open_metrics_ports
 from tests.harness.nodes import MANY_SHARDS, Cluster, Node, wait_for
@@ -33,7 +33,7 @@ def consume(node: Node, topic: str, partitions: range, batch: bytes, end: int) -
             response, at = frames.call(connection, frames.FETCH, 4, body), 16 + len(frames.string(topic))
             for _ in range(len(offsets)):
                 partition, code, length = struct.unpack_from(">ih20xi", response, at)
-                if code:
+                if code not in (0, wire.Code.NOT_LEADER_OR_FOLLOWER):  # That one says that no download has ended within the wait.
                     return [f"{topic}-{partition} returns error {code} at offset {offsets[partition]}"]
                 at += 30
                 for start in range(at, at + length - len(batch) + 1, len(batch)):

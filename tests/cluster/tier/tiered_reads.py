@@ -65,15 +65,15 @@ def check_stalled_store(node: Node, proxy: FaultProxy, batch: bytes, partitions:
         problems.append(f"a fetch of local and stalled remote partitions returns {mixed}")
     began = time.monotonic()
     alone = fetch(node, {"wide": [0]}, 0)["wide"][0]
-    if alone["ErrorCode"] or time.monotonic() - began < 0.4:
-        problems.append(f"a remote fetch does not wait for remote.fetch.max.wait.ms: {alone}")
+    if alone["ErrorCode"] != wire.Code.NOT_LEADER_OR_FOLLOWER or time.monotonic() - began < 0.4:
+        problems.append(f"a remote fetch does not end with a retriable error after remote.fetch.max.wait.ms: {alone}")
     if (code := list_offset(node, "wide", 0, timeout_ms=100)["ErrorCode"]) != wire.Code.REQUEST_TIMED_OUT:
         problems.append(f"a search by timestamp in a stalled store ends with error {code}")
     proxy.choose = lambda method, target: Fault.NONE
     starts = [0] * partitions
     while not all(starts) and time.monotonic() - began < PATIENCE_SECONDS:
         for i, part in enumerate(fetch(node, {"wide": starts}, 5000)["wide"]):
-            if part["ErrorCode"] or (part["Records"] and part["Records"][16:] != batch[16:]):
+            if part["ErrorCode"] not in (0, wire.Code.NOT_LEADER_OR_FOLLOWER) or (part["Records"] and part["Records"][16:] != batch[16:]):
                 return [*problems, f"wide-{i} returns {part}"]
             starts[i] += bool(part["Records"])
     downloads = [request for request in proxy.requests if request[0] == "GET" and "/wide-" in request[1] and request[1].endswith(".log")]

@@ -164,8 +164,8 @@ static void check_fields(const struct exchange *exchange, const struct fetch_pla
          request->isolation_level == PARTITION_READ_COMMITTED || data->aborted_transactions.count <= 0);
 }
 
-/* The response does not show these exceptions, so the broker's log is consulted. */
-static bool is_compacted_or_remote(const struct exchange *exchange, const struct fetch_place *place)
+/* The response does not show this exception, so the broker's log is consulted. */
+static bool is_compacted(const struct exchange *exchange, const struct fetch_place *place)
 {
     const struct broker *broker = exchange->host->broker;
     for (int shard = 0; shard < broker->data_shards; shard++)
@@ -174,9 +174,8 @@ static bool is_compacted_or_remote(const struct exchange *exchange, const struct
             if (partition->index != place->wanted.partition || partition->log == NULL ||
                 !(uuid_equal(partition->topic_id, place->topic_id) || strcmp(partition->topic, place->name) == 0))
                 continue;
-            bool is_compacted = (partition->config->cleanup_policy & CONFIG_CLEANUP_COMPACT) &&
-                                place_end_offset(exchange, place) <= partition->high_watermark;
-            return is_compacted || place->wanted.fetch_offset < log_local_start_offset(partition->log);
+            return (partition->config->cleanup_policy & CONFIG_CLEANUP_COMPACT) &&
+                   place_end_offset(exchange, place) <= partition->high_watermark;
         }
     return true; /* it was deleted after the read */
 }
@@ -186,8 +185,7 @@ static void check_progress(const struct exchange *exchange)
     EACH (place, *exchange->places)
         if (place->data == NULL || !is_redirected(place->data))
             RULE(exchange, "fetch-progress",
-                 place->wanted.fetch_offset >= place_end_offset(exchange, place) ||
-                     is_compacted_or_remote(exchange, place));
+                 place->wanted.fetch_offset >= place_end_offset(exchange, place) || is_compacted(exchange, place));
 }
 
 static void check_endpoints(const struct exchange *exchange)

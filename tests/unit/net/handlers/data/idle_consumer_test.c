@@ -2,6 +2,7 @@
  * Method: a whole simulated broker with 16 shards. One connection fetches 16 partitions, another produces. */
 #include "io/base/duration.h"
 #include "net/broker/shard.h"
+#include "tests/support/marks.h"
 #include "tests/support/share_test.h"
 
 enum { SHARDS = 16, PARTITIONS = 16, PRODUCER = 1, ADMIN = 2, LONG_WAIT_MS = 5000 };
@@ -198,11 +199,54 @@ static void the_error_of_another_partition_waits_only_briefly_for_a_hung_drive(v
     int64_t start_ms = now_ms();
     uint64_t messages = message_count();
     assert_int_equal(fetch(LONG_WAIT_MS), 0);
-    assert_in_range(now_ms() - start_ms, 500, 510);
+    assert_in_range(now_ms() - start_ms, 100, 110);
     assert_in_range(message_count() - messages, 0, 100);
     assert_int_equal(consumer.errors[0], KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
     assert_int_equal(consumer.errors[1], KAFKA_ERROR_OFFSET_OUT_OF_RANGE);
     pass(2000);
+}
+
+static void send_api_versions(void)
+{
+    struct api_versions_request request = {.client_software_name = SLICE_LITERAL("test"),
+                                           .client_software_version = SLICE_LITERAL("1")};
+    assert_int_equal(client_send(&handler.client, CLIENT_ANY_BROKER, API_VERSIONS, &request), ERR_OK);
+}
+
+static void await_api_versions(void)
+{
+    struct api_versions_response response;
+    assert_int_equal(client_receive(&handler.client, CLIENT_ANY_BROKER, &response, &handler.arena), ERR_OK);
+}
+
+static void the_wait_for_a_hung_drive_does_not_hold_up_the_next_request(void **state)
+{
+    enum { WAIT_MS = 500 };
+    produce_on_hung_drive(state, 8000);
+    assert_int_equal(fetch(0), 1);
+    for (int after_ms = 0; after_ms <= 4 * WAIT_MS; after_ms += 4 * WAIT_MS) { /* within its own wait, and later */
+        int64_t start_ms = now_ms();
+        marks_reset();
+        send_fetch(WAIT_MS);
+        pass(after_ms);
+        send_api_versions();
+        assert_int_equal(receive_fetch(), 0);
+        await_api_versions();
+        assert_in_range(now_ms() - start_ms, after_ms, MAX(after_ms, WAIT_MS + 100) + 10);
+        assert_int_equal(consumer.errors[0], KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+        assert_mark_reached(pending_fetch_gives_way);
+    }
+    pass(8000);
+}
+
+static void the_next_request_does_not_turn_an_ordinary_fsync_into_an_error(void **state)
+{
+    produce_on_hung_drive(state, 30);
+    assert_int_equal(fetch(0), 1);
+    send_fetch(0);
+    send_api_versions();
+    assert_int_equal(receive_fetch(), 1);
+    await_api_versions();
 }
 
 static void a_record_that_a_consumer_waits_for_takes_at_most_five_messages(void **state)
@@ -490,6 +534,8 @@ int main(void)
         BOTH(a_record_that_is_not_durable_is_reported_and_does_not_delay_other_partitions),
         BOTH(a_hung_drive_gives_a_retriable_error_instead_of_an_empty_response),
         BOTH(the_error_of_another_partition_waits_only_briefly_for_a_hung_drive),
+        BOTH(the_wait_for_a_hung_drive_does_not_hold_up_the_next_request),
+        BOTH(the_next_request_does_not_turn_an_ordinary_fsync_into_an_error),
         BOTH(a_fetch_that_does_not_wait_sees_every_acknowledged_record),
         BOTH(a_consumer_that_seeks_back_gets_the_records_again),
         BOTH(a_wait_for_min_bytes_ends_with_the_record_that_completes_them),

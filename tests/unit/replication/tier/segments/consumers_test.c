@@ -1,5 +1,7 @@
 /* Goal:   the remote fetch quota delays only remote records, and the metrics count them for every kind of consumer.
+ *         Remote records that are not available yet never look like a gap.
  * Method: a simulated broker and store; see fixture.h. */
+#include "tests/support/marks.h"
 #include "tests/support/share_test.h"
 #include "tests/unit/replication/tier/segments/fixture.h"
 
@@ -29,9 +31,9 @@ static uint64_t total_of(enum metric metric)
     return total;
 }
 
-static void expect_no_remote_records(const fetched *answer)
+static void expect_no_remote_records(const fetched *answer, int16_t error)
 {
-    assert_int_equal(answer->error_code, KAFKA_ERROR_NONE);
+    assert_int_equal(answer->error_code, error);
     assert_int_equal(answer->records.data.length, 0);
 }
 
@@ -48,7 +50,7 @@ static void expect_local_records_beside_throttled_ones(const struct topic *local
     handler_ask(API_FETCH, &request, &response);
     assert_int_equal(response.throttle_time_ms, 0);
     assert_int_equal(response.responses.count, 2);
-    expect_no_remote_records(response.responses.items[0].partitions.items);
+    expect_no_remote_records(response.responses.items[0].partitions.items, KAFKA_ERROR_NONE);
     assert_true(response.responses.items[1].partitions.items->records.data.length > 0);
 }
 
@@ -60,7 +62,7 @@ static void an_exhausted_fetch_quota_delays_neither_local_fetches_nor_producers(
                      KAFKA_ERROR_NONE);
     expect_readable(0, 1); /* uses the quota of the next 50 seconds */
     for (int round = 0; round < 10; round++) {
-        expect_no_remote_records(handler_fetch(&topic, 0, 1, WAIT_MS));
+        expect_no_remote_records(handler_fetch(&topic, 0, 1, WAIT_MS), KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
         int64_t began_ms = now_ms();
         assert_int_equal(handler_produce(&local, 0, handler_text("value"), 1)->error_code, KAFKA_ERROR_NONE);
         assert_true(handler_fetch(&topic, 0, LOCAL_OFFSET, WAIT_MS)->records.data.length > RECORD_BYTES);
@@ -69,6 +71,50 @@ static void an_exhausted_fetch_quota_delays_neither_local_fetches_nor_producers(
     }
     assert_true(total_of(METRIC_REMOTE_FETCH_THROTTLED) > 0);
     expect_readable(1, 2);
+}
+
+static void expect_retriable_error_after(int32_t max_wait_ms, int64_t expected_ms)
+{
+    int64_t began_ms = now_ms();
+    marks_reset();
+    expect_no_remote_records(handler_fetch(&topic, 0, 0, max_wait_ms), KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    assert_in_range(now_ms() - began_ms, expected_ms, expected_ms + LOCAL_FETCH_MS);
+    assert_mark_reached(fetch_reports_unavailable_records);
+}
+
+static void a_store_that_fails_or_hangs_gives_a_retriable_error_instead_of_an_empty_response(void **state)
+{
+    enum { REMOTE_WAIT_MS = 500 }; /* the default of remote.fetch.max.wait.ms */
+    const struct sim_store_faults outages[] = {
+        {.is_down = true}, {.error_ppm = 1000000}, {.get_refusal = "AccessDenied"}, {.is_stalled = true}};
+    create_with_remote_records();
+    for (size_t i = 0; i < COUNT_OF(outages); i++) {
+        *sim_store_faults(handler.host.sim) = outages[i];
+        expect_retriable_error_after(0, REMOTE_WAIT_MS);
+        expect_retriable_error_after(WAIT_MS, WAIT_MS);
+    }
+    *sim_store_faults(handler.host.sim) = (struct sim_store_faults){0};
+    expect_readable(0, LOCAL_OFFSET + 1);
+}
+
+static void the_wait_for_the_store_does_not_hold_up_the_next_request(void **state)
+{
+    struct fetch_request remote, local;
+    struct fetch_response response;
+    create_with_remote_records();
+    assert_int_equal(try_alter(OF_BROKER, SETTINGS("remote.fetch.max.wait.ms=20000"))->error_code, KAFKA_ERROR_NONE);
+    set_store_down(true);
+    handler_fetch_request(&topic, 0, 0, 0, &remote);
+    handler_fetch_request(&topic, 0, LOCAL_OFFSET, 0, &local);
+    int64_t began_ms = now_ms();
+    assert_int_equal(client_send(&handler.client, CLIENT_ANY_BROKER, API_FETCH, &remote), ERR_OK);
+    assert_int_equal(client_send(&handler.client, CLIENT_ANY_BROKER, API_FETCH, &local), ERR_OK);
+    assert_int_equal(client_receive(&handler.client, CLIENT_ANY_BROKER, &response, &handler.arena), ERR_OK);
+    expect_no_remote_records(response.responses.items[0].partitions.items, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(client_receive(&handler.client, CLIENT_ANY_BROKER, &response, &handler.arena), ERR_OK);
+    assert_true(response.responses.items[0].partitions.items->records.data.length > RECORD_BYTES);
+    assert_in_range(now_ms() - began_ms, 0, 100 + 2 * LOCAL_FETCH_MS);
+    set_store_down(false);
 }
 
 static void expect_remote_fetch_bytes(uint64_t bytes)
@@ -99,6 +145,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TIERING_TEST(an_exhausted_fetch_quota_delays_neither_local_fetches_nor_producers),
+        TIERING_TEST(a_store_that_fails_or_hangs_gives_a_retriable_error_instead_of_an_empty_response),
+        TIERING_TEST(the_wait_for_the_store_does_not_hold_up_the_next_request),
         TIERING_TEST(the_remote_bytes_of_share_consumers_are_counted_for_each_delivery),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

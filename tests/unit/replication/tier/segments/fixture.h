@@ -181,7 +181,8 @@ static inline void expect_readable(int64_t offset, int64_t end_offset)
         const fetched *answer = handler_fetch(&topic, 0, offset, 500);
         struct slice rest = answer->records.data;
         struct batch_header header;
-        assert_int_equal(answer->error_code, KAFKA_ERROR_NONE);
+        if (answer->error_code != KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER) /* else the download takes longer */
+            assert_true(answer->error_code == KAFKA_ERROR_NONE && rest.length > 0);
         assert_in_range(attempts, 0, 100);
         for (; batch_read_header(rest.data, rest.length, &header) == ERR_OK && header.size <= rest.length;
              rest = slice_of(rest.data + header.size, rest.length - header.size)) {
