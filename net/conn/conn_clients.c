@@ -177,6 +177,18 @@ void conn_clients_collect(struct conn_server *server, struct client_summary *sum
         client_table_collect(server->_clients, io_now_ns(server->io), summary);
 }
 
+bool conn_clients_are_connected(struct conn_server *server)
+{
+    LIST_EACH_ENTRY (struct conn, conn, &server->_conns, link) {
+        if (conn->closing || server->config->listeners_parsed[conn->session.listener].is_controller)
+            continue;
+        const struct client_entry *entry = conn_clients_entry(conn);
+        if (entry == NULL || !entry->key.is_node)
+            return true;
+    }
+    return false;
+}
+
 static bool conn_clients_id_matches(const char *id, struct slice wanted)
 {
     bool is_prefix = wanted.data[wanted.length - 1] == '*';

@@ -33,6 +33,8 @@ void conn_clients_note_software(const struct request *request, struct slice name
 void conn_clients_note_first_batch(const struct request *request, int64_t producer_id); /* its sequence is 0 */
 
 void conn_clients_collect(struct conn_server *server, struct client_summary *summary);
+/* Whether a broker listener has a connection that is not another node's. */
+bool conn_clients_are_connected(struct conn_server *server);
 
 /* A connection must match each part that is not empty. A client id that ends with * is a prefix. */
 struct conn_selection {

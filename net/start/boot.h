@@ -35,6 +35,8 @@ struct shard_call {
     struct boot *boot;
     struct shard *shard;
     struct shard_data_stop stop;
+    struct io_call client_check; /* separate, because a failure may begin the stop while it is in flight */
+    bool has_clients;            /* its result */
     struct io_timer stall_timer; /* while the shutdown waits for the connections and the fetchers */
     int log_users;               /* how many of these two have not stopped yet */
     bool are_fetchers_stopping;
@@ -52,6 +54,14 @@ struct join {
     struct metadata_watcher watcher;
     bool has_new_disk; /* missing_dirs_were_replaced, of the image at the start */
 };
+
+/* The time after the handover of the partitions in which the broker still responds to its clients. */
+struct boot_linger {
+    struct io_scatter checks; /* to every data shard: whether a client is connected */
+    int64_t until_ns;
+    bool is_checking, has_clients;
+};
+
 enum { BOOT_LEVELS_MAX = 32 };
 
 struct boot {
@@ -81,6 +91,7 @@ struct boot {
     struct io_timer poll_timer; /* polls the control shard's work during the shutdown */
     struct log_dirs_unwatch unwatch;
     struct bucket_leave last_backup;
+    struct boot_linger linger;
     enum boot_stage stage;
     size_t next_step; /* of boot_advance */
     bool clean, stop_wanted;
@@ -108,7 +119,7 @@ void boot_bind(struct boot *boot);    /* conn_server_bind on every shard */
 
 /* ---- stop.c ---- */
 
-void boot_hand_over(struct boot *boot);                            /* resigns as quorum leader, then calls boot_stop */
+void boot_linger(struct boot *boot);                               /* then the quorum's handover, and boot_stop */
 void boot_stop(struct boot *boot);                                 /* connections, logs, metadata, loops */
 void boot_end(struct boot *boot);                                  /* the loops alone */
 void boot_fail(struct boot *boot, const char *what, enum err err); /* ERR_OK: `what` is the whole message */
@@ -130,7 +141,9 @@ const struct quorum_options *join_options(struct boot *boot);
 void join_bind(struct boot *boot);
 void join_start_quorum(struct boot *boot);
 void join_register(struct boot *boot);
-bool join_leave(struct boot *boot); /* false: no controlled shutdown; else boot_hand_over follows */
+bool join_leave(struct boot *boot); /* false: no controlled shutdown; else boot_linger follows */
+/* Another broker is serving, and a controller runs that can make it the leader. */
+bool join_has_successor(struct boot *boot);
 
 static inline struct boot *boot_of(struct broker *broker)
 {

@@ -306,10 +306,21 @@ static void join_left(struct lifecycle *lifecycle)
 {
     struct boot *boot = CONTAINER_OF(lifecycle, struct boot, control.member.lifecycle);
     if (lifecycle->state == LIFECYCLE_LEFT && boot->stage == BOOT_LEAVING)
-        boot_hand_over(boot);
+        boot_linger(boot);
 }
 
 bool join_leave(struct boot *boot)
 {
     return lifecycle_leave(&boot->control.member.lifecycle, join_left);
+}
+
+bool join_has_successor(struct boot *boot)
+{
+    const struct image *image = metadata_latest(boot->control.metadata);
+    if (quorum_is_deserted(metadata_quorum(boot->control.metadata)))
+        return false;
+    for (const struct image_broker *other = image->brokers; other != image->brokers + image->broker_count; other++)
+        if (other->id != image->node_id && !other->fenced && !other->in_controlled_shutdown)
+            return true;
+    return false;
 }

@@ -4,16 +4,22 @@
 
 #include "core/coordinator/groups.h"
 #include "core/coordinator/txns.h"
+#include "io/base/coverage_mark.h"
 #include "io/reactor/diag.h"
 #include "net/broker/node_tls.h"
 #include "net/broker/share/service.h"
 #include "net/auth/authenticator.h"
+#include "net/conn/conn_clients.h"
 #include "net/registry/service.h"
 #include "replication/follower/fetchers.h"
 #include "replication/tier/bucket/bucket.h"
 #include "replication/tier/segments/tiering.h"
 
-enum { STOP_POLL_NS = NS_PER_MS }; /* for conditions that have no callback */
+enum {
+    STOP_POLL_NS = NS_PER_MS, /* for conditions that have no callback */
+    STOP_LINGER_MS = 2000,    /* Kafka responds until its next heartbeat, which by default follows after this time */
+    STOP_LINGER_POLL_NS = 5 * NS_PER_MS,
+};
 
 static void end_loop(struct io_msg *msg, struct io *io)
 {
@@ -266,12 +272,15 @@ void boot_stop(struct boot *boot)
     stop_on_all(boot, stop_connections_here, connections_are_stopped);
 }
 
+static void boot_hand_over(struct boot *boot);
+
 static void stop_poll_successor(struct io_timer *timer)
 {
     boot_hand_over(CONTAINER_OF(timer, struct boot, poll_timer));
 }
 
-void boot_hand_over(struct boot *boot)
+/* Resigns as the leader of the quorum, and waits for a successor. */
+static void boot_hand_over(struct boot *boot)
 {
     struct io *io = boot_io(boot);
     bool is_done = quorum_hand_over(metadata_quorum(boot->control.metadata));
@@ -280,6 +289,57 @@ void boot_hand_over(struct boot *boot)
     boot->poll_timer.fire = stop_poll_successor;
     if (is_done || io_timer_start(io, &boot->poll_timer, io_now_ns(io) + STOP_POLL_NS) != ERR_OK)
         boot_stop(boot);
+}
+
+static void stop_check_clients_here(struct io_call *call)
+{
+    struct shard_call *shard_call = CONTAINER_OF(call, struct shard_call, client_check);
+    shard_call->has_clients = conn_clients_are_connected(&shard_call->shard->server);
+    io_call_release(call);
+}
+
+static void stop_check_clients_done(struct io_scatter *scatter)
+{
+    struct boot *boot = CONTAINER_OF(scatter, struct boot, linger.checks);
+    boot->linger.is_checking = boot->linger.has_clients = false;
+    for (int i = 0; i < boot->broker.data_shards; i++)
+        boot->linger.has_clients |= boot->shard_calls[i].has_clients;
+}
+
+static void stop_check_clients(struct boot *boot)
+{
+    struct io *io = boot_io(boot);
+    boot->linger.is_checking = true;
+    io_scatter_begin(&boot->linger.checks, stop_check_clients_done);
+    for (int i = 0; i < boot->broker.data_shards; i++) {
+        boot->shard_calls[i].client_check = (struct io_call){.run = stop_check_clients_here};
+        io_scatter_call(&boot->linger.checks, io, i, &boot->shard_calls[i].client_check);
+    }
+    io_scatter_end(&boot->linger.checks, io);
+}
+
+static void stop_poll_clients(struct io_timer *timer)
+{
+    struct boot *boot = CONTAINER_OF(timer, struct boot, poll_timer);
+    struct io *io = boot_io(boot);
+    bool is_over = io_now_ns(io) >= boot->linger.until_ns;
+    if (is_over)
+        COVERAGE_MARK(stop_has_lingered_for_clients);
+    if (is_over || !boot->linger.has_clients || !join_has_successor(boot) ||
+        io_timer_start(io, timer, io_now_ns(io) + STOP_LINGER_POLL_NS) != ERR_OK)
+        boot_hand_over(boot);
+    else if (!boot->linger.is_checking)
+        stop_check_clients(boot);
+}
+
+/* Clients find the new leaders through the errors and the metadata that this broker returns. Some do not recover if
+ * their connection is closed at the same time (docs/clusters.md). */
+void boot_linger(struct boot *boot)
+{
+    boot->linger =
+        (struct boot_linger){.until_ns = io_now_ns(boot_io(boot)) + STOP_LINGER_MS * NS_PER_MS, .has_clients = true};
+    boot->poll_timer.fire = stop_poll_clients;
+    stop_poll_clients(&boot->poll_timer);
 }
 
 static void leave(struct boot *boot)

@@ -138,7 +138,8 @@ void supervisor_report_stopping(struct supervisor *supervisor)
         return;
     supervisor->_is_starting = false;
     io_timer_stop(supervisor->_io, &supervisor->_timer);
-    /* The last backup of tiered storage may take as long as the shutdown. systemd never shortens its own timeout. */
+    /* The last backup of tiered storage may take as long as the shutdown. SUPERVISOR_EXIT_MS covers the handover
+     * and the clients' time to move. systemd never shortens its own timeout. */
     int64_t limit_ms = 2 * (int64_t)boot_of(supervisor->_broker)->config->ringmain_stop_timeout_ms;
     char state[128];
     snprintf(state, sizeof state,

@@ -135,6 +135,7 @@ static void who_leaves_gives_its_partitions_away_and_may_come_back_at_once(void 
     assert_int_equal(create("t", 2), KAFKA_ERROR_NONE);
     wait_ms(SECOND_MS);
     int64_t epoch = image_broker_by_id(image_at(0), 2)->epoch, begun_ns = sim_now_ns(sim);
+    client_close(&client); /* the connections of nodes do not delay a stop */
     stop(&nodes[1]);
     assert_true(sim_now_ns(sim) - begun_ns < SECOND_MS * (int64_t)1000000);
     assert_true(image_broker_by_id(image_at(0), 2)->fenced);
