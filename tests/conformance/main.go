@@ -88,7 +88,7 @@ func main() {
 	steps = slices.Concat(steps, varintSteps(), flippedSteps(seed, steps, kafka, ringmain))
 	isSame := askBoth(kafka, ringmain, steps, listed, seed)
 	for _, d := range listed {
-		if !d.used && !strings.Contains(d.line, "flipped") {
+		if !d.used && !strings.Contains(d.line, "flipped") && !strings.Contains(d.line, "Produce of partition") { // those are in cluster.go
 			fmt.Println("note: no longer seen, so it should leave the list:", d.line)
 		}
 	}

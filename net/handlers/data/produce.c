@@ -19,6 +19,7 @@
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
 #include "core/wire/produce_codec.h"
+#include "io/base/coverage_mark.h"
 #include "io/base/duration.h"
 #include "io/base/hash.h"
 #include "io/reactor/scatter.h"
@@ -709,6 +710,20 @@ static bool produce_fill_record_errors(struct request *request, const struct par
     return true;
 }
 
+/* A broker with outdated metadata may know only a deleted topic of the same name. A producer would keep that topic's
+ * higher leader epoch, and ignore the new topic's leader. A broker that is stopping leads no newer topic than it knows,
+ * so it can always tell its producers where to go (docs/decisions/metadata-changes.md). */
+static bool produce_may_name_leader(const struct request *request)
+{
+    if (request->header.version >= VERSION_TOPIC_ID)
+        return true;
+    const struct image_broker *self = image_broker_by_id(request->shard->image, request->shard->broker->node_id);
+    if (self != NULL && self->in_controlled_shutdown)
+        return true;
+    COVERAGE_MARK(leader_hint_is_left_out);
+    return false;
+}
+
 static bool produce_fill_part(struct produce *produce, const struct produce_part *part, partition_answer *out,
                               struct leader_hints *hints)
 {
@@ -720,7 +735,7 @@ static bool produce_fill_part(struct produce *produce, const struct produce_part
                               .log_start_offset = append->log_start_offset,
                               .error_message = slice_from_string(append->error_message),
                               .current_leader = {.leader_id = -1, .leader_epoch = -1}};
-    if (append->error == KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER &&
+    if (append->error == KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER && produce_may_name_leader(produce->request) &&
         !leader_hint(produce->request, part->topic_id, part->index, hints, &out->current_leader.leader_id,
                      &out->current_leader.leader_epoch))
         return false;

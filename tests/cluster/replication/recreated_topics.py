@@ -1,6 +1,7 @@
 """What producers meet when a topic is deleted and created again. Each scenario asserts what Apache Kafka does, and runs on Ringmain too.
 
-They are the evidence for two exceptions in the simulated producers' checks (tests/sim/clients/batches.c)."""
+Only Kafka's producers get stuck on the leader epoch of a deleted topic. The other scenario is the evidence for an exception in
+the simulated producers' checks (tests/sim/clients/batches.c)."""
 
 from __future__ import annotations
 
@@ -97,7 +98,10 @@ class LaggingBroker:
         create(self.old_leader, [self.old_leader.id], "__transaction_state")
         old_id = create(self.old_leader, [self.new_leader.id, self.old_leader.id])
         old_epoch = self._move_leadership(old_id)
-        self.stale_refusal = (Code.NOT_LEADER_OR_FOLLOWER, {"LeaderId": self.old_leader.id, "LeaderEpoch": old_epoch})
+        self.names_old_leader = self.new_leader.plan.kind == "A"
+        hint = {"LeaderId": self.old_leader.id, "LeaderEpoch": old_epoch} if self.names_old_leader else NO_LEADER
+        self.stale_refusal = (Code.NOT_LEADER_OR_FOLLOWER, hint)
+        self.outcome_without_id = "stuck" if self.names_old_leader else "delivered"
         new_producer(self.new_leader)  # it gets a block of producer ids while it can
         cluster.cut_off(self.new_leader)
         self.new_id = recreate(self.old_leader, old_id, [self.new_leader.id])
@@ -173,7 +177,7 @@ def refusal(response: Fields) -> tuple[int, Fields]:
 
 @scenario(Tier.PRODUCT, nodes="Abc,Ab", settings=NO_FENCING, start=False, proxies=True)
 @scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc,Rb", settings=NO_FENCING, start=False, proxies=True)
-def java_keeps_the_leader_epoch_of_a_deleted_topic(cluster: Cluster) -> list[str]:
+def java_meets_a_broker_that_knows_only_the_deleted_topic(cluster: Cluster) -> list[str]:
     """With transaction.version 1, a transactional Java producer uses Produce version 11, and an idempotent one version 13."""
     java = [*JAVA[:-1], f"{JAVA[-1]}:{compile_java(cluster, 'OneRecord')}", "OneRecord"]
     lagging = LaggingBroker(cluster)
@@ -188,26 +192,28 @@ def java_keeps_the_leader_epoch_of_a_deleted_topic(cluster: Cluster) -> list[str
     for producer, version, expected in ((by_name, 11, stale), (by_id, 13, unknown)):
         first = lagging.wait_for_refusal(producer, lagging.new_leader)
         problems += difference("Java's version and its first refusal", (first.version, refusal(first.answer)), (version, expected))
-    lagging.wait_for_refusal(by_name, lagging.old_leader)
+    if lagging.names_old_leader:
+        lagging.wait_for_refusal(by_name, lagging.old_leader)
     lagging.catch_up()
     problems += difference("the producer with version 13", lagging.outcome(by_id), "delivered")
-    problems += difference("the producer with version 11", lagging.outcome(by_name), "stuck")
+    problems += difference("the producer with version 11", lagging.outcome(by_name), lagging.outcome_without_id)
     by_name.kill()
     return problems + difference("that producer after a restart", lagging.outcome(lagging.start(transactional)), "delivered")
 
 
 @scenario(Tier.PRODUCT, nodes="Abc,Ab", settings=NO_FENCING, start=False, proxies=True, prepare=latest_librdkafka_python)
 @scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc,Rb", settings=NO_FENCING, start=False, proxies=True, prepare=latest_librdkafka_python)
-def librdkafka_keeps_the_leader_epoch_of_a_deleted_topic(cluster: Cluster) -> list[str]:
+def librdkafka_meets_a_broker_that_knows_only_the_deleted_topic(cluster: Cluster) -> list[str]:
     lagging = LaggingBroker(cluster)
     command: list[str | Path] = [latest_librdkafka_python(), TOP / "tests/cluster/clients/counting_producer.py", "librdkafka"]
     command += [lagging.bootstrap, TOPIC, "1", "1", "1", "enable.idempotence=true", "retry.backoff.max.ms=100"]  # one record
     producer = lagging.start(command)
     first = lagging.wait_for_refusal(producer, lagging.new_leader)
     problems = difference("librdkafka's version and its first refusal", (first.version, refusal(first.answer)), (10, lagging.stale_refusal))
-    lagging.wait_for_refusal(producer, lagging.old_leader)
+    if lagging.names_old_leader:
+        lagging.wait_for_refusal(producer, lagging.old_leader)
     lagging.catch_up()
-    return problems + difference("the producer", lagging.outcome(producer), "stuck")
+    return problems + difference("the producer", lagging.outcome(producer), lagging.outcome_without_id)
 
 
 # ---- a batch that is overtaken -----------------------------------------------------------------------------------------

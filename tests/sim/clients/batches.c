@@ -141,18 +141,6 @@ static void batches_acknowledge(struct client_producer *producer, struct batch_q
         memmove(queue->batches, queue->batches + 1, (size_t)--queue->count * sizeof *queue->batches);
 }
 
-/* Before version 13, a broker that lags can name the leader of a deleted topic. Real producers keep that epoch and
- * ignore the new topic's leader, also with Apache Kafka (java_keeps_the_leader_epoch_of_a_deleted_topic and
- * librdkafka_keeps_the_leader_epoch_of_a_deleted_topic). This one accepts the next Metadata response instead. */
-static void batches_follow_leader(const struct client_producer *producer, struct batch_queue *queue,
-                                  const struct sent_batch *sent, const batch_response *response)
-{
-    queue->leader = response->current_leader.leader_id;
-    queue->leader_epoch = response->current_leader.leader_epoch;
-    if (producer->habits->produce_version < 13 && !uuid_equal(sent->leader.topic_id, queue->topic_id))
-        queue->topic_id = UUID_ZERO;
-}
-
 static void batches_retry(struct client_producer *producer, const struct sent_batch *sent,
                           const batch_response *response)
 {
@@ -161,7 +149,8 @@ static void batches_retry(struct client_producer *producer, const struct sent_ba
     queue->must_drain = true;
     queue->acked_by = 0;
     if (response->current_leader.leader_id > 0 && response->current_leader.leader_epoch > queue->leader_epoch) {
-        batches_follow_leader(producer, queue, sent, response); /* KIP-951 */
+        queue->leader = response->current_leader.leader_id; /* KIP-951 */
+        queue->leader_epoch = response->current_leader.leader_epoch;
         return;
     }
     queue->retry_ns = clients_within_ms(producer->clients, 2 * RETRY_BACKOFF_MS);

@@ -3,6 +3,7 @@
  * */
 #include "net/broker/control.h"
 #include "tests/support/handler_test.h"
+#include "tests/support/marks.h"
 #include "tests/support/sim_far.h"
 
 enum { LEADER = 2, FAR_PORT = 9092, FOLLOWED = 0, ABSENT = 1 };
@@ -96,11 +97,46 @@ static void who_reads_where_nothing_is_hears_who_leads(void **state)
     assert_int_equal(response.node_endpoints.items[0].port, FAR_PORT);
 }
 
+/* Returns the leader that the refusal names. */
+static int32_t produce_in_version(int16_t version)
+{
+    assert_true(client_version(&handler.client, CLIENT_ANY_BROKER, API_PRODUCE) >= 0);
+    client_peer(&handler.client, CLIENT_ANY_BROKER)->_highest[API_PRODUCE] = version;
+    const produced *result = handler_produce(&topic, FOLLOWED, handler_text("v"), 1);
+    assert_int_equal(result->error_code, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(result->current_leader.leader_epoch >= 0, result->current_leader.leader_id >= 0);
+    return result->current_leader.leader_id;
+}
+
+static void a_produce_without_a_topic_id_gets_no_leader_epoch(void **state)
+{
+    marks_reset();
+    assert_int_equal(produce_in_version(13), LEADER);
+    for (int16_t version = 10; version <= 12; version++)
+        assert_int_equal(produce_in_version(version), -1);
+    assert_mark_reached(leader_hint_is_left_out);
+}
+
+static void a_stopping_broker_names_the_leader_in_every_version(void **state)
+{
+    struct meta_record record;
+    meta_record_init(&record, META_BROKER_REGISTRATION_CHANGE);
+    record.broker_change.broker_id = 1;
+    record.broker_change.broker_epoch =
+        image_broker_by_id(broker_control(handler.host.broker)->image, 1)->epoch;
+    record.broker_change.in_controlled_shutdown = 1;
+    handler_commit(&record);
+    for (int16_t version = 10; version <= 13; version++)
+        assert_int_equal(produce_in_version(version), LEADER);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_follower_tells_who_has_written, open_all, close_all),
         cmocka_unit_test_setup_teardown(who_reads_where_nothing_is_hears_who_leads, open_all, close_all),
+        cmocka_unit_test_setup_teardown(a_produce_without_a_topic_id_gets_no_leader_epoch, open_all, close_all),
+        cmocka_unit_test_setup_teardown(a_stopping_broker_names_the_leader_in_every_version, open_all, close_all),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
