@@ -35,11 +35,11 @@ bool report_in_sync(struct report *report)
 static void report_reachable_done(struct node_query *query)
 {
     struct report *report = CONTAINER_OF(query, struct report, _call);
-    const char *failure = reachability_attempt_failure(query);
+    const char *failure = listener_check_failure(query->err, query->response);
     report->error = failure == NULL ? KAFKA_ERROR_NONE : KAFKA_ERROR_BROKER_NOT_AVAILABLE;
     if (failure != NULL && query->err != ERR_CANCELED && query->err != ERR_NO_MEMORY) /* those are this node's own */
         report->message = slice_from_string(failure);
-    report->body = SLICE_LITERAL(REACHABILITY_CONFIRMED);
+    report->body = SLICE_LITERAL(LISTENER_CHECK_CONFIRMED);
     node_query_close(query);
     report->done(report);
 }

@@ -85,11 +85,11 @@ static bool restart_reason_counts(struct slice line, struct cluster_ids stopping
 {
     for (int32_t i = 0; i < stopping.count; i++) {
         char by_stopping[64];
-        snprintf(by_stopping, sizeof by_stopping, REACHABILITY_REASON "broker %d ", stopping.items[i]);
+        snprintf(by_stopping, sizeof by_stopping, LISTENER_CHECK_REASON "broker %d ", stopping.items[i]);
         if (restart_begins_with(line, by_stopping))
             return false;
     }
-    return stopping.count == 0 || restart_begins_with(line, REACHABILITY_REASON);
+    return stopping.count == 0 || restart_begins_with(line, LISTENER_CHECK_REASON);
 }
 
 static bool restart_require_report(const struct cluster_view *view, const struct cluster_broker *broker,
