@@ -2,6 +2,7 @@
 
 #include "core/wire/error.h"
 #include "core/wire/text.h"
+#include "io/base/coverage_mark.h"
 #include "io/base/duration.h"
 #include "io/base/host_port.h"
 #include "io/base/page.h"
@@ -14,9 +15,8 @@
 enum {
     LISTENER_CHECK_TEXT_BYTES = 512,
     LISTENER_CHECK_FAILURES_MAX = 2, /* enough to show whether a given broker is the only one */
-    LISTENER_CHECK_REPEAT_MS = 2000,
+    LISTENER_CHECK_REPEAT_MS = 2000, /* a refusal has to last this long, because a listener opens after the unfencing */
     LISTENER_CHECK_PAUSE_MAX_MS = 64000,
-    LISTENER_CHECK_FAILED_ROUNDS = 2,      /* until the heartbeats report it */
     LISTENER_CHECK_DNS_CACHE_SECONDS = 30, /* as in the Corefile of kubeadm, and in Java */
 };
 
@@ -32,6 +32,22 @@ const char *listener_check_failure(enum err err, const struct describe_cluster_r
     if (err != ERR_OK)
         return err_text(err);
     return listener_check_is_denied(err, response) ? LISTENER_CHECK_DENIED : NULL;
+}
+
+/* No pause and no lost packet causes these. ERR_UNSUPPORTED: a node lacks the security protocol of the listener. */
+static bool listener_check_is_refusal(enum err err)
+{
+    return err == ERR_REFUSED || err == ERR_WRONG_NODE || err == ERR_TLS || err == ERR_AUTHENTICATION ||
+           err == ERR_UNSUPPORTED;
+}
+
+/* The response has only the text of listener_check_failure, so the texts of refusals are a part of the protocol. */
+static bool listener_check_names_refusal(struct slice cause)
+{
+    for (enum err err = ERR_OK; err < ERR_COUNT; err++)
+        if (slice_equal_string(cause, err_text(err)))
+            return listener_check_is_refusal(err);
+    return slice_equal_string(cause, LISTENER_CHECK_DENIED);
 }
 
 /* ---- the reasons ------------------------------------------------------------------------------------------------- */
@@ -132,7 +148,12 @@ static void listener_check_take_response(struct listener_check *check, const str
     } else if (response->error_code == KAFKA_ERROR_BROKER_NOT_AVAILABLE) {
         char text[LISTENER_CHECK_TEXT_BYTES];
         struct slice cause = response->error_message; /* without one, that node may only have outdated metadata */
-        round->has_refusal |= is_of_broker && !slice_is_null(cause);
+        if (listener_check_names_refusal(cause)) {
+            round->has_refusal |= is_of_broker;
+        } else {
+            COVERAGE_MARK(listener_attempt_had_no_response);
+            round->has_silence = true;
+        }
         listener_check_fail(check, image, "does not reach ", true,
                             slice_is_null(cause) ? NULL : text_quotable(cause, text, sizeof text));
     } else {
@@ -143,6 +164,7 @@ static void listener_check_take_response(struct listener_check *check, const str
 
 static void listener_check_take_error(struct listener_check *check, const struct image *image, enum err err)
 {
+    check->_round.has_silence |= !listener_check_is_refusal(err);
     listener_check_fail(check, image,
                         image->config->is_broker ? "does not respond to this broker, and is not fenced"
                                                  : "does not respond to this controller",
@@ -207,8 +229,8 @@ static struct listener_check_step listener_check_next_step(const struct listener
         if (!previous.is_of_voter && round->is_last_confirmed && image->config->is_controller)
             return (struct listener_check_step){previous.node_id, .is_of_voter = true};
         int32_t peer_id = listener_check_next_peer(facts, previous.node_id);
-        bool would_be_reported = round->has_refusal && !round->has_success;
-        if (peer_id >= 0 && (round->failure_count < LISTENER_CHECK_FAILURES_MAX || would_be_reported))
+        bool seeks_success = round->has_refusal && !round->has_success;
+        if (peer_id >= 0 && (round->failure_count < LISTENER_CHECK_FAILURES_MAX || seeks_success))
             return (struct listener_check_step){peer_id, .is_of_voter = !image->config->is_broker};
         if (round->broker_doubt != LISTENER_CHECK_NO_DOUBT && !round->has_confirmation)
             return (struct listener_check_step){image->node_id, .is_of_voter = false};
@@ -221,11 +243,19 @@ static struct listener_check_step listener_check_next_step(const struct listener
 static void listener_check_update_report(struct listener_check *check, int64_t now_ns)
 {
     const struct listener_check_round *round = &check->_round;
-    if (round->has_success || round->failure_count == 0)
-        check->_failed_round_count = 0;
-    else if (round->has_refusal && check->_failed_round_count < LISTENER_CHECK_FAILED_ROUNDS)
-        check->_failed_round_count++;
-    check->is_unreachable = check->_failed_round_count == LISTENER_CHECK_FAILED_ROUNDS;
+    if (round->has_success || round->failure_count == 0) {
+        check->is_unreachable = check->_was_refused = false;
+        check->_report_ns = INT64_MAX;
+    } else if (round->has_refusal && !round->has_silence) {
+        check->_was_refused = true;
+        check->is_unreachable |= round->begun_ns >= check->_report_ns;
+        check->_report_ns = MIN(check->_report_ns, now_ns + LISTENER_CHECK_REPEAT_MS * NS_PER_MS);
+    } else {
+        if (round->has_refusal) /* the silent broker may be able to replicate from this one */
+            COVERAGE_MARK(listener_refusal_beside_silence);
+        check->_was_refused |= round->has_refusal;
+        check->_report_ns = INT64_MAX;
+    }
 }
 
 static void listener_check_end(struct listener_check *check, const struct listener_check_facts *facts)
@@ -255,7 +285,8 @@ void listener_check_begin(struct listener_check *check, const struct listener_ch
     ASSERT(!check->is_running && !check->is_confirmed);
     check->is_running = true;
     check->step = (struct listener_check_step){.node_id = -1};
-    check->_round = (struct listener_check_round){.has_peers = listener_check_next_peer(facts, -1) >= 0};
+    check->_round =
+        (struct listener_check_round){.begun_ns = facts->now_ns, .has_peers = listener_check_next_peer(facts, -1) >= 0};
     /* The others may be fenced because this node refuses them. */
     if (!check->_round.has_peers && image->config->is_broker && image->broker_count > 1)
         listener_check_add_doubt(check, image, LISTENER_CHECK_DOUBTS_PERMISSION);
@@ -263,7 +294,7 @@ void listener_check_begin(struct listener_check *check, const struct listener_ch
 
 int listener_check_pause_ms(const struct listener_check *check)
 {
-    return check->_failed_round_count > 0 ? LISTENER_CHECK_REPEAT_MS : check->_own_pause_ms;
+    return check->_was_refused ? LISTENER_CHECK_REPEAT_MS : check->_own_pause_ms;
 }
 
 static bool listener_check_can_refuse_brokers(const struct broker_config *config)
@@ -275,7 +306,7 @@ static bool listener_check_can_refuse_brokers(const struct broker_config *config
 
 void listener_check_init(struct listener_check *check, const struct listener_check_facts *facts)
 {
-    *check = (struct listener_check){._started_ns = facts->now_ns};
+    *check = (struct listener_check){._started_ns = facts->now_ns, ._report_ns = INT64_MAX};
     if (listener_check_can_refuse_brokers(facts->image->config))
         check->_own_pause_ms = LISTENER_CHECK_REPEAT_MS;
 }

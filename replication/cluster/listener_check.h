@@ -12,8 +12,9 @@
  * try nothing. In their place, or if all are fenced, this node connects to its own listener. That does not show how
  * they resolve its name, so unless they have connected already, a new process also waits for DNS caches to expire.
  *
- * If brokers have tried the inter-broker listener and none has succeeded, twice in a row, the heartbeats report that,
- * and the controller elects other leaders. Such a round repeats by itself.
+ * A round is *refused* if the inter-broker listener has refused an attempt, no broker has succeeded, and none was
+ * silent. Rounds then repeat by themselves. If they are refused for two seconds, the heartbeats report that, and the
+ * controller elects other leaders. A silence fails the check, but neither begins nor ends the report.
  *
  * A broker with an authorizer, TLS or logins between brokers also starts rounds by itself, at growing intervals, until
  * one broker has reached it. Other nodes send nothing before the first caller asks.
@@ -52,11 +53,12 @@ struct listener_check_result {
 enum listener_check_doubt { LISTENER_CHECK_NO_DOUBT, LISTENER_CHECK_DOUBTS_PERMISSION, LISTENER_CHECK_DOUBTS_ALL };
 
 struct listener_check_round {
+    int64_t begun_ns;
     enum listener_check_doubt broker_doubt;
     bool has_peers, has_voter_doubt;
     bool is_last_confirmed; /* by the previous response */
     int failure_count;
-    bool has_success, has_confirmation, has_refusal; /* on the inter-broker listener */
+    bool has_success, has_confirmation, has_refusal, has_silence; /* on the inter-broker listener */
     size_t reasons_length;
     char reasons[LISTENER_CHECK_REASONS_BYTES];
 };
@@ -69,8 +71,9 @@ struct listener_check {
     char reasons[LISTENER_CHECK_REASONS_BYTES]; /* of the last round that has ended, one in each line */
 
     struct listener_check_round _round;
-    int _own_pause_ms;       /* before a round without a caller; 0: none is needed */
-    int _failed_round_count; /* in a row, in which no broker could replicate from this one */
+    int _own_pause_ms;  /* before a round without a caller; 0: none is needed */
+    bool _was_refused;  /* an attempt, since the last success */
+    int64_t _report_ns; /* a refused round that begins then or later is reported; INT64_MAX: the last was not refused */
     int64_t _started_ns;
 };
 

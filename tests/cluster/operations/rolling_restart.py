@@ -6,7 +6,7 @@ import json
 
 from tests.harness.checks import must, require, require_equal, wait_until
 from tests.harness.monitoring import get, open_metrics_ports
-from tests.harness.nodes import Cluster, Node, Proxy
+from tests.harness.nodes import STABLE_LEADERS, Cluster, Node, Proxy
 from tests.harness.ports import free_port
 from tests.harness.scenario import Tier, scenario
 from tests.harness.topics import produce
@@ -74,10 +74,8 @@ def a_node_with_a_new_disk_holds_up_the_next_stop(cluster: Cluster) -> list[str]
     return []
 
 
-@scenario(Tier.CI, nodes="Rc,Rb,Rb,Rb", start=False, settings=SETTINGS | {"leader.imbalance.check.interval.seconds": "1"})
-def a_broker_that_the_others_do_not_reach_is_not_in_sync_and_does_not_lead(cluster: Cluster) -> list[str]:
-    """The proxy drops packets, like the previous address of a pod that a DNS cache still has."""
-    _, moved, second, third = cluster.nodes
+def add_proxies(cluster: Cluster) -> dict[int, Proxy]:
+    """One in front of each broker's inter-broker listener."""
     open_metrics_ports(cluster)
     proxies = {}
     for node in cluster.nodes:
@@ -88,6 +86,31 @@ def a_broker_that_the_others_do_not_reach_is_not_in_sync_and_does_not_lead(clust
         proxies[node.id] = Proxy(cluster, node.host, port)
         node.settings |= {"listeners": f"PLAINTEXT://{node.address},INTERNAL://{node.host}:{port}",
                           "advertised.listeners": f"PLAINTEXT://{node.address},INTERNAL://{node.host}:{proxies[node.id].port}"}
+    return proxies
+
+
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", start=False, settings=SETTINGS | STABLE_LEADERS)
+def polling_in_sync_during_a_silence_moves_no_leader(cluster: Cluster) -> list[str]:
+    _, leader, follower = cluster.nodes
+    proxies = add_proxies(cluster)
+    cluster.start()
+    cluster.assign("orders", [leader.id, follower.id])
+    cluster.wait_for_isr("orders", 2)
+    proxies[leader.id].blocked = {follower.id}
+    for _attempt in range(3):
+        expect_probe(leader, 503, f"unreachable: broker {follower.id} does not reach this broker")
+    require("cannot replicate from this broker" not in leader.log(), "the leader does not report itself")
+    proxies[leader.id].blocked = set()
+    expect_probe(leader, 200, "ok")
+    require_equal("the leader", cluster.partition("orders")["leader"], leader.id)
+    return []
+
+
+@scenario(Tier.CI, nodes="Rc,Rb,Rb,Rb", start=False, settings=SETTINGS | {"leader.imbalance.check.interval.seconds": "1"})
+def a_broker_that_the_others_do_not_reach_is_not_in_sync_and_does_not_lead(cluster: Cluster) -> list[str]:
+    """The proxy drops packets, like the previous address of a pod that a DNS cache still has."""
+    _, moved, second, third = cluster.nodes
+    proxies = add_proxies(cluster)
     cluster.start()
     cluster.assign("orders", [moved.id, second.id, third.id])
     expect_probe(cluster.nodes[0], 200, "ok")

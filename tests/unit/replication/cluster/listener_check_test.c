@@ -288,6 +288,90 @@ static void a_broker_that_refuses_all_others_is_reported_until_one_succeeds(void
     }
 }
 
+static void an_attempt_without_a_response_is_never_reported(void **state)
+{
+    const char *causes[] = {"timed out",
+                            "the peer does not acknowledge packets",
+                            "no route to host",
+                            "the name server does not respond",
+                            "the host name does not resolve",
+                            "connection reset by peer",
+                            "the connection or object is closed",
+                            "a cause of a later release",
+                            NULL};
+    for (size_t i = 0; i < COUNT_OF(causes); i++) {
+        start_secured(3);
+        world.nodes[2] = world.nodes[3] = failing_with(causes[i]);
+        for (int round = 0; round < 3; round++) {
+            repeat();
+            assert_false(world.check.is_unreachable);
+        }
+        assert_fails_without_a_report();
+        assert_mark_reached(listener_attempt_had_no_response);
+    }
+}
+
+/* Broker 2 may be the one with the wrong truststore. */
+static void a_silent_broker_may_be_the_one_that_reaches_this_one(void **state)
+{
+    const struct peer kinds[] = {silent, {.err = ERR_STALLED}, failing_with("timed out")};
+    for (size_t i = 0; i < COUNT_OF(kinds); i++) {
+        start(3);
+        world.nodes[2] = failing_with("TLS failed");
+        world.nodes[3] = kinds[i];
+        assert_fails_without_a_report();
+        assert_mark_reached(listener_refusal_beside_silence);
+        world.brokers[2].fenced = true;
+        assert_is_reported_after_one_repetition();
+    }
+}
+
+static void a_broker_that_refuses_this_node_does_not_delay_the_report(void **state)
+{
+    start(3);
+    world.nodes[2] = failing_with("TLS failed");
+    world.nodes[3] = (struct peer){.err = ERR_TLS};
+    assert_is_reported_after_one_repetition();
+}
+
+/* A listener opens a moment after its broker was unfenced. */
+static void callers_do_not_hasten_the_report(void **state)
+{
+    start(3);
+    world.nodes[2] = world.nodes[3] = failing_with("connection refused");
+    for (int i = 0; i < 20; i++) {
+        ask_after(100);
+        assert_false(world.check.is_unreachable);
+    }
+    ask_after(100);
+    assert_true(world.check.is_unreachable);
+}
+
+static void refusals_with_a_silence_between_them_do_not_add_up(void **state)
+{
+    start(2);
+    world.nodes[2] = failing_with("connection refused");
+    ask_after(0);
+    world.nodes[2] = silent;
+    repeat();
+    assert_int_equal(listener_check_pause_ms(&world.check), 2000);
+    world.nodes[2] = failing_with("connection refused");
+    assert_is_reported_after_one_repetition();
+}
+
+static void a_pause_of_this_process_does_not_prolong_a_refusal(void **state)
+{
+    start(2);
+    world.nodes[2] = failing_with("connection refused");
+    ask_after(0);
+    listener_check_begin(&world.check, &world.facts);
+    assert_true(listener_check_next(&world.check, &world.facts));
+    world.facts.now_ns += 5 * NS_PER_SECOND;
+    respond(&world.nodes[2]);
+    assert_false(listener_check_next(&world.check, &world.facts));
+    assert_false(world.check.is_unreachable);
+}
+
 static void every_broker_is_asked_before_a_report(void **state)
 {
     start(5);
@@ -337,6 +421,12 @@ int main(void)
         cmocka_unit_test(a_broker_that_refuses_this_node_proves_nothing_about_its_listener),
         cmocka_unit_test(a_broker_whose_peers_are_all_fenced_tries_its_own_listeners),
         cmocka_unit_test(a_broker_that_refuses_all_others_is_reported_until_one_succeeds),
+        cmocka_unit_test(an_attempt_without_a_response_is_never_reported),
+        cmocka_unit_test(a_silent_broker_may_be_the_one_that_reaches_this_one),
+        cmocka_unit_test(a_broker_that_refuses_this_node_does_not_delay_the_report),
+        cmocka_unit_test(callers_do_not_hasten_the_report),
+        cmocka_unit_test(refusals_with_a_silence_between_them_do_not_add_up),
+        cmocka_unit_test(a_pause_of_this_process_does_not_prolong_a_refusal),
         cmocka_unit_test(every_broker_is_asked_before_a_report),
         cmocka_unit_test(a_refusal_on_the_controller_listener_is_not_reported),
         cmocka_unit_test(only_a_secured_broker_checks_by_itself_until_one_has_reached_it),
