@@ -146,6 +146,8 @@ struct log_dirs_watch {
     int job_count; /* of all directories: cleanup and free space */
     int64_t interval_ms, reserve_bytes;
     struct log_dirs_unwatch *unwatch;
+    struct log_dirs_alarm *alarm; /* NULL: none */
+    uint64_t ignored_dirs;        /* they were offline when it was set */
 };
 
 struct log_dirs {

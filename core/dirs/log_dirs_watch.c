@@ -515,6 +515,16 @@ static void watch_fire(struct io_timer *timer)
         log_dirs_sample_deleted(dirs, &dirs->dirs[i]);
         cleanup_start(dirs, &dirs->dirs[i]);
     }
+    for (int i = 0; dirs->watch.alarm != NULL && i < dirs->count; i++)
+        if (log_dirs_is_offline(dirs, i) && (dirs->watch.ignored_dirs & log_dirs_bit(i)) == 0)
+            dirs->watch.alarm->failed(dirs->watch.alarm, i);
+}
+
+void log_dirs_set_alarm(struct log_dirs *dirs, struct log_dirs_alarm *alarm)
+{
+    dirs->watch.alarm = alarm;
+    for (int i = 0; i < dirs->count; i++)
+        dirs->watch.ignored_dirs |= log_dirs_is_offline(dirs, i) ? log_dirs_bit(i) : 0;
 }
 
 enum err log_dirs_watch(struct log_dirs *dirs, int64_t interval_ms, int64_t reserve_bytes)

@@ -28,4 +28,10 @@ bool log_dirs_needs_checkpoint(const struct log_dirs *dirs, int dir);
 void log_dirs_note_missing_file(struct log_dirs *dirs, int dir);
 bool log_dirs_has_missing_file(const struct log_dirs *dirs, int dir);
 
+/* Control shard. At each interval of the watch, failed() is called for each directory that has gone offline since. */
+struct log_dirs_alarm {
+    void (*failed)(struct log_dirs_alarm *alarm, int dir);
+};
+void log_dirs_set_alarm(struct log_dirs *dirs, struct log_dirs_alarm *alarm);
+
 #endif

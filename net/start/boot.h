@@ -9,6 +9,7 @@
 
 #include "core/controller/controller.h"
 #include "core/dirs/log_dirs.h"
+#include "core/dirs/log_dirs_watch.h"
 #include "io/base/why.h"
 #include "io/reactor/scatter.h"
 #include "net/audit/audit_log.h"
@@ -90,6 +91,7 @@ struct boot {
     struct io_timer deadline;
     struct io_timer poll_timer; /* polls the control shard's work during the shutdown */
     struct log_dirs_unwatch unwatch;
+    struct log_dirs_alarm alarm;
     struct bucket_leave last_backup;
     struct boot_linger linger;
     enum boot_stage stage;
@@ -129,6 +131,8 @@ bool boot_is_idle(const struct boot *boot);                        /* the contro
 
 enum err boot_check_alone(const struct boot *boot, struct fs *fs, char why[WHY_SIZE]) MUST_CHECK;
 void boot_register_alone(struct boot *boot);
+/* From now on the node exits if a log directory fails and the metadata log cannot record that. */
+void boot_watch_metadata_drive(struct boot *boot);
 
 /* ---- cluster_start.c ---- */
 

@@ -58,6 +58,7 @@ static void boot_ready(struct boot *boot)
     }
     if (boot->config->is_broker && boot->config->registry.host != NULL)
         registry_load(boot->control.registry);
+    boot_watch_metadata_drive(boot);
     conn_gate_open(&boot->control.gate);
     boot->events->ready(boot->events, &boot->broker);
 }

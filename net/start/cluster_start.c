@@ -196,7 +196,8 @@ static bool join_build_controller_registration(struct boot *boot)
 static void join_moved(struct lifecycle *lifecycle);
 
 /* A node whose metadata log has failed is of no use to the others, and its state is known only after a replay from
- * disk. It exits, as Kafka's nodes do, and the service manager restarts it. A single node keeps serving. */
+ * disk. It exits, as Kafka's nodes do, and the service manager restarts it. A single node keeps serving while
+ * its log directories work (single_start.c). */
 static void metadata_changed(struct metadata_watcher *watcher)
 {
     struct boot *boot = CONTAINER_OF(watcher, struct boot, join.watcher);

@@ -1,5 +1,6 @@
 /* A single node has no controller to wait for. It writes its own registration, unfenced, in one batch. */
 #include "core/controller/initial_users.h"
+#include "io/base/coverage_mark.h"
 #include "io/reactor/diag.h"
 #include "net/start/boot.h"
 #include "net/start/initial_users.h"
@@ -126,4 +127,31 @@ void boot_register_alone(struct boot *boot)
         err = metadata_change(metadata, &boot->change);
     if (err != ERR_OK)
         boot_fail(boot, "the broker could not register itself in the metadata log", err);
+}
+
+/* The metadata would go on naming this node as the leader of the partitions there. Apache Kafka exits too
+ * (ReplicaManager.handleLogDirFailure). A node with others has stopped already if its metadata log has failed. */
+static void boot_dir_failed(struct log_dirs_alarm *alarm, int dir)
+{
+    struct boot *boot = CONTAINER_OF(alarm, struct boot, alarm);
+    const struct log_dirs *dirs = boot->broker.dirs;
+    bool has_metadata = uuid_equal(log_dirs_id(dirs, dir), log_dirs_metadata_id(dirs));
+    bool has_failed_log = quorum_failed(metadata_quorum(boot->control.metadata));
+    if (boot->stop_wanted || (!has_failed_log && (boot->is_joining || !has_metadata)))
+        return;
+    COVERAGE_MARK(exit_after_failure_of_metadata_drive);
+    DIAG(boot_io(boot), DIAG_ERROR, "this node cannot continue",
+         "reason=\"%s; this node stops and has to be restarted\" directory=\"%s\"",
+         has_metadata ? "the log directory that has the metadata log has failed"
+                      : "both a log directory and the metadata log have failed",
+         log_dirs_path(dirs, dir));
+    boot->stop_wanted = true;
+    boot_stop(boot);
+    boot->clean = false;
+}
+
+void boot_watch_metadata_drive(struct boot *boot)
+{
+    boot->alarm.failed = boot_dir_failed;
+    log_dirs_set_alarm(boot->broker.dirs, &boot->alarm);
 }

@@ -4,7 +4,7 @@
 #include "tests/support/marks.h"
 #include "tests/unit/net/start/brokers_fixture.h"
 
-enum { RECORDS = 10, PROMPTLY_MS = 2000 };
+enum { RECORDS = 10, PROMPTLY_MS = 2000, ALWAYS_PPM = 1000000 };
 
 static void produce_records(void)
 {
@@ -96,12 +96,34 @@ static void a_crash_after_a_drive_was_replaced_leaves_no_replica_out_of_election
     assert_mark_reached(new_log_beside_missing_directory);
 }
 
+/* Its service manager then restarts it. */
+static void a_node_exits_if_its_metadata_log_fails(void **state)
+{
+    for (int id = LAST_NODE; id >= CONTROLLER; id -= LAST_NODE - CONTROLLER) {
+        open_cluster(1);
+        start_cluster();
+        create_orders(3);
+        sim_disk_faults(disk_of(id))->sync_ppm = ALWAYS_PPM;
+        crash(3, SIM_KILL); /* which changes the metadata */
+        AWAIT(sim_node_ended(nodes[id].sim), PATIENCE_MS);
+        assert_false(broker_stopped_cleanly(nodes[id].broker));
+        assert_non_null(strstr(warnings, "the metadata log has failed; this node stops"));
+        crash(id, SIM_KILL);
+        sim_disk_faults(disk_of(id))->sync_ppm = 0;
+        start(id);
+        start(3);
+        AWAIT(is_in_sync(2) && is_in_sync(3) && is_in_sync(4), PATIENCE_MS);
+        close_cluster();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_source_of_a_move_leads_again_without_its_receiver),
         cmocka_unit_test(the_source_of_a_move_that_does_not_fsync_waits_for_its_receiver),
         cmocka_unit_test(a_crash_after_a_drive_was_replaced_leaves_no_replica_out_of_elections),
+        cmocka_unit_test(a_node_exits_if_its_metadata_log_fails),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
