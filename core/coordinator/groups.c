@@ -298,6 +298,7 @@ void groups_apply(struct groups *groups, const struct image *image)
     const struct image *before = groups->image;
     groups->settings = groups_settings(image->config);
     groups->settings.has_rivals = image->broker_count > 1;
+    groups->settings.load = failover_load_of(image);
     const struct image_topic *topic = image_topic_by_name(image, slice_from_string(CONTROLLER_GROUP_TOPIC));
     groups->settings.max_batch_bytes = topic == NULL ? 0 : topic->config.max_message_bytes;
     group_catalog_apply(&groups->catalog, image);
@@ -315,6 +316,7 @@ void groups_apply(struct groups *groups, const struct image *image)
             continue;
         machine->settings.max_batch_bytes = groups->settings.max_batch_bytes;
         machine->settings.has_rivals = groups->settings.has_rivals;
+        machine->settings.load = groups->settings.load;
         if (groups->needs_review)
             group_review_deleted_topics(machine);
         groups_leave(machine);

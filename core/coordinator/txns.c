@@ -171,6 +171,7 @@ static struct txn_settings txns_settings(const struct image *image)
     struct txn_settings settings = {
         .max_batch_bytes = topic == NULL ? 0 : topic->config.max_message_bytes,
         .is_failover = failover_is_active(image),
+        .load = failover_load_of(image),
         .has_rivals = image->broker_count > 1,
         .max_timeout_ms = config->transaction_max_timeout_ms,
         .id_expiration_ms = config->transactional_id_expiration_ms,

@@ -56,7 +56,8 @@ bool group_may_grow(struct group_machine *machine)
 
 bool group_may_add(struct group_machine *machine)
 {
-    return group_admit(machine, machine_may_add_id(machine->mem));
+    size_t limit_bytes = failover_id_limit_bytes(machine->mem, machine->settings.load);
+    return group_admit(machine, machine_used_bytes(machine->mem) <= limit_bytes);
 }
 
 bool group_slots_take(struct group_machine *machine, uint32_t count)

@@ -30,6 +30,7 @@
 #define RINGMAIN_CORE_GROUP_GROUP_H
 
 #include "core/group/group_catalog.h"
+#include "core/machine/failover.h"
 #include "core/machine/machine.h"
 #include "core/wire/messages.h"
 #include "io/base/arena.h"
@@ -50,6 +51,7 @@ struct group_settings {
     int32_t max_batch_bytes;   /* max.message.bytes of the topic; 0: unknown */
     int32_t commit_timeout_ms; /* 0: a commit waits for the log as long as that takes */
     bool has_rivals;           /* there are other brokers, one of which may be the coordinator by now */
+    struct failover_load load;
     int64_t retention_ms, retention_check_interval_ms;
     int64_t regex_steps_max; /* of matching one regular expression against all topics; 0: no limit */
 };

@@ -90,27 +90,11 @@ static inline bool machine_may_grow(const struct mem *mem)
     return machine_used_bytes(mem) <= mem->limit / 2;
 }
 
-/* A new group or transactional id is refused a little earlier, so that existing groups can still take new members. */
+/* A new group or transactional id is refused a little earlier, so that existing groups can still take new members.
+ * In a cluster, failover.h adjusts this limit. */
 static inline size_t machine_id_limit_bytes(const struct mem *mem)
 {
     return mem->limit / 2 - mem->limit / 32;
-}
-
-static inline bool machine_may_add_id(const struct mem *mem)
-{
-    return machine_used_bytes(mem) <= machine_id_limit_bytes(mem);
-}
-
-/* A client that has recently added much is refused earlier still, so that others can go on: first its new ids, and
- * then the growth of its groups. */
-static inline size_t machine_flood_id_bytes(const struct mem *mem)
-{
-    return mem->limit / 2 - mem->limit / 16;
-}
-
-static inline size_t machine_flood_growth_bytes(const struct mem *mem)
-{
-    return machine_flood_id_bytes(mem) + mem->limit / 64;
 }
 
 static inline bool machine_may_borrow(const struct mem *mem)

@@ -121,7 +121,8 @@ void txn_init_producer_id(struct txn_machine *machine, const struct txn_producer
         return;
     }
     struct txn *txn = txn_lookup(machine, producer->id);
-    bool room = txn != NULL || machine_may_add_id(machine->mem);
+    bool room = txn != NULL ||
+                machine_used_bytes(machine->mem) <= failover_id_limit_bytes(machine->mem, machine->settings.load);
     machine->refused_count += !room;
     if (txn == NULL && room)
         txn = new_id(machine, producer->id, timeout_ms);

@@ -38,6 +38,7 @@
 #ifndef RINGMAIN_CORE_TXN_TXN_H
 #define RINGMAIN_CORE_TXN_TXN_H
 
+#include "core/machine/failover.h"
 #include "core/machine/machine.h"
 #include "core/wire/messages.h"
 #include "io/base/arena.h"
@@ -60,6 +61,7 @@ struct txn_settings {
     int32_t max_batch_bytes; /* max.message.bytes of the log; 0: no limit */
     int64_t id_expiration_ms;
     int64_t abort_interval_ms, expire_interval_ms;
+    struct failover_load load;
     bool is_failover; /* core/machine/failover.h */
     int16_t version; /* finalized transaction.version */
     bool has_rivals; /* there are other brokers, one of which may be the coordinator by now */

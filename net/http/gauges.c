@@ -301,8 +301,10 @@ static void of_txns(struct txns *txns, uint64_t *values)
 static void gauges_of_coordinators(const struct control *control, uint64_t *values)
 {
     const struct mem *mem = io_mem(control->shard->io);
+    const struct image *image = control->shard->image;
+    struct failover_load load = image != NULL ? failover_load_of(image) : (struct failover_load){0};
     values[METRIC_COORDINATOR_MEMORY] = machine_used_bytes(mem);
-    values[METRIC_COORDINATOR_MEMORY_LIMIT] = machine_id_limit_bytes(mem);
+    values[METRIC_COORDINATOR_MEMORY_LIMIT] = failover_id_limit_bytes(mem, load);
     values[METRIC_COORDINATOR_LOADING] = (uint64_t)coordinator_loading_count(groups_coordinator(control->groups)) +
                                          (uint64_t)coordinator_loading_count(txns_coordinator(control->txns)) +
                                          (uint64_t)coordinator_loading_count(shares_coordinator(control->shares));

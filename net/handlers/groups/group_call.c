@@ -31,9 +31,10 @@ int16_t group_request_enter_typed(const struct request *request, enum group_type
 
 /* ---- clients that add much --------------------------------------------------------------------------------------- */
 
-static size_t group_request_flood_bytes(const struct group_request *group_request, const struct mem *mem)
+static size_t group_request_flood_bytes(const struct group_request *group_request, const struct group_machine *machine)
 {
-    return group_request->is_new_group ? machine_flood_id_bytes(mem) : machine_flood_growth_bytes(mem);
+    return group_request->is_new_group ? failover_flood_id_bytes(machine->mem, machine->settings.load)
+                                       : failover_flood_growth_bytes(machine->mem, machine->settings.load);
 }
 
 /* Growth counts for each group, so that it never keeps the client's host out of other groups. */
@@ -81,7 +82,7 @@ int16_t group_request_enter(struct group_request *group_request, struct slice gr
     group_request->request->created_count = group_request->is_new_group;
     group_request->used_bytes = machine_used_bytes(mem);
     (*machine)->has_grown = false;
-    (*machine)->refuses_growth = group_request->used_bytes > group_request_flood_bytes(group_request, mem) &&
+    (*machine)->refuses_growth = group_request->used_bytes > group_request_flood_bytes(group_request, *machine) &&
                                  group_request_is_flood(group_request, group_id);
     return KAFKA_ERROR_NONE;
 }
@@ -114,9 +115,11 @@ void group_request_leave(const struct group_request *group_request, struct group
         request->created_count = 1;
         struct client_limit limit = {"memory for more groups, members and offsets", "ringmain.memory.bytes",
                                      (int64_t)machine->mem->limit / 2, "refused the request"};
+        if (group_request->is_new_group)
+            limit.value = (int64_t)failover_id_limit_bytes(machine->mem, machine->settings.load);
         if (machine->refuses_growth) {
             limit.what = "memory for more groups, members and offsets of one client";
-            limit.value = (int64_t)group_request_flood_bytes(group_request, machine->mem);
+            limit.value = (int64_t)group_request_flood_bytes(group_request, machine);
         }
         client_limit_log(request->shard->io, &limit, request_client_name(request));
         machine->refused_count = 0;

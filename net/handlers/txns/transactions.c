@@ -56,7 +56,7 @@ static int16_t init_admit_new_id(const struct init *init, const struct txn_machi
     const struct request *request = init->base.request;
     struct id_sources *sources = &request->shard->control->transactional_id_sources;
     struct client_name name = request_client_name(request);
-    size_t allowed = machine_flood_id_bytes(machine->mem);
+    size_t allowed = failover_flood_id_bytes(machine->mem, machine->settings.load);
     enum id_flood flood = id_sources_find_flood(sources, name, io_now_ns(request->io));
     if (flood == ID_FLOOD_NONE || machine_used_bytes(machine->mem) <= allowed) {
         uint64_t id = hash_bytes(init->asked.transactional_id.data, init->asked.transactional_id.length, 0);
