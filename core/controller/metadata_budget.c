@@ -192,13 +192,13 @@ static const char *budget_name_of(const struct budget_usage *usage, enum budget_
 
 /* No kind can keep the others out. Topics end an eighth before the limit, so that the settings of the existing ones can
  * still be changed, and the kinds that do not belong to topics end at half of it. */
-static bool budget_has_room(const struct budget_usage *usage, enum budget_kind kind, int64_t limit)
+static bool budget_has_room(const struct budget_usage *usage, enum budget_kind kind, int64_t limit, int margin)
 {
     if (usage->bytes[kind] <= limit / BUDGET_RESERVED_PART && !budget_is_shared_with_deleted(usage, kind, limit))
         return true;
     int64_t total_bytes = usage->total_bytes - MIN(usage->deleted_bytes, limit / BUDGET_DELETED_PART);
     if (kind == BUDGET_TOPICS)
-        return total_bytes <= limit - limit / 8;
+        return total_bytes <= limit - limit / 8 + limit / 32 * margin;
     return total_bytes <= limit && (kind == BUDGET_TOPIC_SETTINGS || usage->bytes[kind] <= limit / 2);
 }
 
@@ -211,7 +211,8 @@ static struct metadata_excess budget_check_bytes(const struct metadata_budget *b
         return (struct metadata_excess){0};
     struct budget_usage usage = budget_measure(after);
     for (enum budget_kind kind = 0; kind < BUDGET_KIND_COUNT; kind++)
-        if (!budget_has_room(&usage, kind, limit) && usage.bytes[kind] > budget_measure(before).bytes[kind])
+        if (!budget_has_room(&usage, kind, limit, budget->margin) &&
+            usage.bytes[kind] > budget_measure(before).bytes[kind])
             return (struct metadata_excess){budget_name_of(&usage, kind, limit), "ringmain.metadata.max.bytes", limit,
                                             -1};
     return (struct metadata_excess){0};
@@ -244,6 +245,8 @@ static struct metadata_excess budget_check_replicas(const struct metadata_budget
     for (int32_t i = 0; i < after->broker_count; i++) {
         int32_t id = after->brokers[i].id;
         int64_t limit = metadata_replica_limit(after->config, budget_memory_of(budget, id));
+        if (after->config->ringmain_broker_max_replicas <= 0)
+            limit = MIN(limit + limit / 32 * budget->margin, CONFIG_BROKER_REPLICAS_MAX);
         int64_t count = after->partition_count <= limit ? 0 : budget_replica_count(after, id);
         if (count > limit && count > budget_replica_count(before, id))
             return (struct metadata_excess){"replicas of one broker", "ringmain.broker.max.replicas", limit, id};

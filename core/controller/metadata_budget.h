@@ -20,6 +20,8 @@ enum { METADATA_PARTITION_CHANGES_MAX = 100000 };
 struct metadata_budget {
     int64_t memory_bytes;            /* ringmain.memory.bytes of this node; assumed for brokers that report none */
     const struct sessions *sessions; /* what the brokers have reported; may be NULL */
+    /* Moves the limits for new partitions by so many 32nds, except a configured ringmain.broker.max.replicas. */
+    int margin;
 };
 
 struct metadata_excess {

@@ -57,6 +57,7 @@ bool group_may_grow(struct group_machine *machine)
 bool group_may_add(struct group_machine *machine)
 {
     size_t limit_bytes = failover_id_limit_bytes(machine->mem, machine->settings.load);
+    limit_bytes += machine->may_use_reserve ? failover_id_reserve_bytes(machine->mem) : 0;
     return group_admit(machine, machine_used_bytes(machine->mem) <= limit_bytes);
 }
 

@@ -137,6 +137,7 @@ struct group_machine {
     int64_t refused_count; /* out: calls and offsets for which there was no room */
     bool has_grown;        /* out: something was given room since the caller has cleared this */
     bool refuses_growth;   /* in: there is no room for the present call, whatever memory is left */
+    bool may_use_reserve;  /* in: the present call may use failover_id_reserve_bytes */
     bool resigned;
 };
 

@@ -68,6 +68,11 @@ size_t failover_id_limit_bytes(const struct mem *mem, struct failover_load load)
     return limit_bytes / own_count < most_bytes / led_count ? limit_bytes / own_count * led_count : most_bytes;
 }
 
+size_t failover_id_reserve_bytes(const struct mem *mem)
+{
+    return mem->limit / 64;
+}
+
 size_t failover_flood_id_bytes(const struct mem *mem, struct failover_load load)
 {
     return failover_id_limit_bytes(mem, load) - mem->limit / 32;

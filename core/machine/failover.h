@@ -28,6 +28,8 @@ struct failover_load {
 struct failover_load failover_load_of(const struct image *image);
 /* Above it, new groups and transactional ids are refused. */
 size_t failover_id_limit_bytes(const struct mem *mem, struct failover_load load);
+/* Beyond that limit, for users that have added little. Existing groups can still take members when it is used up. */
+size_t failover_id_reserve_bytes(const struct mem *mem);
 /* A client that has recently added much is refused earlier, so that others can go on: first its new ids, and then the
  * growth of its groups. */
 size_t failover_flood_id_bytes(const struct mem *mem, struct failover_load load);

@@ -121,8 +121,9 @@ void txn_init_producer_id(struct txn_machine *machine, const struct txn_producer
         return;
     }
     struct txn *txn = txn_lookup(machine, producer->id);
-    bool room = txn != NULL ||
-                machine_used_bytes(machine->mem) <= failover_id_limit_bytes(machine->mem, machine->settings.load);
+    size_t limit_bytes = failover_id_limit_bytes(machine->mem, machine->settings.load);
+    limit_bytes += machine->may_use_reserve ? failover_id_reserve_bytes(machine->mem) : 0;
+    bool room = txn != NULL || machine_used_bytes(machine->mem) <= limit_bytes;
     machine->refused_count += !room;
     if (txn == NULL && room)
         txn = new_id(machine, producer->id, timeout_ms);

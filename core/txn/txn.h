@@ -148,6 +148,7 @@ struct txn_machine {
     int64_t abort_at_ms, expire_at_ms, retry_at_ms;
     int64_t append_count;  /* on their way to the log */
     int64_t refused_count; /* out: new ids for which there was no room */
+    bool may_use_reserve;  /* in: the next new id may use failover_id_reserve_bytes */
     int32_t late_count;    /* out: transactions that were aborted for their time since the caller has set it to 0 */
     struct txn_late late[TXN_LATE_MAX]; /* out: the first of them */
     bool needs_ids;                     /* out: a transaction that timed out cannot be aborted without a producer id */

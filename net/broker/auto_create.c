@@ -58,7 +58,8 @@ static bool creation_is_over(const struct creation *creation)
 static bool creation_admit(struct metadata_change *change, const struct image *before, const struct image *after)
 {
     struct creation *creation = CONTAINER_OF(change, struct creation, change);
-    struct metadata_excess excess = controller_check_budget(&creation->control->member.active, before, after);
+    struct metadata_excess excess =
+        controller_admit_change(&creation->control->member.active, creation->asked->client.user, before, after);
     if (excess.what == NULL)
         return true;
     control_change_log_excess(creation->control->shard->io, &excess, creation->asked->client);

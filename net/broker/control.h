@@ -10,6 +10,7 @@
 #define RINGMAIN_NET_BROKER_CONTROL_H
 
 #include "core/clients/id_sources.h"
+#include "core/clients/user_shares.h"
 #include "io/reactor/scatter.h"
 #include "replication/cluster/member.h"
 #include "net/broker/creation_queue.h"
@@ -40,6 +41,7 @@ struct control {
     struct groups *groups;
     struct txns *txns;
     struct id_sources transactional_id_sources, group_sources, group_growth_sources;
+    struct user_shares id_shares;        /* net/broker/id_shares.h */
     struct shares *shares;               /* the share coordinator */
     struct share_service *share_service; /* owns it; net/broker/share/service.h */
     struct metadata_publisher publisher;

@@ -183,7 +183,7 @@ static int64_t authentication_lifetime_ms(const struct authentication *authentic
     return MIN(MAX(left_ms, 0), max_ms);
 }
 
-bool authentication_succeed(struct authentication *authentication, const struct request *request, int64_t *lifetime_ms)
+bool authentication_succeed(struct authentication *authentication, struct request *request, int64_t *lifetime_ms)
 {
     struct conn *conn = authentication->_conn;
     struct metrics *metrics = conn->server->metrics;
@@ -209,7 +209,8 @@ bool authentication_succeed(struct authentication *authentication, const struct 
     io_timer_stop(request->io, &authentication->_timer);
     sasl_exchange_free(authentication->exchange);
     authentication->exchange = NULL;
-    return true;
+    request->_told = !conn_server_admit_user(conn);
+    return !request->_told;
 }
 
 /* ---- which requests may start ------------------------------------------------------------------------------------ */

@@ -53,8 +53,9 @@ struct authentication *authentication_of(const struct request *request); /* NULL
 bool authentication_may_renew(const struct authentication *authentication);
 /* The handshake has been accepted. False: out of memory. */
 bool authentication_begin(struct authentication *authentication, enum sasl_mechanism mechanism) MUST_CHECK;
-/* The exchange is done: sets the principal and frees the exchange. *lifetime_ms 0: unlimited. False: out of memory. */
-bool authentication_succeed(struct authentication *authentication, const struct request *request,
+/* The exchange is done: sets the principal and frees the exchange. *lifetime_ms 0: unlimited. False: the request
+ * must be closed, for lack of memory or because its user has too many connections. */
+bool authentication_succeed(struct authentication *authentication, struct request *request,
                             int64_t *lifetime_ms) MUST_CHECK;
 /* Logs and counts the failure, and finishes the request after the delay. error: that of the response in request->out,
  * or KAFKA_ERROR_NONE to close without one. */

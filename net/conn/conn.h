@@ -205,6 +205,8 @@ bool conn_visitor_may_move(const struct conn_visitor *visitor);
 /* One of the two returns the pass, and the other is only freed. NULL: no memory. */
 struct conn_visitor *conn_visitor_copy(struct conn_server *server, const struct conn_visitor *from);
 void conn_visitor_free(struct conn_visitor *visitor);
+/* The connection has its principal. False: that user has its share of the connections, which has been logged. */
+bool conn_server_admit_user(struct conn *conn) MUST_CHECK;
 void conn_server_leave(struct conn_visitor *visitor); /* its connection has ended; it is freed when the gate knows */
 /* The broker has just sent a heartbeat over this connection. */
 void conn_server_note_broker(struct conn_visitor *visitor, int32_t broker_id, int64_t now_ns);

@@ -1,5 +1,6 @@
 #include "net/conn/gate.h"
 
+#include "io/base/coverage_mark.h"
 #include "io/reactor/diag.h"
 
 enum { SECOND_NS = 1000000000 };
@@ -81,6 +82,23 @@ bool conn_gate_is_free(const struct conn_gate *gate, const struct broker_config 
     return config->max_connections == INT32_MAX && config->max_connections_per_ip == INT32_MAX &&
            config->max_connection_creation_rate == INT32_MAX && own->max_connections == INT32_MAX &&
            own->max_connection_creation_rate == INT32_MAX && (overrides == NULL || overrides[0] == '\0');
+}
+
+int conn_gate_enter_user(struct conn_gate *gate, struct slice user)
+{
+    int slot = (int)(hash_bytes(user.data, user.length, 0) % GATE_USER_SLOTS);
+    if (atomic_load_explicit(&gate->_pass_count, memory_order_relaxed) > gate->_most - gate->_most / 32 &&
+        atomic_load_explicit(&gate->_user_counts[slot], memory_order_relaxed) >= gate->_most / 2) {
+        COVERAGE_MARK(user_has_its_share_of_connections);
+        return -1;
+    }
+    atomic_fetch_add_explicit(&gate->_user_counts[slot], 1, memory_order_relaxed);
+    return slot;
+}
+
+void conn_gate_leave_user(struct conn_gate *gate, int slot)
+{
+    atomic_fetch_sub_explicit(&gate->_user_counts[slot], 1, memory_order_relaxed);
 }
 
 /* ---- per address --------------------------------------------------------------------------------------------------

@@ -17,7 +17,8 @@
  * Nodes go first. Clients' connections do not count against max.connections.per.ip on that listener. Where brokers
  * share theirs with clients, the first GATE_BROKER_HOST_MAX connections from another broker's address pass every limit
  * but max.connections.per.ip. No address gets more than seven times the descriptors that are still free, so one that
- * leaks connections leaves an eighth for the others.
+ * leaks connections leaves an eighth for the others. A user that holds half of the descriptors, from whatever
+ * addresses, leaves the last 32nd to the other users.
  *
  * connection_creation_rate of an address: a connection above it is held unread for its throttle time, so that its
  * client cannot retry at once, and is then closed. At most GATE_THROTTLED_MAX are held, outside the queues.
@@ -40,7 +41,7 @@
 
 #include <stdatomic.h>
 
-enum { GATE_WAITING_MAX = 4096, GATE_THROTTLED_MAX = 1024, GATE_BROKER_HOST_MAX = 128 };
+enum { GATE_WAITING_MAX = 4096, GATE_THROTTLED_MAX = 1024, GATE_BROKER_HOST_MAX = 128, GATE_USER_SLOTS = 1024 };
 
 struct conn_gate;
 /* Counts a new connection against its address's quota. Returns 0, or how long to hold it before it is closed. */
@@ -69,6 +70,7 @@ struct conn_gate {
     int64_t _most; /* connections that descriptors allow */
     /* Requested and not yet refused or returned. The accepting shard counts, so a burst is seen before it gets here. */
     _Atomic(int64_t) _pass_count;
+    _Atomic(int32_t) _user_counts[GATE_USER_SLOTS]; /* connections, by the hash of their user's name */
     _Atomic(conn_gate_throttle) _throttle; /* NULL: no address has a quota. Read by every shard */
     struct list _throttled;                /* passes that are held */
     int _throttled_count;
@@ -113,6 +115,10 @@ void conn_gate_open(struct conn_gate *gate);
 void conn_gate_stop(struct conn_gate *gate); /* who waits is refused, who comes too */
 /* There is no limit at all for this listener, nor one of the process near: only_count will do. Any shard. */
 bool conn_gate_is_free(const struct conn_gate *gate, const struct broker_config *config, int listener);
+/* Counts a client's connection that has logged in. Returns the slot for conn_gate_leave_user, or -1 if the user has its
+ * share and the connection must be closed. Any shard. */
+int conn_gate_enter_user(struct conn_gate *gate, struct slice user);
+void conn_gate_leave_user(struct conn_gate *gate, int slot);
 
 void conn_pass_ask(struct conn_pass *pass, struct io *io, struct conn_gate *gate);
 void conn_pass_return(struct conn_pass *pass, struct io *io); /* one that was granted, after decided() */

@@ -56,7 +56,7 @@ static void conn_handshake_done(struct io_op *op)
         conn_report_handshake(conn, stream_failure(&conn->stream), SLICE_LITERAL(""));
     else if (op->err == ERR_NO_MEMORY)
         conn_complain(conn, CONN_NO_MEMORY, "out of memory for the TLS handshake");
-    if (op->err != ERR_OK || conn->closing || !conn_take_principal(conn)) {
+    if (op->err != ERR_OK || conn->closing || !conn_take_principal(conn) || !conn_server_admit_user(conn)) {
         conn_close(conn);
         return;
     }

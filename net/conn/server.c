@@ -28,6 +28,8 @@ struct conn_visitor {
     io_socket socket; /* until it is handed to a connection */
     bool decided;
     bool left; /* its connection has ended */
+    bool has_user;
+    int user_slot; /* of conn_gate_enter_user */
 };
 
 /* A socket on its way to a shard with fewer connections (balance.h). It counts as a visitor of the accepting shard. */
@@ -212,8 +214,27 @@ static void on_gone(struct conn_pass *pass)
     struct conn_visitor *visitor = CONTAINER_OF(pass, struct conn_visitor, pass);
     struct conn_server *server = visitor->server;
     release_count(server, visitor->pass.listener);
+    if (visitor->has_user)
+        conn_gate_leave_user(server->_gate, visitor->user_slot);
     conn_visitor_free(visitor);
     stop_when_empty(server);
+}
+
+bool conn_server_admit_user(struct conn *conn)
+{
+    struct conn_visitor *visitor = conn->visitor;
+    struct conn_gate *gate = conn->server->_gate;
+    if (visitor->has_user || conn->peer_class == FAIR_CLASS_NODES || session_is_anonymous(&conn->session))
+        return true;
+    visitor->user_slot = conn_gate_enter_user(gate, conn->session.principal.name);
+    visitor->has_user = visitor->user_slot >= 0;
+    if (visitor->has_user)
+        return true;
+    struct client_limit limit = {"file descriptors for the connections of one user", "LimitNOFILE",
+                                 gate->descriptor_count, "closed the connection"};
+    client_limit_log(conn->server->io, &limit,
+                     (struct client_name){.user = conn->session.principal.name, .address = &conn->session.peer});
+    return false;
 }
 
 void conn_server_note_broker(struct conn_visitor *visitor, int32_t broker_id, int64_t now_ns)

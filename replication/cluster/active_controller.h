@@ -17,6 +17,7 @@
 #ifndef RINGMAIN_REPLICATION_CLUSTER_ACTIVE_CONTROLLER_H
 #define RINGMAIN_REPLICATION_CLUSTER_ACTIVE_CONTROLLER_H
 
+#include "core/clients/user_shares.h"
 #include "core/controller/sessions.h"
 #include "replication/cluster/leader_recovery.h"
 #include "replication/cluster/broker_probe.h"
@@ -32,6 +33,7 @@ struct active_controller {
     struct meta_records initial_users; /* ringmain.initial.scram.users, for a cluster that exists */
     const struct lifecycle *own_broker;
     struct leader_recovery recovery;
+    struct user_shares partition_shares; /* of controller_admit_change */
     struct sessions _sessions;
     bool _has_sessions;
     int32_t _epoch; /* the quorum epoch that they belong to */

@@ -4,6 +4,7 @@
 #include "io/reactor/diag.h"
 #include "core/dirs/log_dirs.h"
 #include "core/metrics/metrics.h"
+#include "io/base/coverage_mark.h"
 #include "replication/cluster/active_controller.h"
 #include "replication/cluster/change_log.h"
 #include "replication/cluster/topic_ids.h"
@@ -22,18 +23,60 @@ static void controller_call_applied(struct metadata_change *change)
     controller_call_end(call, change->err);
 }
 
-struct metadata_excess controller_check_budget(const struct active_controller *active, const struct image *before,
-                                               const struct image *after)
+static struct metadata_excess controller_check_budget(const struct active_controller *active, int margin,
+                                                      const struct image *before, const struct image *after)
 {
     struct metadata_budget budget = {.memory_bytes = (int64_t)mem_node_bytes(io_mem(active->node->io)),
-                                     .sessions = active->_has_sessions ? &active->_sessions : NULL};
+                                     .sessions = active->_has_sessions ? &active->_sessions : NULL,
+                                     .margin = margin};
     return metadata_budget_check(&budget, before, after);
+}
+
+/* Behind the limit lies a reserve of a 32nd, and each user's share is a quarter of that. */
+static struct metadata_excess controller_check_change(const struct active_controller *active, struct slice user,
+                                                      const struct image *before, const struct image *after)
+{
+    struct metadata_excess excess = controller_check_budget(active, 0, before, after);
+    int64_t added_count = after->partition_count - before->partition_count;
+    if (excess.what == NULL || added_count <= 0 ||
+        user_shares_added(&active->partition_shares, user) + added_count > before->partition_count / 128 ||
+        controller_check_budget(active, 1, before, after).what != NULL)
+        return excess;
+    COVERAGE_MARK(user_gets_its_share_of_partitions);
+    return (struct metadata_excess){0};
+}
+
+struct metadata_excess controller_admit_change(struct active_controller *active, struct slice user,
+                                               const struct image *before, const struct image *after)
+{
+    int64_t added_count = after->partition_count - before->partition_count;
+    if (added_count > 0 && controller_check_budget(active, -1, before, after).what == NULL) {
+        user_shares_reset(&active->partition_shares);
+        return (struct metadata_excess){0};
+    }
+    struct metadata_excess excess = controller_check_change(active, user, before, after);
+    if (excess.what == NULL && added_count > 0)
+        user_shares_add(&active->partition_shares, user, added_count);
+    return excess;
+}
+
+static struct slice controller_call_user(const struct controller_call *call)
+{
+    return call->principal != NULL ? call->principal->name : SLICE_LITERAL("");
 }
 
 static bool controller_call_admit(struct metadata_change *change, const struct image *before, const struct image *after)
 {
     struct controller_call *call = CONTAINER_OF(change, struct controller_call, _change);
-    call->excess = controller_check_budget(call->active, before, after);
+    call->excess = controller_admit_change(call->active, controller_call_user(call), before, after);
+    return call->excess.what == NULL;
+}
+
+static bool controller_call_preview(struct metadata_change *change, const struct image *before,
+                                    const struct image *after)
+{
+    struct controller_call *call = CONTAINER_OF(change, struct controller_call, _change);
+    call->excess = controller_check_change(call->active, controller_call_user(call), before, after);
     return call->excess.what == NULL;
 }
 
@@ -74,7 +117,7 @@ void controller_count_elections(const struct cluster_node *node, const struct me
 static bool controller_call_would_fit(struct controller_call *call, struct meta_record *records)
 {
     call->_change =
-        (struct metadata_change){.admit = controller_call_admit, .records = records, .count = call->_validated_count};
+        (struct metadata_change){.admit = controller_call_preview, .records = records, .count = call->_validated_count};
     metadata_preview(call->active->node->metadata, &call->_change);
     return call->excess.what == NULL;
 }

@@ -69,9 +69,9 @@ bool controller_call_refuse_all(struct controller_call *call, int16_t code, stru
 /* The same, but items that are invalid keep their own error. */
 bool controller_call_refuse_valid(struct controller_call *call, int16_t code, struct slice message) MUST_CHECK;
 
-/* For metadata_change.admit, where a client's request adds to the metadata. */
-struct metadata_excess controller_check_budget(const struct active_controller *active, const struct image *before,
-                                               const struct image *after);
+/* For metadata_change.admit, where a client's request adds to the metadata. New partitions count for its user. */
+struct metadata_excess controller_admit_change(struct active_controller *active, struct slice user,
+                                               const struct image *before, const struct image *after);
 
 /* Counts and logs the unclean elections among records that are about to be proposed. */
 void controller_count_elections(const struct cluster_node *node, const struct meta_record *records, int count);

@@ -2,6 +2,7 @@
 
 #include "core/group/lookup.h"
 #include "core/group/modern.h"
+#include "net/broker/id_shares.h"
 #include "net/conn/request_client.h"
 
 void group_request_init(struct group_request *group_request, struct request *request,
@@ -54,16 +55,17 @@ static bool group_request_is_flood(const struct group_request *group_request, st
 }
 
 /* Each KiB counts like an id. It includes the records that are not yet written. */
-static void group_request_count_growth(const struct group_request *group_request, const struct mem *mem,
+static void group_request_count_growth(const struct group_request *group_request, const struct group_machine *machine,
                                        struct slice group_id)
 {
     const struct request *request = group_request->request;
     struct control *control = request->shard->control;
-    size_t bytes = MAX(machine_used_bytes(mem), group_request->used_bytes) - group_request->used_bytes;
+    size_t bytes = MAX(machine_used_bytes(machine->mem), group_request->used_bytes) - group_request->used_bytes;
     uint32_t weight = (uint32_t)(bytes / 1024 + 1);
     uint64_t id = group_request->call.random[0];
     if (group_request->is_new_group) {
         id_sources_add_kept(&control->group_sources, request_client_name(request), id, weight, io_now_ns(request->io));
+        id_shares_count(request, machine->settings.load, (size_t)weight * 1024);
         return;
     }
     struct id_origin origin = group_request_find_growth(request, group_id);
@@ -82,6 +84,7 @@ int16_t group_request_enter(struct group_request *group_request, struct slice gr
     group_request->request->created_count = group_request->is_new_group;
     group_request->used_bytes = machine_used_bytes(mem);
     (*machine)->has_grown = false;
+    (*machine)->may_use_reserve = group_request->is_new_group && id_shares_has_rest(group_request->request);
     (*machine)->refuses_growth = group_request->used_bytes > group_request_flood_bytes(group_request, *machine) &&
                                  group_request_is_flood(group_request, group_id);
     return KAFKA_ERROR_NONE;
@@ -128,7 +131,7 @@ void group_request_leave(const struct group_request *group_request, struct group
         client_limit_log(request->shard->io, &limit, request_client_name(request));
     }
     if (machine->has_grown && group_request->used_bytes > 0)
-        group_request_count_growth(group_request, machine->mem, group_id);
-    machine->refuses_growth = false;
+        group_request_count_growth(group_request, machine, group_id);
+    machine->refuses_growth = machine->may_use_reserve = false;
     groups_leave(machine);
 }

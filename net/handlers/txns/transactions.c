@@ -3,6 +3,7 @@
 #include "core/controller/controller.h"
 #include "core/wire/messages.h"
 #include "net/broker/control.h"
+#include "net/broker/id_shares.h"
 #include "net/conn/request_client.h"
 #include "net/handlers/api.h"
 #include "net/handlers/txns/txn_call.h"
@@ -83,14 +84,18 @@ static void init_go(struct txns_wait *wait, bool has_ids)
     struct txn_producer producer = {.id = init->asked.transactional_id,
                                     .producer_id = init->asked.producer_id,
                                     .epoch = init->asked.producer_epoch};
-    if (txn_find(machine, producer.id) == NULL)
+    bool is_new = txn_find(machine, producer.id) == NULL;
+    if (is_new)
         error = init_admit_new_id(init, machine);
     if (error != KAFKA_ERROR_NONE) {
         txns_leave(machine);
         answer_init(request, error, -1, -1);
         return;
     }
+    machine->may_use_reserve = is_new && id_shares_has_rest(request);
     txn_init_producer_id(machine, &producer, init->asked.transaction_timeout_ms, &init->base.call);
+    if (is_new && txn_find(machine, producer.id) != NULL)
+        id_shares_count(request, machine->settings.load, 1024 + producer.id.length);
     transactions_leave(request, machine);
 }
 

@@ -122,8 +122,7 @@ static void a_stopping_broker_names_the_leader_in_every_version(void **state)
     struct meta_record record;
     meta_record_init(&record, META_BROKER_REGISTRATION_CHANGE);
     record.broker_change.broker_id = 1;
-    record.broker_change.broker_epoch =
-        image_broker_by_id(broker_control(handler.host.broker)->image, 1)->epoch;
+    record.broker_change.broker_epoch = image_broker_by_id(broker_control(handler.host.broker)->image, 1)->epoch;
     record.broker_change.in_controlled_shutdown = 1;
     handler_commit(&record);
     for (int16_t version = 10; version <= 13; version++)
