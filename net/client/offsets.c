@@ -51,6 +51,9 @@ static void offsets_end_attempt(struct offsets_query *query)
     for (size_t i = 0; i < query->count; i++)
         is_final &= query->items[i]._is_final;
     offsets_release(query);
+    bool was_silent = query->err == ERR_TIMEOUT || query->err == ERR_STALLED || query->err == ERR_UNREACHABLE;
+    if (was_silent && io_now_ns(io) < query->_silence_until_ns)
+        query->_until_ns = io_now_ns(io) + query->retry_ms * NS_PER_MS;
     if (!is_final && network_may_retry(query->err) && io_now_ns(io) < query->_until_ns &&
         io_timer_start(io, &query->_pause, io_now_ns(io) + OFFSETS_PAUSE_MS * NS_PER_MS) == ERR_OK)
         return;
@@ -194,6 +197,7 @@ enum err offsets_start(struct offsets_query *query, struct network *network)
     query->_metadata = (struct network_call){.done = offsets_metadata_done};
     query->_pause = (struct io_timer){.fire = offsets_pause_done};
     query->_until_ns = io_now_ns(network->io) + query->retry_ms * NS_PER_MS;
+    query->_silence_until_ns = io_now_ns(network->io) + query->silence_ms * NS_PER_MS;
     query->_is_running = true;
     list_init(&query->_requests);
     arena_init(&query->_arena, network->mem, OFFSETS_ARENA_BYTES);

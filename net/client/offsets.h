@@ -33,6 +33,7 @@ struct offsets_query {
     size_t count;
     bool reads_committed; /* the latest offset is the last stable offset */
     int32_t retry_ms;     /* how long retriable errors are retried; 0: one attempt */
+    int32_t silence_ms;   /* for so long, retry_ms begins again whenever a broker was silent, which is not fenced yet */
 
     enum err err;       /* in done(): why the last request without a response failed, or ERR_OK */
     char why[WHY_SIZE]; /* the same as a sentence */
@@ -42,7 +43,7 @@ struct offsets_query {
     struct arena _arena;
     struct list _requests;
     struct io_timer _pause;
-    int64_t _until_ns;
+    int64_t _until_ns, _silence_until_ns;
     bool _is_running;
 };
 

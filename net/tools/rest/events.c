@@ -233,7 +233,8 @@ static void rest_events_look_up(struct rest_events *events, int64_t timestamp)
                                            .items = items,
                                            .count = count,
                                            .reads_committed = events->start.reads_committed,
-                                           .retry_ms = REST_LOOKUP_MS};
+                                           .retry_ms = REST_LOOKUP_MS,
+                                           .silence_ms = request->user->network.timeout_ms};
     if (items != NULL && count == 0)
         rest_events_begin(events);
     else if (items == NULL || offsets_start(&events->query, &request->user->network) != ERR_OK)

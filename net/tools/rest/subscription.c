@@ -417,7 +417,8 @@ static void rest_seek_look_up(struct rest_request *request)
                                              .items = items,
                                              .count = (size_t)times->count,
                                              .reads_committed = instance->settings.reads_committed,
-                                             .retry_ms = REST_LOOKUP_MS};
+                                             .retry_ms = REST_LOOKUP_MS,
+                                             .silence_ms = request->user->network.timeout_ms};
     if (items == NULL || offsets_start(&instance->query, &request->user->network) != ERR_OK)
         rest_fail_memory(request);
 }

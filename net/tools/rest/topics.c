@@ -339,7 +339,11 @@ static void rest_request_bounds(struct rest_request *request)
     if (bounds != NULL)
         *bounds = (struct rest_bounds){
             .request = request,
-            .query = {.done = rest_bounds_done, .items = &bounds->item, .count = 1, .retry_ms = REST_LOOKUP_MS},
+            .query = {.done = rest_bounds_done,
+                      .items = &bounds->item,
+                      .count = 1,
+                      .retry_ms = REST_LOOKUP_MS,
+                      .silence_ms = request->user->network.timeout_ms},
             .item = {.topic = request->topic, .partition = request->partition, .timestamp = OFFSETS_EARLIEST}};
     if (bounds == NULL || offsets_start(&bounds->query, &request->user->network) != ERR_OK)
         rest_fail_memory(request);

@@ -338,3 +338,16 @@ def gateway_passes_a_bearer_token_on(cluster: Cluster) -> list[str]:
         assert gateway.call("GET", "/topics", headers=bearer("alice")).expect(200) == []
         gateway.call("GET", "/topics", headers={"Authorization": "Bearer a.b.c"}).expect(401)
     return []
+
+
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", settings={"ringmain.shards": "1", "ringmain.session.timeout.ms": "9000"})
+def gateway_reports_offsets_after_a_silent_leader_was_replaced(cluster: Cluster) -> list[str]:
+    hung, other = cluster.brokers
+    cluster.assign("orders", [hung.id, other.id])
+    cluster.wait_for_isr("orders", 2)
+    with Gateway(cluster, bootstrap=other.address) as gateway:
+        gateway.produce("orders", ["first"])
+        hung.pause()
+        found = end_offset(gateway, "orders")
+        hung.resume()
+    return [] if found == 1 else [f"the end offset is {found}"]
