@@ -14,9 +14,13 @@ x-node: &node
   # ulimits: {memlock: -1}
   cap_drop: [ALL]
   restart: unless-stopped
+  # A shutdown waits until a silent other node is fenced, which can take longer than Docker's 10 s.
+  stop_grace_period: 30s
   healthcheck:
     test: [CMD, ringmain, cluster, describe]
     interval: 5s
+    # The command also fails while another node is silent and not fenced yet.
+    retries: 6
 
 x-environment: &environment
   # `ringmain format random-uuid` prints a new id.
