@@ -318,6 +318,7 @@ enum err log_discard_file(const char *directory, struct fs *fs, int64_t base_off
                           int64_t time_ms) MUST_CHECK;
 void log_note_discarded(struct log *log, int64_t time_ms);
 void log_expire_discarded(struct log *log, int64_t now_ms);
+void log_pass_discarded(struct log *log); /* the log start offset has advanced: those with records below it go */
 
 /* log_truncate.c */
 bool log_is_held(const struct log *log); /* a cut is at work: files stay as they are but for it */

@@ -20,6 +20,12 @@ void log_end_rename(struct log *log, char *directory)
         io_at_turn_end(log->io, &log->flush.hook);
 }
 
+void log_take_saved_start(struct log *log, const struct log *original)
+{
+    log->deletion.saved_start_offset = original->deletion.saved_start_offset;
+    log->deletion.saving_start_offset = original->deletion.saving_start_offset;
+}
+
 void log_exchange_epochs(struct log *log, struct log *other)
 {
     struct log_epoch_cache epochs = log->epochs;

@@ -15,5 +15,7 @@ void log_end_rename(struct log *log, char *directory); /* NULL: it has kept its 
 void log_exchange_epochs(struct log *log, struct log *other);
 /* Advances the log end offset over a gap that compaction has left at the end of the original. */
 enum err log_skip_to(struct log *log, int64_t offset) MUST_CHECK;
+/* The checkpoints of both log directories have had the original's log start offset (moves_describe). */
+void log_take_saved_start(struct log *log, const struct log *original);
 
 #endif

@@ -320,7 +320,7 @@ static enum err open_contents(struct log *log, struct listing *listing, const st
     log->start_offset = MIN(options->start_offset, log->end_offset);
     log->local_start_offset = MAX(log->start_offset, first);
     doubt_start_offset(log, options->start_offset);
-    log->tiered.saved_start_offset = log->tiered.saving_start_offset = log->start_offset;
+    log->deletion.saved_start_offset = log->deletion.saving_start_offset = log->start_offset;
     if (!log->config->remote_storage_enable) {
         tell_missing_front(log, options, first);
         log->start_offset = log->local_start_offset;

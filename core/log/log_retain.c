@@ -9,8 +9,8 @@
  * still be there, or the log would have a gap. */
 static bool waits_for_checkpoint(const struct log *log, const struct segment *segment)
 {
-    return log->config->remote_storage_enable && log->start_offset > log->tiered.saved_start_offset &&
-           segment->end_offset > log->tiered.saved_start_offset;
+    return log->config->remote_storage_enable && log->start_offset > log->deletion.saved_start_offset &&
+           segment->end_offset > log->deletion.saved_start_offset;
 }
 
 static enum err retain_discard(struct log *log, const struct segment *segment)
@@ -61,11 +61,39 @@ void log_drop_waiting(struct log *log)
 enum err log_advance_start(struct log *log, int64_t offset)
 {
     ASSERT(offset <= log->end_offset);
-    if (offset > log->start_offset)
-        log->start_offset = offset;
     if (offset > log->local_start_offset)
         log->local_start_offset = offset;
+    if (offset > log->start_offset) {
+        log->start_offset = offset;
+        log_pass_discarded(log);
+    }
     return drop_below_start(log); /* also when the start was there before, but in the growing segment */
+}
+
+void log_saving_start(struct log *log, int64_t start_offset)
+{
+    log->deletion.saving_start_offset = start_offset;
+    if (start_offset < log->deletion.saved_start_offset)
+        log->deletion.saved_start_offset = start_offset;
+}
+
+bool log_saved_start(struct log *log)
+{
+    bool has_moved = log->deletion.saved_start_offset != log->deletion.saving_start_offset;
+    log->deletion.saved_start_offset = log->deletion.saving_start_offset;
+    if (has_moved && log->config->remote_storage_enable)
+        log_drop_waiting(log);
+    return has_moved;
+}
+
+int64_t log_saving_start_offset(const struct log *log)
+{
+    return log->deletion.saving_start_offset;
+}
+
+int64_t log_durable_start_offset(const struct log *log)
+{
+    return MIN(log->deletion.saved_start_offset, log->start_offset);
 }
 
 /* The largest timestamp in the headers that compaction has left of a segment; -1: it has records, or is too long. */

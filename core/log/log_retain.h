@@ -1,4 +1,4 @@
-/* core/log/log_retain.h -- what one pass of retention over a log has done, for the broker's log.
+/* core/log/log_retain.h -- what a pass of retention has done, and how much of the log start offset is durable.
  *
  * Core: the log's shard. Memory: the caller's.
  */
@@ -26,5 +26,13 @@ void log_apply_retention(struct log *log, int64_t now_ms, struct log_retention_b
                          struct log_retention *result);
 /* True only the first time for a segment since the log was opened. */
 bool log_note_future_timestamp(struct log *log, int64_t segment_offset);
+
+/* Call the first before a checkpoint with this log start offset is written, and the second after it has been written.
+ * When the start of a tiered log moves, only the second deletes the segments below it. True: the saved one is new. */
+void log_saving_start(struct log *log, int64_t start_offset);
+bool log_saved_start(struct log *log);
+int64_t log_saving_start_offset(const struct log *log); /* as last passed to log_saving_start */
+/* No crash lowers the log start offset below this, which is at most the present one. */
+int64_t log_durable_start_offset(const struct log *log);
 
 #endif

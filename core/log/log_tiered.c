@@ -39,21 +39,6 @@ void log_drop_expendable(struct log *log, int64_t offset)
     log_drop_waiting(log);
 }
 
-void log_saving_start(struct log *log, int64_t start_offset)
-{
-    log->tiered.saving_start_offset = start_offset;
-    if (start_offset < log->tiered.saved_start_offset)
-        log->tiered.saved_start_offset = start_offset;
-}
-
-void log_saved_start(struct log *log)
-{
-    bool has_moved = log->tiered.saved_start_offset != log->tiered.saving_start_offset;
-    log->tiered.saved_start_offset = log->tiered.saving_start_offset;
-    if (has_moved && log->config->remote_storage_enable)
-        log_drop_waiting(log);
-}
-
 struct log_ref *log_pin(struct log *log)
 {
     log_hold(log_active(log));

@@ -33,11 +33,6 @@ int64_t log_expendable_below(const struct log *log, int64_t offset); /* the same
 /* Deletes the marked segments that end at or below `offset`. The log start stays. */
 void log_drop_expendable(struct log *log, int64_t offset);
 
-/* Call the first before a checkpoint with this log start is written, and the second after it has been written. When the
- * start of a tiered log moves, the segments below it are deleted only by the second. */
-void log_saving_start(struct log *log, int64_t start_offset);
-void log_saved_start(struct log *log);
-
 /* Keeps the log, and so its partition, from being closed until log_ref_release(). */
 struct log_ref *log_pin(struct log *log);
 

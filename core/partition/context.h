@@ -104,10 +104,6 @@ struct partition_context {
         uint64_t background_turn;       /* the last iteration of the event loop with background appends */
         size_t background_bytes;        /* in it */
     } follows;
-    struct { /* delete_records.c: the shard's writes of the checkpoint files, numbered from 1 */
-        uint64_t begun, awaited;
-        uint64_t written[LOG_DIRS_MAX]; /* the last that succeeded in each log directory */
-    } checkpoints;
     struct {                 /* stalled_followers.c */
         struct list watched; /* of struct replicas */
         struct io_timer timer;

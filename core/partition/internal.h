@@ -100,7 +100,13 @@ void follow_log_moved(struct partition *partition);      /* the durable offset h
 void follow_revalidate(struct partition *partition);     /* the leader epoch or the state may have changed */
 bool follow_resume_append(struct partition *partition);  /* false: no append of a follower waits for a thread */
 void follow_checkpoint_done(struct partition_context *context, enum err err); /* the checkpoint files were written */
-void partition_set_watermark(struct partition *partition, int64_t offset);    /* of a follower; may go down */
+
+/* watermarks.c */
+void follow_update_lag(struct partition_follow *follow);
+/* Adopts the leader's log start offset and this high watermark, up to this log's end offset. */
+void follow_update_watermarks(struct partition_follow *follow, int64_t high_watermark);
+void follow_without_space(struct partition_follow *follow);                /* the disk is too full for its records */
+void partition_set_watermark(struct partition *partition, int64_t offset); /* of a follower; may go down */
 
 /* refetch.c */
 /* True: refetch_is_needed might call stat in a stalled log directory. */

@@ -280,6 +280,9 @@ void partition_taken(struct partition *partition, uint64_t bytes, int32_t replic
 /* ---- watermarks and changes -------------------------------------------------------------------------------------- */
 
 int64_t partition_log_start(const struct partition *partition);
+/* The part of it that the checkpoint file has, so that no crash undoes it. Only this is reported to a leader. */
+int64_t partition_durable_start(const struct partition *partition);
+void partition_save_start(struct partition *partition); /* has that file written now, if the offset has advanced */
 int64_t partition_log_end(const struct partition *partition);
 /* Where readers of committed records stop: the oldest open transaction, at most the high watermark. */
 int64_t partition_last_stable(const struct partition *partition);

@@ -4,9 +4,11 @@
  *
  * Recovery replays the log from the newest producer snapshot that is not above the recovery point. */
 #include "core/log/log_phase.h"
+#include "core/log/log_retain.h"
 #include "core/log/log_tiered.h"
 #include "core/partition/local_start.h"
 #include "core/shard/internal.h"
+#include "io/base/coverage_mark.h"
 #include "io/base/duration.h"
 
 enum { AT_ONCE = 16, GROWN_BYTES = 64 << 20, JOBS_MAX = 2 };
@@ -86,6 +88,38 @@ void checkpoint_begin_sweep(struct shard_data *data, int64_t interval_ms)
     if (data->sweep.next == NULL || data->sweep.next == &data->in_order)
         data->sweep.next = data->in_order.next;
     checkpoint_sweep(data, NODE_AT_ONCE / shard_count, data->sweep.pause_ns * (io_shard(data->io) + 1) / shard_count);
+}
+
+/* ---- log start offsets ------------------------------------------------------------------------------------------- */
+
+void checkpoint_note_starts(struct shard_data *data)
+{
+    if (data->stop != NULL) /* deleting the segments of a tiered log can start an fsync */
+        return;
+    LIST_EACH_ENTRY (struct partition, partition, &data->in_order, _shard.link) {
+        if (partition->state != PARTITION_ONLINE)
+            continue;
+        if (!checkpoint_is_written(data, partition->_dir) || !move_is_checkpointed(partition))
+            COVERAGE_MARK(log_start_offset_was_not_saved);
+        else if (log_saved_start(partition->log) && !partition->leads)
+            data->context.listener->role_changed(partition); /* its next fetch reports the offset */
+    }
+}
+
+/* A log that restarts has a lower offset in the checkpoint on purpose. */
+void checkpoint_pursue_starts(struct shard_data *data)
+{
+    LIST_EACH_ENTRY (struct partition, partition, &data->in_order, _shard.link) {
+        if (data->stop != NULL || data->report.is_running)
+            return;
+        if (partition->state != PARTITION_ONLINE || follow_restarts(partition) ||
+            partition_durable_start(partition) == partition_log_start(partition))
+            continue;
+        if (checkpoint_is_written(data, partition->_dir))
+            partition_save_start(partition);
+        if (!data->report.is_running)
+            shard_data_checkpoint_later(data);
+    }
 }
 
 /* ---- local retention of tiered partitions ------------------------------------------------------------------------ */

@@ -115,10 +115,16 @@ static inline struct shard_data *shard_of(const struct partition *partition)
     return CONTAINER_OF(partition->_context, struct shard_data, context);
 }
 
-/* Whether the last report has reached the checkpoint files of this log directory. */
+/* Whether the last report has reached the checkpoint files of this log directory. It leaves an offline one out without
+ * an error, so that one is neither written nor owed. */
 static inline bool checkpoint_is_written(const struct shard_data *data, int dir)
 {
-    return (data->report.unwritten_dirs & log_dirs_bit(dir)) == 0;
+    return (data->report.unwritten_dirs & log_dirs_bit(dir)) == 0 && !log_dirs_is_offline(data->context.dirs, dir);
+}
+
+static inline bool checkpoint_is_owed(const struct shard_data *data, int dir)
+{
+    return !checkpoint_is_written(data, dir) && !log_dirs_is_offline(data->context.dirs, dir);
 }
 
 extern const struct partition_listener shard_partition_listener; /* listener.c */
@@ -225,6 +231,8 @@ void shard_data_watermark_moved(struct shard_data *data);
 /* checkpoint.c: what a checkpoint writes down of each partition, spread over its interval. */
 void checkpoint_begin_sweep(struct shard_data *data, int64_t interval_ms);
 void checkpoint_log_moved(struct partition *partition); /* or its snapshot was written */
+void checkpoint_note_starts(struct shard_data *data);   /* a report has ended, and the next has not begun */
+void checkpoint_pursue_starts(struct shard_data *data); /* another one, if a log start offset is not durable yet */
 void checkpoint_written(struct shard_data *data);
 void checkpoint_forget(struct partition *partition); /* before it leaves in_order */
 /* startup_check.c: what a start has found missing in a log. */
@@ -243,6 +251,8 @@ void moves_look(struct shard_data *data); /* whose turn it is */
 int32_t moves_count(const struct shard_data *data);
 int32_t moves_describe(struct shard_data *data, struct log_dirs_entry *entries); /* for the checkpoints */
 void moves_described(struct shard_data *data);
+/* False: a move may switch the partition to a log directory that the last report has not reached. */
+bool move_is_checkpointed(const struct partition *partition);
 void moves_stop(struct shard_data *data);
 uint64_t moves_busy_dirs(const struct shard_data *data);
 void moves_close(struct shard_data *data);
@@ -279,9 +289,6 @@ void shard_data_apply_part_done(struct shard_data *data, struct shard_data_apply
 /* True: the topic uses tiered storage but this broker does not, so the partition is now offline. */
 bool tiered_keep_offline(struct partition *partition);
 void tiered_note_config(struct partition *partition, const struct topic_config *next); /* before it takes effect */
-void tiered_note_election(struct partition *partition);  /* this broker leads it in a new epoch */
-void tiered_checkpoint_written(struct shard_data *data); /* for partition_request_checkpoint() */
-void tiered_answer_deletions(struct shard_data *data);   /* those that waited for the checkpoint */
-void tiered_checkpoint_pursue(struct shard_data *data);  /* starts another one if one is still awaited */
+void tiered_note_election(struct partition *partition); /* this broker leads it in a new epoch */
 
 #endif

@@ -430,12 +430,11 @@ static bool is_checkpointed_beyond_end(const struct partition *partition, const 
     return place->start_offset > end || place->high_watermark > end || place->cleaned_offset > end;
 }
 
-/* A checkpoint leaves an offline log directory out, and reports no error for it. */
 void lifecycle_checkpoint_written(struct shard_data *data)
 {
     LIST_EACH_ENTRY (struct partition, partition, &data->in_order, _shard.link)
         if (partition->state == PARTITION_ONLINE && data->stop == NULL && log_is_incomplete(partition->log) &&
-            checkpoint_is_written(data, partition->_dir) && !log_dirs_is_offline(data->context.dirs, partition->_dir))
+            checkpoint_is_written(data, partition->_dir))
             log_incomplete_end_checkpoint(partition->log);
 }
 

@@ -6,6 +6,7 @@
 #include "core/shard/log_dir_move.h"
 
 #include "core/log/log_move.h"
+#include "core/log/log_retain.h"
 #include "core/log/log_stall.h"
 #include "core/partition/repair.h"
 #include "core/shard/log_dir_move_internal.h"
@@ -473,11 +474,12 @@ int32_t moves_describe(struct shard_data *data, struct log_dirs_entry *entries)
             continue;
         if (move->entry == MOVE_ENTRY_NEEDED)
             move->entry = MOVE_ENTRY_WRITING;
+        int64_t start = log_saving_start_offset(partition->log); /* the copy learns it only with more records */
         entries[count++] = (struct log_dirs_entry){.topic = slice_from_string(copy->topic),
                                                    .partition = copy->index,
                                                    .dir = copy->_dir,
                                                    .recovery_point = log_recovery_point(copy->log),
-                                                   .start_offset = log_start_offset(copy->log),
+                                                   .start_offset = MIN(start, log_end_offset(copy->log)),
                                                    .high_watermark = partition->high_watermark,
                                                    .cleaned_offset = partition->_cleaner.offset,
                                                    .topic_id = copy->topic_id};
@@ -494,6 +496,12 @@ void moves_described(struct shard_data *data)
         if (move->entry == MOVE_ENTRY_WRITTEN) /* first copy what was appended meanwhile */
             move->is_caught_up = false;
     }
+}
+
+bool move_is_checkpointed(const struct partition *partition)
+{
+    const struct partition_move *move = partition->_shard.move;
+    return move == NULL || move->entry == MOVE_ENTRY_NONE || checkpoint_is_written(move->data, move->copy->_dir);
 }
 
 static void move_checkpoint(struct partition_move *move)

@@ -181,6 +181,7 @@ static void exchange_logs(struct partition *partition, struct partition *copy)
     partition_flush_forget(partition);
     partition_flush_forget(copy);
     log_exchange_epochs(log, copy->log);
+    log_take_saved_start(copy->log, log);
     partition->log = copy->log;
     partition->_dir = copy->_dir;
     copy->log = log;

@@ -2,7 +2,7 @@
  * retention and producer id expiration. */
 #include "core/dirs/denied.h"
 #include "core/log/log_denied.h"
-#include "core/log/log_tiered.h"
+#include "core/log/log_retain.h"
 #include "core/log/recovery/log_incomplete.h"
 #include "core/partition/follower/follow.h"
 #include "core/partition/retention_bounds.h"
@@ -152,7 +152,7 @@ static uint64_t unwritten_online_dirs(const struct shard_data *data)
 {
     uint64_t dirs = 0;
     for (int dir = 0; dir < log_dirs_count(data->context.dirs); dir++)
-        if (!checkpoint_is_written(data, dir) && !log_dirs_is_offline(data->context.dirs, dir))
+        if (checkpoint_is_owed(data, dir))
             dirs |= log_dirs_bit(dir);
     return dirs;
 }
@@ -300,18 +300,19 @@ static void report_done(struct log_dirs_report *report)
     data->report.done = NULL;
     data->report.err = report->err;
     data->report.unwritten_dirs = report->unwritten_dirs;
-    tiered_checkpoint_written(data); /* these two first, because the others may start the next report */
+    checkpoint_note_starts(data); /* these two first, because the others may start the next report */
     lifecycle_checkpoint_written(data);
     stalled_dirs_checkpoint_ended(data);
     report_resume_truncations(data);
     moves_described(data);
     checkpoint_written(data);
-    tiered_answer_deletions(data);
+    LIST_EACH (link, &data->in_order)
+        partition_complete_deletions(PARTITION_OF(link));
     if (!list_empty(&data->context.follows.next_checkpoint) && reported == NULL)
         shard_data_report(data, NULL);
     if (reported != NULL)
         reported(data);
-    tiered_checkpoint_pursue(data);
+    checkpoint_pursue_starts(data);
 }
 
 /* The next after the one in flight, for whoever waits for a report that has the present state. */
@@ -400,16 +401,15 @@ static void report_start(struct shard_data *data, struct log_dirs_report request
         return;
     }
     int32_t count;
-    if (!collect_entries(data, &count)) { /* the files keep what they had; at the next interval */
+    if (!collect_entries(data, &count)) { /* the files keep what they had */
         data->report.err = ERR_NO_MEMORY;
         data->report.unwritten_dirs = UINT64_MAX;
-        tiered_checkpoint_pursue(data);
+        shard_data_checkpoint_later(data);
         if (reported != NULL)
             reported(data);
         return;
     }
     data->report.is_running = true;
-    data->context.checkpoints.begun++;
     data->report.done = reported;
     request.done = report_done;
     request.entries = data->report.entries;
@@ -473,7 +473,8 @@ static void shard_data_retain(struct partition *partition, int64_t now_ms)
     retention_log_kept(partition, &result, now_ms);
     if (result.segment_count > 0) {
         partition_moved(partition);
-        partition_take_role(partition); /* a follower tells its leader where it begins */
+        if (!partition->leads) /* or its leader would send consumers to records that are gone here */
+            partition_save_start(partition);
     }
 }
 

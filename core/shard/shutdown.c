@@ -7,6 +7,7 @@
  * (log_dirs_close_early). Nothing is written to those afterwards. */
 #include "core/dirs/log_dirs_watch.h"
 #include "core/shard/internal.h"
+#include "core/wire/error.h"
 #include "io/reactor/diag.h"
 
 enum { LOOK_AGAIN_NS = 2000000, STALLED_AGAIN_NS = 250000000, SLICE_NS = 50000000, TOGETHER_MIN = 64 };
@@ -236,9 +237,12 @@ void shard_data_resign(struct shard_data *data)
 {
     data->context.resigned = true;
     stalled_dirs_begin_shutdown(data);
-    LIST_EACH(link, &data->in_order)
-    if (PARTITION_OF(link)->replicas != NULL)
-        partition_resign(PARTITION_OF(link));
+    LIST_EACH_ENTRY (struct partition, partition, &data->in_order, _shard.link) {
+        if (partition->replicas != NULL)
+            partition_resign(partition);
+        else /* its checkpoint may never be written */
+            partition_fail_deletions(partition, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    }
 }
 
 void shard_data_stop(struct shard_data *data, struct shard_data_stop *stop)

@@ -99,7 +99,7 @@ void stalled_dirs_rename_done(struct shard_data *data, int dir)
 void stalled_dirs_defer_checkpoints(struct shard_data *data)
 {
     for (int dir = 0; dir < log_dirs_count(data->context.dirs); dir++) {
-        if ((data->stalled.deferred_dirs & log_dirs_bit(dir)) != 0 || checkpoint_is_written(data, dir) ||
+        if ((data->stalled.deferred_dirs & log_dirs_bit(dir)) != 0 || !checkpoint_is_owed(data, dir) ||
             !log_dirs_is_stalled(data->context.dirs, dir))
             continue;
         data->stalled.deferred_dirs |= log_dirs_bit(dir);
@@ -113,7 +113,7 @@ void stalled_dirs_checkpoint_ended(struct shard_data *data)
 {
     for (int dir = 0; dir < log_dirs_count(data->context.dirs); dir++) {
         if ((data->stalled.deferred_dirs & log_dirs_bit(dir)) == 0 ||
-            (!checkpoint_is_written(data, dir) && data->stop == NULL))
+            (checkpoint_is_owed(data, dir) && data->stop == NULL))
             continue;
         data->stalled.deferred_dirs &= ~log_dirs_bit(dir);
         log_dirs_defer(data->context.dirs, dir, -1);

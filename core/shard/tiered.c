@@ -61,36 +61,3 @@ void tiered_note_election(struct partition *partition)
     if (partition->_context->remote != NULL)
         partition->_context->remote->handover_ns = io_now_ns(partition->_context->io);
 }
-
-void tiered_checkpoint_written(struct shard_data *data)
-{
-    for (int dir = 0; dir < log_dirs_count(data->context.dirs); dir++)
-        if (checkpoint_is_written(data, dir))
-            data->context.checkpoints.written[dir] = data->context.checkpoints.begun;
-    LIST_EACH_ENTRY (struct partition, partition, &data->in_order, _shard.link) {
-        if (partition->state == PARTITION_ONLINE && checkpoint_is_written(data, partition->_dir) &&
-            data->stop == NULL) /* deleting can start an fsync */
-            log_saved_start(partition->log);
-    }
-}
-
-void tiered_answer_deletions(struct shard_data *data)
-{
-    if (data->context.checkpoints.awaited == 0) /* no deletion has ever waited for one */
-        return;
-    LIST_EACH (link, &data->in_order)
-        partition_complete_deletions(PARTITION_OF(link));
-}
-
-void tiered_checkpoint_pursue(struct shard_data *data)
-{
-    bool is_awaited = false;
-    for (int dir = 0; dir < log_dirs_count(data->context.dirs); dir++)
-        is_awaited |= data->context.checkpoints.awaited > data->context.checkpoints.written[dir];
-    if (!is_awaited || data->stop != NULL)
-        return;
-    if (data->report.err == ERR_OK)
-        shard_data_checkpoint(data);
-    else
-        shard_data_checkpoint_later(data);
-}

@@ -185,6 +185,9 @@ static void fetchers_follow(struct fetchers *fetchers, struct partition *partiti
     following->partition = partition;
     following->leader_epoch = partition->leader_epoch;
     if (following->leader == leader) {
+        /* A DeleteRecords may be waiting for the next fetch. */
+        leader->has_new_partition |= following->is_requested && !following->sent.is_check &&
+                                     following->sent.log_start_offset < partition_durable_start(partition);
         following_schedule(following);
         return;
     }
@@ -664,7 +667,7 @@ static void fetchers_check(const struct io_check *check)
             ASSERT(following->in_session && following->partition != NULL && !following->is_busy);
             ASSERT(following->partition->state != PARTITION_ONLINE || following->sent.is_check ||
                    (following->sent.fetch_offset == partition_log_end(following->partition) &&
-                    following->sent.log_start_offset == partition_log_start(following->partition) &&
+                    following->sent.log_start_offset == partition_durable_start(following->partition) &&
                     following->sent.leader_epoch == following->partition->leader_epoch));
         }
     }

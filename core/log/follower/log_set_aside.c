@@ -3,8 +3,10 @@
  * opens nor deletes it, except together with its topic.
  *
  * What is removed routinely, and is the only copy of acknowledged records just in cases that a broker cannot recognize,
- * is kept as *.discarded instead. Those files expire, and are deleted earlier if the disk is short of space. */
+ * is kept as *.discarded instead. Those files expire. They are deleted earlier if the disk is short of space, or if the
+ * log start offset advances beyond one of their records, because DeleteRecords must leave no copy. */
 #include "core/log/log_internal.h"
+#include "io/base/coverage_mark.h"
 
 #include <stdio.h>
 
@@ -126,27 +128,56 @@ struct discarded_expiry {
     struct io_job job;
     struct log *log;
     int64_t until_ms, oldest_kept_ms;
+    int64_t start_offset; /* files with records below it are deleted at any age */
+    bool has_failed;
 };
+
+/* The file is named after its segment, but may have only that segment's end. */
+static bool discarded_begins_below(const struct listing *listing, const struct listed_file *file, int64_t offset)
+{
+    char path[FS_PATH_MAX];
+    uint8_t base_offset[sizeof(int64_t)];
+    io_file opened;
+    size_t got = 0;
+    if (file->offset >= offset)
+        return false;
+    if (!listing_path(listing, file, path) || fs_open(listing->fs, path, FS_READ, &opened) != ERR_OK)
+        return true;
+    enum err err = fs_read(listing->fs, opened, base_offset, sizeof base_offset, 0, &got);
+    fs_close(listing->fs, opened);
+    return err != ERR_OK || got < sizeof base_offset || get_i64(base_offset) < offset;
+}
 
 static void discarded_expire_work(struct io_job *job, struct fs *fs)
 {
     struct discarded_expiry *expiry = CONTAINER_OF(job, struct discarded_expiry, job);
     struct listing listing = {.fs = fs, .mem = io_job_mem(job), .directory = expiry->log->directory};
-    if (listing_read(&listing) != ERR_OK)
-        expiry->oldest_kept_ms = 1; /* the next tick tries again */
-    LISTING_EACH (file, &listing)
-        if (file->kind == FILE_DISCARDED && file->number > expiry->until_ms)
-            expiry->oldest_kept_ms = discarded_older(expiry->oldest_kept_ms, file->number);
-        else if (file->kind == FILE_DISCARDED && file->number > 0)
+    bool has_erased = false;
+    expiry->has_failed = listing_read(&listing) != ERR_OK;
+    LISTING_EACH (file, &listing) {
+        if (file->kind != FILE_DISCARDED || file->number <= 0)
+            continue;
+        bool is_passed = discarded_begins_below(&listing, file, expiry->start_offset);
+        if (is_passed || file->number <= expiry->until_ms)
             (void)listing_unlink(&listing, file); /* a start that lists the directory finds it again */
+        else
+            expiry->oldest_kept_ms = discarded_older(expiry->oldest_kept_ms, file->number);
+        has_erased |= is_passed;
+    }
     listing_fini(&listing);
+    if (!has_erased)
+        return;
+    COVERAGE_MARK(discarded_file_is_below_log_start);
+    enum err err = fs_sync_directory(fs, expiry->log->directory);
+    MAYBE(err != ERR_OK); /* a file that a power cut brings back still expires */
 }
 
 static void discarded_expire_done(struct io_job *job)
 {
     struct discarded_expiry *expiry = CONTAINER_OF(job, struct discarded_expiry, job);
     struct log *log = expiry->log;
-    log_note_discarded(log, expiry->oldest_kept_ms);
+    log_note_discarded(log, expiry->has_failed ? 1 : expiry->oldest_kept_ms); /* 1: the next tick tries again */
+    log->deletion.has_advanced |= expiry->has_failed && expiry->start_offset > 0;
     log->deletion.jobs--;
     MEM_DELETE(log->mem, expiry);
 }
@@ -156,8 +187,8 @@ void log_expire_discarded(struct log *log, int64_t now_ms)
     const struct topic_config *config = log->config;
     bool has_retention = (config->cleanup_policy & CONFIG_CLEANUP_DELETE) && config->retention_ms >= 0;
     int64_t until_ms = now_ms - (has_retention ? MIN(config->retention_ms, DISCARDED_KEEP_MS) : DISCARDED_KEEP_MS);
-    if (log->deletion.discarded_ms == 0 || log->deletion.discarded_ms > until_ms || !log_has_stable_paths(log) ||
-        log_is_stalled(log))
+    bool is_due = log->deletion.discarded_ms <= until_ms || log->deletion.has_advanced;
+    if (log->deletion.discarded_ms == 0 || !is_due || !log_has_stable_paths(log) || log_is_stalled(log))
         return;
     struct discarded_expiry *expiry = MEM_NEW(log->mem, struct discarded_expiry);
     if (expiry == NULL)
@@ -165,8 +196,19 @@ void log_expire_discarded(struct log *log, int64_t now_ms)
     *expiry = (struct discarded_expiry){
         .job = {.kind = IO_JOB_DELETE, .work = discarded_expire_work, .done = discarded_expire_done},
         .log = log,
-        .until_ms = until_ms};
+        .until_ms = until_ms,
+        .start_offset = log->deletion.has_advanced ? log->start_offset : 0};
     log->deletion.discarded_ms = 0;
+    log->deletion.has_advanced = false;
     log->deletion.jobs++;
     io_job_start(log->io, &expiry->job);
+}
+
+/* The offset that a start has found does not count, because it may be wrong (doubt_start_offset). Once retention or
+ * DeleteRecords has gone beyond it, the records below it are due in any case. */
+void log_pass_discarded(struct log *log)
+{
+    log->deletion.doubted_offset = 0;
+    log->deletion.has_advanced = true;
+    log_expire_discarded(log, io_wall_ms(log->io));
 }

@@ -581,6 +581,8 @@ static enum err truncate_apply_restart(struct log_truncation *truncation)
     truncation->_empty = NULL;
     truncate_offsets(log, truncation->offset);
     log->local_start_offset = log->durable_offset = log->flushed_offset = truncation->offset;
+    if (!truncation->_keeps_start && log->start_offset < truncation->offset)
+        log_pass_discarded(log);
     if (!truncation->_keeps_start || log->start_offset > truncation->offset)
         log->start_offset = truncation->offset;
     ASSERT(log->segment_count == 1 && log_active(log)->base_offset == log->end_offset);

@@ -283,40 +283,6 @@ bool follow_restarts(const struct partition *partition)
 
 /* ---- append ------------------------------------------------------------------------------------------------------ */
 
-static void follow_update_lag(struct partition_follow *follow)
-{
-    int64_t end = log_end_offset(follow->_partition->log);
-    follow->_partition->lag = follow->high_watermark > end ? follow->high_watermark - end : 0;
-}
-
-/* Adopts the leader's log start offset and high watermark, up to this log's end offset. */
-static void follow_update_watermarks(struct partition_follow *follow)
-{
-    struct partition *partition = follow->_partition;
-    int64_t end = log_end_offset(partition->log), start = follow->log_start_offset;
-    start = MIN(start, end);
-    follow_update_lag(follow);
-    if (start > log_start_offset(partition->log)) {
-        enum err err = log_advance_start(partition->log, start);
-        MAYBE(err != ERR_OK); /* the start has advanced; the files are deleted later */
-        partition_moved(partition);
-    }
-    partition_set_watermark(partition, MIN(follow->high_watermark, end));
-}
-
-void partition_set_watermark(struct partition *partition, int64_t offset)
-{
-    int64_t start = log_local_start_offset(partition->log);
-    offset = MAX(offset, start);
-    if (offset > partition->high_watermark) {
-        partition_advance_high_watermark(partition, offset);
-    } else if (offset < partition->high_watermark) {
-        partition->high_watermark = offset;
-        wait_queue_move(&partition->waits);
-    }
-    partition->_context->listener->high_watermark_moved(partition);
-}
-
 static void follow_append_end(struct partition_follow *follow)
 {
     struct partition *partition = follow->_partition;
@@ -325,7 +291,8 @@ static void follow_append_end(struct partition_follow *follow)
         follow_finish(follow, error);
         return;
     }
-    follow_update_watermarks(follow);
+    follow_update_lag(follow);
+    follow_update_watermarks(follow, follow->high_watermark);
     /* The next fetch acknowledges these records to the leader, so they must be durable first. */
     if (partition_needs_flush(partition) && log_durable_offset(partition->log) < log_end_offset(partition->log)) {
         permit_convert(&partition->permits, PERMIT_FOLLOWER_APPEND, PERMIT_FOLLOWER_FSYNC);
@@ -455,11 +422,7 @@ static bool follow_may_append(struct partition_follow *follow)
         partition->internal ? log_dirs_is_exhausted(dirs, partition->_dir) : log_dirs_is_full(dirs, partition->_dir);
     if (error == KAFKA_ERROR_NONE && is_full && !remote_log_is_catalog(partition)) {
         error = KAFKA_ERROR_KAFKA_STORAGE_ERROR;
-        /* Space is freed below the log start offset and the high watermark, so these must still advance. In a
-         * compacted topic that has to wait for refetch_is_needed. */
-        if (follow->offset == log_end_offset(partition->log) &&
-            !(partition->config->cleanup_policy & CONFIG_CLEANUP_COMPACT))
-            follow_update_watermarks(follow);
+        follow_without_space(follow);
     }
     if (error == KAFKA_ERROR_NONE &&
         !(follow->records.length > 0 ? log_can_append(partition->log) : log_has_active_index(partition->log))) {

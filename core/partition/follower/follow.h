@@ -14,7 +14,7 @@
  *   3. At durability `flushed`, an append completes only when it is durable. So the next fetch offset never
  *      acknowledges records that a power failure could lose. For transactions that holds at any durability.
  *   4. The high watermark is the lower of the leader's and the log end offset, and may decrease. The log start offset
- *      advances to the leader's.
+ *      advances to the leader's, and is reported once it is durable. No append waits for that.
  *   5. Coordinators do not see these appends. They load the partition when this broker becomes its leader.
  *
  * Core: the partition's shard. Memory: the caller keeps the struct and the fetched bytes unchanged until done(), which
@@ -49,8 +49,8 @@ struct partition_position {
     int32_t leader_epoch;       /* CurrentLeaderEpoch */
     int64_t fetch_offset;       /* the log's end */
     int32_t last_fetched_epoch; /* -1: an empty log */
-    int64_t log_start_offset;
-    bool is_check; /* the records are only checked, before a repair or a refetch (repair.h, refetch.h) */
+    int64_t log_start_offset;   /* partition_durable_start */
+    bool is_check;              /* the records are only checked, before a repair or a refetch (repair.h, refetch.h) */
 };
 /* False: it cannot fetch now. It leads, has no leader, is not online or is busy, or the records that a killed process
  * left in the page cache are still being fsynced. */

@@ -12,7 +12,7 @@ bool partition_follow_position(const struct partition *partition, struct partiti
     *position = (struct partition_position){.leader_epoch = partition->leader_epoch,
                                             .fetch_offset = log_end_offset(partition->log),
                                             .last_fetched_epoch = log_last_epoch(partition->log),
-                                            .log_start_offset = log_start_offset(partition->log)};
+                                            .log_start_offset = partition_durable_start(partition)};
     if (refetch_is_checking(partition))
         *position = (struct partition_position){.leader_epoch = partition->leader_epoch,
                                                 .fetch_offset = partition->_follower.check.next_offset,

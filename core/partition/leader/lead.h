@@ -32,7 +32,7 @@ void partition_isr_commit(struct partition *partition, int32_t leader_epoch, int
                           const int32_t *isr, int32_t isr_count);
 
 /* DeleteRecords, like Kafka's DelayedDeleteRecords (delete_records.c). It completes when every live replica has
- * advanced its log start offset, or with REQUEST_TIMED_OUT, which does not undo the deletion. */
+ * durably advanced its log start offset, or with REQUEST_TIMED_OUT, which does not undo the deletion. */
 struct partition_deletion {
     void (*done)(struct partition_deletion *deletion); /* perhaps inside the call */
     int64_t offset;                                    /* -1: the high watermark */
@@ -43,14 +43,9 @@ struct partition_deletion {
     struct list _link;
     struct io_timer _timer;
     int32_t _timeout_ms;
-    uint64_t _checkpoint;            /* that it waits for; 0: none */
     struct partition_append _commit; /* waits first for the high watermark to pass the records */
 };
 void partition_delete(struct partition *partition, struct partition_deletion *deletion, int32_t timeout_ms);
-/* Has the checkpoint files written soon. The present log start offset is durable once partition_is_checkpointed()
- * accepts the number that is returned. */
-uint64_t partition_request_checkpoint(struct partition *partition);
-bool partition_is_checkpointed(const struct partition *partition, uint64_t number);
 
 /* Checks through the followers that this broker still leads, since it may have lost contact with the controllers
  * (leadership_check.c). NONE: no other leader had committed anything when the check began. Other codes are those of an

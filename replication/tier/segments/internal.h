@@ -224,7 +224,6 @@ struct tier_partition {
     int64_t next_expiry_ns;
     int64_t covered_offset; /* remote segments hold all offsets from the log start up to here */
     struct tier_proposal new_start, deletion, purge;
-    uint64_t deletion_checkpoint;
     int64_t deletable_offset; /* finished segments that end below it may be deleted */
     bool needs_full_scan;     /* for abandoned uploads and unfinished deletions */
 };

@@ -224,15 +224,14 @@ static void removal_advance_deletable(struct tier_partition *owner, struct parti
 {
     struct tier_proposal *proposal = &owner->deletion;
     int64_t start = partition_log_start(partition);
-    if (worker_has_confirmed(owner->worker, proposal) &&
-        partition_is_checkpointed(partition, owner->deletion_checkpoint) &&
+    if (worker_has_confirmed(owner->worker, proposal) && partition_durable_start(partition) >= proposal->offset &&
         removal_isr_starts_at(partition, proposal->offset)) {
         owner->deletable_offset = proposal->offset;
         proposal->made_ns = 0;
     }
     if (proposal->made_ns == 0 && start > owner->deletable_offset && log->segments[0]->start_offset < start) {
         *proposal = (struct tier_proposal){start, io_now_ns(owner->worker->io)};
-        owner->deletion_checkpoint = partition_request_checkpoint(partition);
+        partition_save_start(partition);
     }
 }
 

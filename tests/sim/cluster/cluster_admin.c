@@ -325,14 +325,27 @@ static int16_t deletion_error(const struct delete_records_response *response, in
     return response->topics.items[0].partitions.items[0].error_code;
 }
 
+static int16_t note_deletion(struct cluster *cluster, const struct delete_records_response *response)
+{
+    const struct delete_records_request_delete_records_partition *asked = &cluster->admin.deletion.part;
+    int64_t low_watermark = -1;
+    int16_t error = deletion_error(response, &low_watermark);
+    if (error != KAFKA_ERROR_NONE)
+        return error;
+    if (low_watermark < asked->offset)
+        cluster_broke(cluster, "partition %d begins at %" PRId64 " after DeleteRecords to %" PRId64,
+                      asked->partition_index, low_watermark, asked->offset);
+    cluster_note_deletion(cluster, asked->partition_index, asked->offset);
+    return error;
+}
+
 static void administered(struct asker *asker)
 {
     struct cluster *cluster = asker->cluster;
-    int64_t low_watermark;
     struct alter_partition_reassignments_response moved;
     struct delete_records_response deleted;
     if (asker->call.api_key == API_DELETE_RECORDS && asker_read(asker, &deleted))
-        cluster->deleted += deletion_error(&deleted, &low_watermark) == KAFKA_ERROR_NONE;
+        cluster->deleted += note_deletion(cluster, &deleted) == KAFKA_ERROR_NONE;
     if (asker->call.api_key == API_ALTER_PARTITION_REASSIGNMENTS && asker_read(asker, &moved))
         cluster->moved += moved.responses.count == 1 && moved.responses.items[0].partitions.items[0].error_code == 0;
     if (asker->call.api_key == API_CREATE_TOPICS || asker->call.api_key == API_DELETE_TOPICS)
@@ -343,7 +356,6 @@ static void administered(struct asker *asker)
 void cluster_delete_records(struct cluster *cluster, int32_t partition, int64_t offset)
 {
     struct admin *admin = &cluster->admin;
-    int64_t low_watermark = -1;
     while (admin->asker.is_busy)
         cluster_pass(cluster);
     for (;;) {
@@ -352,7 +364,7 @@ void cluster_delete_records(struct cluster *cluster, int32_t partition, int64_t 
         fill_deletion(admin, offset);
         bool is_answer = cluster_ask(cluster, cluster->parts[partition].leader, API_DELETE_RECORDS,
                                      &admin->deletion.request, &response);
-        int16_t error = is_answer ? deletion_error(&response, &low_watermark) : KAFKA_ERROR_NETWORK_EXCEPTION;
+        int16_t error = is_answer ? note_deletion(cluster, &response) : KAFKA_ERROR_NETWORK_EXCEPTION;
         if (error == KAFKA_ERROR_NONE)
             break;
         if (cluster_is_late(cluster))
@@ -361,9 +373,6 @@ void cluster_delete_records(struct cluster *cluster, int32_t partition, int64_t 
         while (!cluster_look(cluster, any_node(cluster)))
             cluster_wait_ms(cluster, 50);
     }
-    if (low_watermark < offset)
-        cluster_broke(cluster, "partition %d begins at %" PRId64 " after DeleteRecords to %" PRId64, partition,
-                      low_watermark, offset);
     cluster->parts[partition].start_told = offset;
 }
 
@@ -376,7 +385,8 @@ void cluster_try_delete_records(struct cluster *cluster, int32_t partition, int6
         return;
     admin->partition = partition;
     fill_deletion(admin, offset);
-    cluster_ask(cluster, cluster->parts[partition].leader, API_DELETE_RECORDS, &admin->deletion.request, &response);
+    if (cluster_ask(cluster, cluster->parts[partition].leader, API_DELETE_RECORDS, &admin->deletion.request, &response))
+        note_deletion(cluster, &response);
 }
 
 void cluster_open_admin(struct cluster *cluster)

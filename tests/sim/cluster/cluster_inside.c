@@ -121,6 +121,40 @@ static void check_candidate(struct cluster *cluster, int32_t node, const struct 
         *known = (struct inside_part){partition->high_watermark, partition->partition_epoch};
 }
 
+void cluster_note_deletion(struct cluster *cluster, int32_t index, int64_t offset)
+{
+    struct inside_deletion *known = &cluster->inside.deletions[index];
+    const struct image_partition *newest = NULL;
+    for (int i = 0; i < cluster->count; i++) {
+        const struct image *image = cluster_image_of(cluster, i);
+        const struct image_topic *topic = image == NULL ? NULL : image_topic_by_id(image, cluster->topic_id);
+        if (topic != NULL && (newest == NULL || topic->partitions[index].partition_epoch > newest->partition_epoch))
+            newest = &topic->partitions[index];
+    }
+    if (newest == NULL || offset <= known->offset)
+        return;
+    *known = (struct inside_deletion){.offset = offset, .partition_epoch = newest->partition_epoch};
+    for (int i = 0; i < cluster->count; i++)
+        if (is_among(newest->elr, newest->elr_count, i + 1) ||
+            is_among(newest->last_known_elr, newest->last_known_elr_count, i + 1))
+            known->absent_nodes |= 1U << i;
+}
+
+/* DeleteRecords does not wait for a replica that is down. If that one is elected from the ELR, the promise ends. */
+static void check_deletion(struct cluster *cluster, int i, const struct partition *partition)
+{
+    struct inside_deletion *known = &cluster->inside.deletions[partition->index];
+    const struct image_partition *image = partition->image;
+    if (image->partition_epoch < known->partition_epoch || !is_among(image->isr, image->isr_count, i + 1))
+        return;
+    if (partition_log_start(partition) >= known->offset)
+        return;
+    if ((known->absent_nodes & 1U << i) == 0 || image->isr_count > 1)
+        cluster_broke(cluster, "K60: node %d has partition %d from %" PRId64 " on, which was deleted below %" PRId64,
+                      i + 1, partition->index, partition_log_start(partition), known->offset);
+    known->offset = 0;
+}
+
 /* A leader waits for everybody whom the controller counts as in sync, also before it has heard so. */
 static void check_superset(const struct cluster *cluster, const struct partition *leader,
                            const struct image_partition *image)
@@ -145,8 +179,10 @@ static void check_partition(struct cluster *cluster, int32_t index)
             continue;
         if (replicas[i]->leader_epoch > cluster->inside.leader_epochs[index])
             cluster->inside.leader_epochs[index] = replicas[i]->leader_epoch;
-        if (!cluster->may_lose)
+        if (!cluster->may_lose) {
             check_candidate(cluster, i + 1, replicas[i]);
+            check_deletion(cluster, i, replicas[i]);
+        }
         for (int k = 0; k < cluster->count && replicas[i]->leads && replicas[i]->replicas != NULL; k++)
             if (replicas[k] != NULL)
                 check_superset(cluster, replicas[i], replicas[k]->image);

@@ -183,6 +183,11 @@ struct cluster_inside {
         int64_t high_watermark;
         int32_t partition_epoch; /* in which it came there */
     } parts[PARTITIONS];
+    struct inside_deletion {
+        int64_t offset;          /* the highest that DeleteRecords has confirmed */
+        int32_t partition_epoch; /* the newest that any replica knew then */
+        uint32_t absent_nodes;   /* by index: they were in the ELR, and may still not know of it */
+    } deletions[PARTITIONS];
     int64_t next_count_ns;
     uint64_t events; /* of the simulation, at the last look */
 };
@@ -310,7 +315,8 @@ void cluster_try_firewall(struct cluster *cluster); /* while the cluster is heal
 void cluster_commit_foreign(struct cluster *cluster); /* cluster_foreign.c */
 void cluster_check_foreign(struct cluster *cluster, int i, const struct image *image);
 void cluster_look_inside(struct cluster *cluster);
-const struct image *cluster_image_of(const struct cluster *cluster, int i); /* NULL: the node does not serve */
+void cluster_note_deletion(struct cluster *cluster, int32_t index, int64_t offset); /* it was confirmed: K60 */
+const struct image *cluster_image_of(const struct cluster *cluster, int i);         /* NULL: the node does not serve */
 bool cluster_has_full_isrs(const struct cluster *cluster); /* every partition of every topic, as every node knows */
 bool cluster_is_in_sync(const struct cluster *cluster);    /* and every node has applied all committed metadata */
 
@@ -359,7 +365,7 @@ bool cluster_look(struct cluster *cluster, int32_t node);
 bool cluster_topics_are_as_told(struct cluster *cluster);
 /* Answered only when every replica has moved its start. */
 void cluster_delete_records(struct cluster *cluster, int32_t partition, int64_t offset);
-/* One request. Followers save their start later, so a power cut of all replicas may undo even an acknowledged one. */
+/* One request, which may fail. */
 void cluster_try_delete_records(struct cluster *cluster, int32_t partition, int64_t offset);
 
 /* ---- cluster_audit.c --------------------------------------------------------------------------------------------- */

@@ -1,4 +1,5 @@
 /* Goal: deleting or skipping the local copy of remote records never moves the log start or loses a leader epoch. */
+#include "core/log/log_retain.h"
 #include "tests/unit/core/log/room.h"
 
 enum { IMAGES_MAX = 1000 };

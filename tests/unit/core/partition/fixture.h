@@ -59,6 +59,7 @@ static inline void apply(const struct image *next)
 }
 
 static bool stopped;
+static enum err expected_stop_err; /* of the next shutdown */
 static inline void stop_done(struct shard_data_stop *stop)
 {
     stopped = true;
@@ -71,7 +72,8 @@ static inline void close_all(void)
     shard_data_stop(data, &stop);
     while (!stopped)
         machine_turn(machine, true);
-    assert_int_equal(stop.err, ERR_OK);
+    assert_int_equal(stop.err, expected_stop_err);
+    expected_stop_err = ERR_OK;
     shard_data_close(data);
     log_dirs_close(dirs, io_fs(io), true);
     machine_close(machine);

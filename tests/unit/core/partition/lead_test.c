@@ -272,7 +272,7 @@ static void records_are_deleted_when_every_replica_has_done_it(void **state)
     fetched_and_begins_at(2, 4, 2);
     assert_int_equal(deletions, 0);
     fetched_and_begins_at(3, 4, 2);
-    while (!partition_is_checkpointed(first(), deletion._checkpoint))
+    while (partition_durable_start(first()) < 2)
         machine_turn(machine, true);
     assert_int_equal(deletions, 1);
     assert_int_equal(deletion.error, KAFKA_ERROR_NONE);

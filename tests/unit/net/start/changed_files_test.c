@@ -295,17 +295,31 @@ static void a_merged_segment_is_recognized_below_the_cleaners_checkpoint(void **
         assert_int_equal(get_i64(handler_fetch(&topic, 0, offset, 0)->records.data.data), offset);
 }
 
-static void segments_below_a_log_start_offset_that_a_start_finds_are_kept_for_a_time(void **state)
+static void start_with_segments_below_the_log_start(void)
 {
     fill();
     handler_configure(&topic, "retention.ms", "-1");
     stop();
     write_text(STARTS, "0\n1\nt 0 4\n");
     start();
-    assert_int_equal(log_advance_start(the_log(), 5), ERR_OK);
+    assert_int_equal(log_advance_start(the_log(), 4), ERR_OK); /* as each pass of retention does */
     client_pause(&handler.client, 70000);
-    assert_int_equal(log_segment_count(the_log()), 1);
+    assert_int_equal(log_segment_count(the_log()), 2);
     assert_int_equal(count_files(".discarded"), 4);
+}
+
+static void a_later_deletion_removes_the_segments_that_a_start_has_kept(void **state)
+{
+    start_with_segments_below_the_log_start();
+    assert_int_equal(log_advance_start(the_log(), 5), ERR_OK);
+    client_pause(&handler.client, 1000);
+    assert_int_equal(log_segment_count(the_log()), 1);
+    assert_int_equal(count_files(".discarded"), 0);
+}
+
+static void segments_below_a_log_start_offset_that_a_start_finds_are_kept_for_a_time(void **state)
+{
+    start_with_segments_below_the_log_start();
     log_expire_discarded(the_log(), INT64_MAX);
     client_pause(&handler.client, 1000);
     assert_int_equal(count_files(".discarded"), 0);
@@ -711,6 +725,7 @@ int main(void)
         HANDLER_TEST(a_merged_segment_is_recognized_if_a_gap_follows_it),
         HANDLER_TEST(a_merged_segment_is_recognized_below_the_cleaners_checkpoint),
         HANDLER_TEST(segments_below_a_log_start_offset_that_a_start_finds_are_kept_for_a_time),
+        HANDLER_TEST(a_later_deletion_removes_the_segments_that_a_start_has_kept),
         HANDLER_TEST(an_old_copy_of_a_partition_keeps_its_only_segment),
         HANDLER_TEST(records_that_were_deleted_within_a_segment_stay_deleted_after_a_crash),
         HANDLER_TEST(a_log_start_offset_beyond_the_end_hides_no_new_record_after_a_crash),

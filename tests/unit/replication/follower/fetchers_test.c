@@ -28,7 +28,7 @@ static struct fetch_seen {
 } fetches[FETCHES_MAX];
 static int fetch_count, list_count;
 static int empty_count; /* so many fetches are answered although there is nothing to say */
-static int64_t far_start;
+static int64_t far_start, reported_start;
 static int64_t far_end; /* -1: it does not say */
 static int32_t far_session_id;
 
@@ -44,6 +44,7 @@ static void note_fetch(const struct fetch_request *request)
             const struct fetch_request_fetch_partition *part = &request->topics.items[t].partitions.items[i];
             seen->offsets[part->partition] = part->fetch_offset;
             seen->last_named = part->partition;
+            reported_start = part->log_start_offset;
             seen->named++;
         }
     for (int32_t t = 0; t < request->forgotten_topics_data.count; t++)
@@ -167,7 +168,7 @@ static int open_with(const char *retention)
     topic = handler_topic("followed", PARTITIONS, NULL); /* before there is another broker that could get it */
     memset(sayings, 0, sizeof sayings);
     fetch_count = list_count = empty_count = 0;
-    far_start = far_end = 0;
+    far_start = far_end = reported_start = 0;
     far_session_id = SESSION;
     far = (struct sim_far){.answer = far_answer};
     sim_far_open(&far, sim_broker_other_io(&handler.host), 9092);
@@ -456,7 +457,30 @@ static void what_retention_has_taken_is_told(void **state)
     due(0, KAFKA_ERROR_NONE, 0);
     lead(0, FAR);
     pass(1500);
-    assert_int_equal(partition_log_start(follower(0)), 1); /* fetchers_check has the rest: the next fetch names it */
+    assert_int_equal(partition_durable_start(follower(0)), 1); /* fetchers_check sees that a fetch names it */
+}
+
+/* The script responds only to new requests, so the connection is cut whenever it has news. */
+static void a_log_start_is_reported_once_a_full_disk_has_room_for_the_checkpoint(void **state)
+{
+    struct sim_disk *disk = sim_node_disk(handler.host.node);
+    far_end = 3;
+    due(0, KAFKA_ERROR_NONE, 0);
+    sayings[0].advances = true;
+    lead(0, FAR);
+    pass(200);
+    sim_disk_faults(disk)->full_ppm = 1000000;
+    far_start = 1;
+    due(0, KAFKA_ERROR_NONE, -1);
+    sim_far_cut(&far);
+    pass(1000);
+    assert_int_equal(partition_log_start(follower(0)), 1);
+    assert_int_equal(partition_durable_start(follower(0)), 0);
+    sim_disk_faults(disk)->full_ppm = 0;
+    pass(2100);
+    sim_far_cut(&far);
+    pass(1100);
+    assert_int_equal(reported_start, 1);
 }
 
 static void the_fetcher_of_an_unregistered_broker_is_freed(void **state)
@@ -749,6 +773,7 @@ int main(void)
         TEST(a_leader_that_lost_a_partition_while_asked_for_its_end_is_asked_again),
         TEST(a_new_leader_is_asked_while_the_old_one_owes_its_end),
         TEST(what_retention_has_taken_is_told),
+        TEST(a_log_start_is_reported_once_a_full_disk_has_room_for_the_checkpoint),
         TEST(the_dynamic_retention_of_one_follower_waits_for_the_leader),
         TEST(a_follower_applies_the_retention_of_the_cluster),
         cmocka_unit_test_setup_teardown(the_retention_of_a_followers_file_waits_for_the_leader,
