@@ -96,6 +96,47 @@ static void a_crash_after_a_drive_was_replaced_leaves_no_replica_out_of_election
     assert_mark_reached(new_log_beside_missing_directory);
 }
 
+/* The leader's log has gaps and old records, which make a follower fetch it again. Returns the failed directory. */
+static const char *fail_directory_of_new_compacted_replica(void)
+{
+    enum { BATCH_COUNT = 60, WEEK_MS = 7 * 86400000 };
+    static const char *const settings[] = {"log.cleanup.policy=compact", "log.cleaner.backoff.ms=200",
+                                           "log.cleaner.min.cleanable.ratio=0.01", "log.roll.ms=50",
+                                           "replica.fetch.max.bytes=300"};
+    open_cluster(1);
+    for (int id = CONTROLLER; id <= LAST_NODE; id++)
+        for (size_t i = 0; i < COUNT_OF(settings); i++)
+            configure(id, settings[i]);
+    mount_new_drive(4, "/b");
+    configure(4, "log.dirs=/a,/b");
+    start_cluster();
+    create_orders(2);
+    for (int i = 0; i < BATCH_COUNT; i++) {
+        produce(i % 2 == 0 ? i : 1, WEEK_MS);
+        wait_ms(20);
+    }
+    wait_ms(2000);
+    reassign((int32_t[]){2, 3, 4}, 3);
+    AWAIT(end_offset_on(4) >= BATCH_COUNT / 3, PATIENCE_MS);
+    log_dirs_fail(nodes[4].broker->dirs, replica_on(4)->_dir);
+    assert_false(is_in_sync(4));
+    return replica_on(4)->_dir == 0 ? "/a" : "/b";
+}
+
+static void a_new_compacted_replica_joins_the_isr_after_its_directory_has_failed(void **state)
+{
+    for (int is_replaced = 0; is_replaced < 2; is_replaced++) {
+        const char *drive = fail_directory_of_new_compacted_replica();
+        crash(4, SIM_KILL);
+        if (is_replaced)
+            mount_new_drive(4, drive);
+        start(4);
+        AWAIT(is_in_sync(4), PROMPTLY_MS);
+        assert_int_equal(end_offset_on(4), end_offset_on(2));
+        close_cluster();
+    }
+}
+
 /* Its service manager then restarts it. */
 static void a_node_exits_if_its_metadata_log_fails(void **state)
 {
@@ -123,6 +164,7 @@ int main(void)
         cmocka_unit_test(the_source_of_a_move_leads_again_without_its_receiver),
         cmocka_unit_test(the_source_of_a_move_that_does_not_fsync_waits_for_its_receiver),
         cmocka_unit_test(a_crash_after_a_drive_was_replaced_leaves_no_replica_out_of_elections),
+        cmocka_unit_test(a_new_compacted_replica_joins_the_isr_after_its_directory_has_failed),
         cmocka_unit_test(a_node_exits_if_its_metadata_log_fails),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
