@@ -4,7 +4,7 @@
  *   peer_login_start -> SaslHandshake -> login_step -> [a job: login_work] -> SaslAuthenticate -> ... -> peer_logged_in
  *
  * The calls of a connection wait during its re-authentication. So an OAuth login uses the last token while that is
- * valid, and a job beside the exchange gets the next one (login_renew).
+ * valid. A node gets the next one ahead (token_renewal.h), and a command in a job beside the exchange (login_renew).
  *
  * A failure ends the connection with ERR_AUTHENTICATION. Core: the peer's shard. Memory: peer->_login exists for the
  * time of an exchange and of its job. Source: KIP-152, KIP-368; Kafka's SaslClientAuthenticator.

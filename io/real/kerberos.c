@@ -1,9 +1,15 @@
 #include "io/real/kerberos.h"
 
+#include "io/real/host/threads.h"
+
 #include <gssapi/gssapi_ext.h>
 #include <gssapi/gssapi_krb5.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
 
 #define KERBEROS_SYMBOLS(S)                                                                                            \
     S(gss_import_name)                                                                                                 \
@@ -22,6 +28,8 @@
     S(GSS_KRB5_NT_PRINCIPAL_NAME)                                                                                      \
     S(krb5_init_context)                                                                                               \
     S(krb5_free_context)                                                                                               \
+    S(krb5_cc_resolve)                                                                                                 \
+    S(krb5_cc_destroy)                                                                                                 \
     S(krb5_get_default_realm)                                                                                          \
     S(krb5_free_default_realm)
 
@@ -60,8 +68,9 @@ static OM_uint32 kerberos_import(OM_uint32 *minor, const char *principal, gss_na
     return mit.gss_import_name(minor, &text, *mit.GSS_KRB5_NT_PRINCIPAL_NAME, name);
 }
 
+/* lifetime_s: may be NULL. */
 static bool kerberos_acquire(struct kerberos *kerberos, const char *principal, gss_cred_usage_t usage,
-                             const gss_key_value_set_desc *store)
+                             const gss_key_value_set_desc *store, OM_uint32 *lifetime_s)
 {
     gss_OID_set_desc mechanisms = {1, *mit.gss_mech_krb5};
     gss_name_t name = GSS_C_NO_NAME;
@@ -69,7 +78,7 @@ static bool kerberos_acquire(struct kerberos *kerberos, const char *principal, g
     OM_uint32 minor = 0, major = principal == NULL ? GSS_S_COMPLETE : kerberos_import(&minor, principal, &name);
     if (!GSS_ERROR(major))
         major = mit.gss_acquire_cred_from(&minor, name, GSS_C_INDEFINITE, &mechanisms, usage,
-                                          store->count > 0 ? store : NULL, &credential, NULL, NULL);
+                                          store->count > 0 ? store : NULL, &credential, NULL, lifetime_s);
     if (GSS_ERROR(major))
         kerberos_fail_with(kerberos, major, minor);
     mit.gss_release_name(&minor, &name);
@@ -82,18 +91,7 @@ static bool kerberos_acquire_server(struct kerberos *kerberos, const struct kerb
 {
     gss_key_value_element_desc keytab = {"keytab", identity->keytab};
     gss_key_value_set_desc store = {identity->keytab != NULL, &keytab};
-    return kerberos_acquire(kerberos, identity->principal, GSS_C_ACCEPT, &store);
-}
-
-/* With a keytab the tickets stay in this process, and the library renews them. */
-static bool kerberos_acquire_client(struct kerberos *kerberos, const struct kerberos_identity *identity)
-{
-    char cache[KERBEROS_NAME_SIZE];
-    snprintf(cache, sizeof cache, "MEMORY:ringmain-%s", identity->principal != NULL ? identity->principal : "");
-    gss_key_value_element_desc elements[] = {{"ccache", identity->keytab != NULL ? cache : identity->ticket_cache},
-                                             {"client_keytab", identity->keytab}};
-    gss_key_value_set_desc store = {identity->keytab != NULL ? 2 : identity->ticket_cache != NULL, elements};
-    return kerberos_acquire(kerberos, identity->principal, GSS_C_INITIATE, &store);
+    return kerberos_acquire(kerberos, identity->principal, GSS_C_ACCEPT, &store, NULL);
 }
 
 static void kerberos_load_once(void)
@@ -213,12 +211,14 @@ static enum kerberos_status kerberos_initiate(struct kerberos *kerberos, const c
     gss_buffer_desc reply = {input.length, (void *)input.data}, token = GSS_C_EMPTY_BUFFER;
     gss_ctx_id_t context = kerberos->_context;
     gss_name_t name = GSS_C_NO_NAME;
-    OM_uint32 minor, ignored, major = kerberos_import(&minor, service, &name);
+    OM_uint32 minor, ignored, lifetime_s = 0, major = kerberos_import(&minor, service, &name);
     if (!GSS_ERROR(major))
         major = mit.gss_init_sec_context(&minor, kerberos->_credential, &context, name, *mit.gss_mech_krb5,
                                          GSS_C_MUTUAL_FLAG | GSS_C_SEQUENCE_FLAG | GSS_C_INTEG_FLAG, GSS_C_INDEFINITE,
-                                         GSS_C_NO_CHANNEL_BINDINGS, &reply, NULL, &token, NULL, NULL);
+                                         GSS_C_NO_CHANNEL_BINDINGS, &reply, NULL, &token, NULL, &lifetime_s);
     kerberos->_context = context;
+    kerberos->_lifetime_s = lifetime_s;
+    kerberos->_is_service_unknown = GSS_ERROR(major) && minor == (OM_uint32)KRB5KDC_ERR_S_PRINCIPAL_UNKNOWN;
     kerberos->_stage = major == GSS_S_COMPLETE ? KERBEROS_ESTABLISHED : KERBEROS_TICKET;
     enum kerberos_status status = kerberos_put(kerberos, &token, out);
     if (GSS_ERROR(major))
@@ -227,10 +227,182 @@ static enum kerberos_status kerberos_initiate(struct kerberos *kerberos, const c
     return status;
 }
 
+/* ---- the tickets of a client with a keytab ----------------------------------------------------------------------- */
+
+/* The library would renew them inside a login, which then waits for the KDC although its tickets are valid. So logins
+ * use one of two caches in memory, while a thread fills the other and then exchanges them. The thread is detached,
+ * because a request to a KDC cannot be canceled. These structs therefore last as long as the process. */
+struct kerberos_service {
+    struct kerberos_service *next;
+    char name[];
+};
+
+struct kerberos_tickets {
+    struct kerberos_tickets *next;
+    _Atomic(struct kerberos_service *) services; /* that have been logged in to; only added at the front */
+    _Atomic(int) cache;                          /* that logins use: 0 or 1 */
+    _Atomic(time_t) renewal_s;                   /* on the wall clock, like tickets; 0: there are none yet */
+    const char *keytab;
+    char principal[]; /* empty: the keytab's first. The keytab's path follows */
+};
+
+enum { KERBEROS_LOGIN_S = 2, KERBEROS_RETRY_S = 10, KERBEROS_MESSAGE_BYTES = 64 << 10, KERBEROS_STACK_BYTES = 1 << 20 };
+
+static pthread_mutex_t kerberos_mutex = PTHREAD_MUTEX_INITIALIZER; /* for adding to the lists */
+static struct kerberos_tickets *kerberos_all_tickets;
+
+static void kerberos_name_cache(const struct kerberos_tickets *tickets, int cache, char name[KERBEROS_NAME_SIZE])
+{
+    snprintf(name, KERBEROS_NAME_SIZE, "MEMORY:ringmain-%p-%d", (const void *)tickets, cache);
+}
+
+/* Returns for how many seconds the ticket-granting ticket is valid; 0: there is none. */
+static OM_uint32 kerberos_open_cache(struct kerberos *kerberos, const struct kerberos_tickets *tickets, int cache,
+                                     const char *keytab)
+{
+    char name[KERBEROS_NAME_SIZE];
+    kerberos_name_cache(tickets, cache, name);
+    gss_key_value_element_desc elements[] = {{"ccache", name}, {"client_keytab", keytab}};
+    gss_key_value_set_desc store = {COUNT_OF(elements), elements};
+    const char *principal = tickets->principal[0] != '\0' ? tickets->principal : NULL;
+    OM_uint32 lifetime_s = 0;
+    why_set(kerberos->why, "the ticket has expired, and the KDC has given no new one");
+    return kerberos_acquire(kerberos, principal, GSS_C_INITIATE, &store, &lifetime_s) ? lifetime_s : 0;
+}
+
+static void kerberos_empty_cache(const struct kerberos_tickets *tickets, int cache)
+{
+    char name[KERBEROS_NAME_SIZE];
+    krb5_context context;
+    krb5_ccache handle;
+    if (mit.krb5_init_context(&context) != 0)
+        return;
+    kerberos_name_cache(tickets, cache, name);
+    if (mit.krb5_cc_resolve(context, name, &handle) == 0)
+        mit.krb5_cc_destroy(context, handle);
+    mit.krb5_free_context(context);
+}
+
+/* Returns the lifetime of the ticket that expires first; 0: one is missing. */
+static OM_uint32 kerberos_fill_cache(const struct kerberos_tickets *tickets, int cache)
+{
+    char message[KERBEROS_MESSAGE_BYTES];
+    struct kerberos trial = {0};
+    kerberos_empty_cache(tickets, cache);
+    OM_uint32 ignored, lifetime_s = kerberos_open_cache(&trial, tickets, cache, tickets->keytab);
+    for (const struct kerberos_service *service = tickets->services; service != NULL && lifetime_s > 0;
+         service = service->next) {
+        if (kerberos_initiate(&trial, service->name, SLICE_NULL, &(struct page){message, 0, sizeof message}) !=
+            KERBEROS_FAILED)
+            lifetime_s = MIN(lifetime_s, trial._lifetime_s);
+        else if (!trial._is_service_unknown) /* such as a node that has been removed */
+            lifetime_s = 0;
+        gss_ctx_id_t context = trial._context;
+        if (context != NULL)
+            mit.gss_delete_sec_context(&ignored, &context, GSS_C_NO_BUFFER);
+        trial._context = NULL;
+    }
+    kerberos_end(&trial);
+    return lifetime_s;
+}
+
+/* A failure is not reported here: once the tickets have expired, the logins try themselves and name the cause. */
+static void *kerberos_renew(void *argument)
+{
+    struct kerberos_tickets *tickets = argument;
+    for (;; sleep(1)) {
+        if (tickets->renewal_s == 0 || time(NULL) < tickets->renewal_s)
+            continue;
+        OM_uint32 lifetime_s = kerberos_fill_cache(tickets, !tickets->cache);
+        if (lifetime_s > 0)
+            tickets->cache = !tickets->cache;
+        tickets->renewal_s = time(NULL) + (lifetime_s > 0 ? lifetime_s / 2 : KERBEROS_RETRY_S);
+    }
+    return NULL;
+}
+
+static struct kerberos_tickets *kerberos_add_tickets(const char *principal, const char *keytab)
+{
+    size_t principal_size = strlen(principal) + 1, keytab_size = strlen(keytab) + 1;
+    struct kerberos_tickets *tickets = calloc(1, sizeof *tickets + principal_size + keytab_size);
+    if (tickets == NULL)
+        return NULL;
+    memcpy(tickets->principal, principal, principal_size);
+    tickets->keytab = memcpy(tickets->principal + principal_size, keytab, keytab_size);
+    static const struct cpus any;
+    struct thread_options options = {.cpus = &any, .stack_bytes = KERBEROS_STACK_BYTES, .is_detached = true};
+    pthread_t thread;
+    if (!thread_start(&thread, &options, kerberos_renew, tickets)) {
+        free(tickets);
+        return NULL;
+    }
+    tickets->next = kerberos_all_tickets;
+    kerberos_all_tickets = tickets;
+    return tickets;
+}
+
+/* NULL: no memory or no thread. */
+static struct kerberos_tickets *kerberos_find_tickets(const struct kerberos_identity *identity)
+{
+    const char *principal = identity->principal != NULL ? identity->principal : "";
+    pthread_mutex_lock(&kerberos_mutex);
+    struct kerberos_tickets *tickets = kerberos_all_tickets;
+    while (tickets != NULL &&
+           (strcmp(tickets->principal, principal) != 0 || strcmp(tickets->keytab, identity->keytab) != 0))
+        tickets = tickets->next;
+    if (tickets == NULL)
+        tickets = kerberos_add_tickets(principal, identity->keytab);
+    pthread_mutex_unlock(&kerberos_mutex);
+    return tickets;
+}
+
+/* Without memory, the next login to this service notes it. */
+static void kerberos_note_service(struct kerberos_tickets *tickets, const char *name, OM_uint32 lifetime_s)
+{
+    pthread_mutex_lock(&kerberos_mutex);
+    struct kerberos_service *service = tickets->services;
+    while (service != NULL && strcmp(service->name, name) != 0)
+        service = service->next;
+    if (service == NULL && (service = malloc(sizeof *service + strlen(name) + 1)) != NULL) {
+        memcpy(service->name, name, strlen(name) + 1);
+        service->next = tickets->services;
+        tickets->services = service;
+        time_t renewal_s = time(NULL) + lifetime_s / 2;
+        if (tickets->renewal_s == 0 || renewal_s < tickets->renewal_s)
+            tickets->renewal_s = renewal_s;
+    }
+    pthread_mutex_unlock(&kerberos_mutex);
+}
+
+/* An empty keytab keeps the library from asking the KDC for a new ticket-granting ticket. */
+static enum kerberos_status kerberos_begin_with_keytab(struct kerberos *kerberos,
+                                                       const struct kerberos_identity *identity, const char *service,
+                                                       struct page *out)
+{
+    struct kerberos_tickets *tickets = kerberos_find_tickets(identity);
+    if (tickets == NULL)
+        return kerberos_fail(kerberos, "there is no memory or no thread for renewing the tickets");
+    if (kerberos_open_cache(kerberos, tickets, tickets->cache, "MEMORY:ringmain-empty") < KERBEROS_LOGIN_S) {
+        kerberos_end(kerberos);
+        if (kerberos_open_cache(kerberos, tickets, tickets->cache, tickets->keytab) == 0)
+            return KERBEROS_FAILED;
+    }
+    enum kerberos_status status = kerberos_initiate(kerberos, service, SLICE_NULL, out);
+    if (status != KERBEROS_FAILED)
+        kerberos_note_service(tickets, service, kerberos->_lifetime_s);
+    return status;
+}
+
+/* ---- a client's exchange ----------------------------------------------------------------------------------------- */
+
 enum kerberos_status kerberos_client_step(struct kerberos *kerberos, const struct kerberos_identity *identity,
                                           const char *service, struct slice input, struct page *out)
 {
-    if (kerberos->_credential == NULL && !kerberos_acquire_client(kerberos, identity))
+    if (kerberos->_credential == NULL && identity->keytab != NULL)
+        return kerberos_begin_with_keytab(kerberos, identity, service, out);
+    gss_key_value_element_desc cache = {"ccache", identity->ticket_cache};
+    gss_key_value_set_desc store = {identity->ticket_cache != NULL, &cache};
+    if (kerberos->_credential == NULL && !kerberos_acquire(kerberos, identity->principal, GSS_C_INITIATE, &store, NULL))
         return KERBEROS_FAILED;
     if (kerberos->_stage == KERBEROS_TICKET)
         return kerberos_initiate(kerberos, service, input, out);

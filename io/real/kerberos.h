@@ -4,8 +4,10 @@
  *   client: an empty message        ->  server: "no security layer", wrapped in the session key
  *   client: its agreement, wrapped  ->  done
  *
- * The server only reads its keytab. The client gets its tickets from the KDC named in krb5.conf ($KRB5_CONFIG).
- * Threads: any, one at a time for each exchange. All calls but kerberos_end block. Memory: the library's.
+ * The server only reads its keytab. The client gets its tickets from the KDC named in krb5.conf ($KRB5_CONFIG). With a
+ * keytab, a thread renews them after half of their lifetime, so only the first login to a service waits for the KDC.
+ * Threads: any, one at a time for each exchange. All calls but kerberos_end block. Memory: the library's, and
+ * from malloc a record for each keytab and service, which is never freed.
  */
 #ifndef RINGMAIN_IO_REAL_KERBEROS_H
 #define RINGMAIN_IO_REAL_KERBEROS_H
@@ -31,6 +33,8 @@ struct kerberos {
     char why[WHY_SIZE];              /* after a failure */
     void *_credential, *_context;
     int _stage;
+    uint32_t _lifetime_s; /* of the client's service ticket */
+    bool _is_service_unknown;
 };
 
 /* Loads the library. With an identity, also checks that its keytab has a key for the principal. */

@@ -7,6 +7,7 @@
 #ifndef RINGMAIN_NET_START_BOOT_H
 #define RINGMAIN_NET_START_BOOT_H
 
+#include "core/peer/token_renewal.h"
 #include "core/controller/controller.h"
 #include "core/dirs/log_dirs.h"
 #include "core/dirs/log_dirs_watch.h"
@@ -80,6 +81,7 @@ struct boot {
     struct meta_records credentials;   /* the bootstrap records other than levels, such as SCRAM credentials */
     struct arena formatted;            /* holds them */
     struct meta_records initial_users; /* ringmain.initial.scram.users */
+    struct token_renewal broker_token, controller_token;
     struct arena secrets; /* holds those, and the credentials of broker.to_brokers and broker.to_controllers */
     struct metadata_change change;
     struct controller_places places;

@@ -209,6 +209,8 @@ static void begin(struct io_msg *msg, struct io *io)
     struct boot *boot = CONTAINER_OF(msg, struct boot, begin);
     if (boot->stage != BOOT_NEW)
         return;
+    token_renewal_start(&boot->broker_token, io, boot->broker.to_brokers.login);
+    token_renewal_start(&boot->controller_token, io, boot->broker.to_controllers.login);
     bool is_set = config_is_chosen(metadata_latest(boot->control.metadata)->layers.node, "ringmain.disk.reserve.bytes");
     enum err err =
         log_dirs_watch(boot->broker.dirs, SPACE_INTERVAL_MS, is_set ? boot->config->ringmain_disk_reserve_bytes : -1);

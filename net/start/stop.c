@@ -26,6 +26,13 @@ static void end_loop(struct io_msg *msg, struct io *io)
     io_stop(io);
 }
 
+static void stop_renewing_credentials(struct boot *boot)
+{
+    node_tls_stop(boot->broker.tls);
+    token_renewal_stop(&boot->broker_token);
+    token_renewal_stop(&boot->controller_token);
+}
+
 void boot_end(struct boot *boot)
 {
     if (boot->stage == BOOT_ENDED)
@@ -33,7 +40,7 @@ void boot_end(struct boot *boot)
     boot->stage = BOOT_ENDED;
     io_timer_stop(boot_io(boot), &boot->deadline);
     io_timer_stop(boot_io(boot), &boot->poll_timer);
-    node_tls_stop(boot->broker.tls);
+    stop_renewing_credentials(boot);
     for (int i = 0; i <= boot->broker.data_shards; i++) {
         boot->shard_calls[i].end.run = end_loop;
         io_post(boot_io(boot), i, &boot->shard_calls[i].end);
@@ -73,7 +80,8 @@ bool boot_is_idle(const struct boot *boot)
            txns_is_idle(boot->control.txns) && broker_sender_is_idle(&boot->control.txn_asks.sender) &&
            share_service_is_idle(boot->control.share_service) && authenticator_is_idle(boot->broker.authenticator) &&
            tiering_is_stopped(boot->broker.tiering) && bucket_is_stopped(boot->control.bucket) &&
-           registry_is_idle(boot->control.registry);
+           registry_is_idle(boot->control.registry) && token_renewal_is_idle(&boot->broker_token) &&
+           token_renewal_is_idle(&boot->controller_token);
 }
 
 /* A metadata change may still be in flight after its proposer has gone. This waits for it, within the deadline. */
@@ -263,7 +271,7 @@ void boot_stop(struct boot *boot)
     control_stop(&boot->control);
     if (boot->is_joining) /* before its connections end: the other controllers need not wait for a time-out */
         quorum_stop(metadata_quorum(boot->control.metadata));
-    node_tls_stop(boot->broker.tls);
+    stop_renewing_credentials(boot);
     authenticator_stop(boot->broker.authenticator);
     txns_stop(boot->control.txns);
     groups_stop(boot->control.groups); /* a request that waits in a group would keep its connection open */

@@ -94,15 +94,17 @@ static bool access_token_read(const char *path, struct fs *fs, struct mem *mem, 
     return is_kept;
 }
 
-static bool access_token_request(const struct http_direct_request *request, struct mem *mem,
-                                 char token[ACCESS_TOKEN_SIZE], char why[WHY_SIZE])
+static bool access_token_request(const struct login_options *options, struct mem *mem, char token[ACCESS_TOKEN_SIZE],
+                                 char why[WHY_SIZE])
 {
     char cause[WHY_SIZE] = "out of memory";
-    struct http_transfer *transfer = http_direct_start(request);
+    struct http_transfer *transfer = http_direct_start(&options->token_endpoint.request);
     struct slice body = SLICE_NULL;
     enum err err = transfer == NULL ? ERR_NO_MEMORY : ERR_AGAIN;
-    while (err == ERR_AGAIN)
+    while (err == ERR_AGAIN && options->cache->renewer != LOGIN_RENEWER_STOPPED)
         err = http_direct_advance(transfer, ACCESS_TOKEN_POLL_MS, &body, cause);
+    if (err == ERR_AGAIN)
+        why_set(cause, "this node is stopping");
     struct arena arena;
     arena_init(&arena, mem, SIZE_MAX);
     const struct json *response = err == ERR_OK ? json_parse(&arena, body, JSON_USUAL) : NULL;
@@ -114,11 +116,16 @@ static bool access_token_request(const struct http_direct_request *request, stru
     return is_kept;
 }
 
+static void access_token_lock(struct access_token_cache *cache)
+{
+    while (atomic_flag_test_and_set(&cache->is_in_use))
+        continue;
+}
+
 /* Copies the cached token if it has not expired. Returns until when it needs no refresh; 0: there is none. */
 static int64_t access_token_recall(struct access_token_cache *cache, int64_t now_ms, char token[ACCESS_TOKEN_SIZE])
 {
-    if (atomic_flag_test_and_set(&cache->is_in_use))
-        return 0;
+    access_token_lock(cache);
     int64_t fresh_until_ms = now_ms < cache->expires_ms ? cache->fresh_until_ms : 0;
     if (fresh_until_ms != 0)
         memcpy(token, cache->token, strlen(cache->token) + 1);
@@ -129,8 +136,9 @@ static int64_t access_token_recall(struct access_token_cache *cache, int64_t now
 static void access_token_remember(struct access_token_cache *cache, int64_t now_ms, int64_t expires_ms,
                                   const char *token)
 {
-    if (expires_ms <= now_ms || atomic_flag_test_and_set(&cache->is_in_use))
+    if (expires_ms <= now_ms)
         return;
+    access_token_lock(cache);
     cache->expires_ms = expires_ms;
     cache->fresh_until_ms = now_ms + (expires_ms - now_ms) / 100 * ACCESS_TOKEN_FRESH_PERCENT;
     memcpy(cache->token, token, strlen(token) + 1);
@@ -156,7 +164,7 @@ bool access_token_get(const struct login_options *options, int64_t now_ms, struc
     int64_t fresh_until_ms = access_token_recall(options->cache, now_ms, token);
     if (now_ms < fresh_until_ms)
         return true;
-    if (!access_token_request(&endpoint->request, mem, token, why))
+    if (!access_token_request(options, mem, token, why))
         return fresh_until_ms != 0; /* the old token serves until it expires */
     access_token_remember(options->cache, now_ms, jwt_peek_expiry_ms(slice_from_string(token), mem), token);
     return true;
@@ -177,4 +185,34 @@ void access_token_renew(const struct login_options *options, int64_t now_ms, str
     MAYBE(!has_token); /* the next login tries again, and reports the failure if it has no token */
     explicit_bzero(token, sizeof token);
     atomic_flag_clear(&options->cache->is_renewing);
+}
+
+/* ---- renewal by another caller ----------------------------------------------------------------------------------- */
+
+bool login_has_token_endpoint(const struct login_options *options)
+{
+    return options->cache != NULL;
+}
+
+void login_set_renewer(const struct login_options *options, enum login_renewer renewer)
+{
+    options->cache->renewer = renewer;
+}
+
+bool login_token_is_due(const struct login_options *options, int64_t now_ms)
+{
+    access_token_lock(options->cache);
+    int64_t fresh_until_ms = options->cache->fresh_until_ms;
+    atomic_flag_clear(&options->cache->is_in_use);
+    return fresh_until_ms != 0 && now_ms >= fresh_until_ms;
+}
+
+bool login_request_token(const struct login_options *options, int64_t now_ms, struct mem *mem, char why[WHY_SIZE])
+{
+    char token[ACCESS_TOKEN_SIZE];
+    bool has_token = access_token_request(options, mem, token, why);
+    if (has_token)
+        access_token_remember(options->cache, now_ms, jwt_peek_expiry_ms(slice_from_string(token), mem), token);
+    explicit_bzero(token, sizeof token);
+    return has_token;
 }

@@ -10,10 +10,11 @@
 
 enum { ACCESS_TOKEN_SIZE = 24 * 1024 };
 
-/* The newest token of the identity provider. Whoever finds it in use does without it, so nobody waits. */
+/* The newest token of the identity provider. It is in use only while it is copied, so others spin. */
 struct access_token_cache {
     atomic_flag is_in_use;
     atomic_flag is_renewing; /* in access_token_renew */
+    _Atomic(enum login_renewer) renewer;
     int64_t fresh_until_ms, expires_ms;
     char token[ACCESS_TOKEN_SIZE];
 };

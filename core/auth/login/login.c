@@ -90,7 +90,7 @@ static enum sasl_status login_reuse_token(struct login *login, struct page *out)
     int64_t fresh_until_ms = access_token_reuse(login->_options, login->_now_ms, token);
     if (fresh_until_ms == 0)
         return SASL_WORK;
-    login->must_renew = login->_now_ms >= fresh_until_ms;
+    login->must_renew = login->_now_ms >= fresh_until_ms && login->_options->cache->renewer == LOGIN_RENEWER_NONE;
     oauthbearer_client_message(slice_from_string(token), login->_options->module, out);
     explicit_bzero(token, sizeof token);
     return login_send(login, out);

@@ -43,6 +43,19 @@ const char *login_mechanism_name(const struct login_options *options); /* for Sa
 /* For HTTP's Basic authentication. False: the mechanism has no password. */
 bool login_password(const struct login_options *options, struct slice *user, struct slice *password) MUST_CHECK;
 
+/* For a caller that renews the OAuth token in place of the logins (core/peer/token_renewal.h). */
+enum login_renewer {
+    LOGIN_RENEWER_NONE,
+    LOGIN_RENEWER_RUNNING, /* no login sets must_renew */
+    LOGIN_RENEWER_STOPPED, /* nor does one wait for the endpoint, because the process is stopping */
+};
+bool login_has_token_endpoint(const struct login_options *options); /* the next three need one */
+void login_set_renewer(const struct login_options *options, enum login_renewer renewer);
+bool login_token_is_due(const struct login_options *options, int64_t now_ms); /* false before the first token */
+/* Gets the token for later logins. It blocks. */
+bool login_request_token(const struct login_options *options, int64_t now_ms, struct mem *mem,
+                         char why[WHY_SIZE]) MUST_CHECK;
+
 struct login {
     struct slice response; /* after SASL_CONTINUE; valid until the next call */
     char why[WHY_SIZE];

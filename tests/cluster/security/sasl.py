@@ -329,7 +329,7 @@ def other_clients_log_in_with_sasl(cluster: Cluster) -> list[str]:
 
 
 @contextlib.contextmanager
-def kerberos_realm(folder: Path, *principals: str) -> Iterator[None]:
+def kerberos_realm(folder: Path, *principals: str) -> Iterator[subprocess.Popen[bytes]]:
     """A KDC for the realm TEST on loopback. Each principal gets the keytab folder/NAME.keytab, by its first component."""
     port = free_port(HOST)
     (folder / "krb5.conf").write_text(
@@ -349,9 +349,9 @@ def kerberos_realm(folder: Path, *principals: str) -> Iterator[None]:
     with subprocess.Popen(["krb5kdc", "-n"], stderr=subprocess.DEVNULL) as kdc:
         try:
             wait_for(lambda: (folder / "kdc.log").exists() and "commencing" in (folder / "kdc.log").read_text(), 60)
-            yield
+            yield kdc
         finally:
-            kdc.terminate()
+            kdc.kill()  # it may be paused
 
 
 @scenario(Tier.PRODUCT, nodes="", needs=[Need.KERBEROS, Need.KAFKA, Need.KCAT])

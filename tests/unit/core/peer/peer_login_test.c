@@ -6,8 +6,10 @@
 #include "core/auth/sasl/jaas.h"
 #include "core/auth/sasl/jwt.h"
 #include "core/peer/node_link.h"
+#include "core/peer/token_renewal.h"
 #include "core/wire/messages.h"
 #include "io/real/http/http_direct.h"
+#include "tests/support/marks.h"
 #include "tests/support/sim_broker.h"
 #include "tests/support/test.h"
 
@@ -117,7 +119,7 @@ static int set_up(void **state)
     const char *const settings[] = {
         "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
         "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,OAUTHBEARER",
-        "listener.name.plaintext.oauthbearer.connections.max.reauth.ms=0",
+        *state != NULL ? *state : "listener.name.plaintext.oauthbearer.connections.max.reauth.ms=0",
         "listener.name.plaintext.oauthbearer.sasl.server.callback.handler.class=" MODULES
         "oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler",
         "connections.max.reauth.ms=3000",
@@ -380,8 +382,82 @@ static void a_peer_can_be_closed_while_it_gets_the_next_token(void **state)
     assert_int_equal(down_reason, ERR_CANCELED);
 }
 
+static struct token_renewal renewal;
+
+static void start_renewal(void)
+{
+    marks_reset();
+    token_renewal_start(&renewal, sim_broker_other_io(&host), security.login);
+    sim_node_wake(host.other);
+}
+
+static void stop_renewal(void)
+{
+    token_renewal_stop(&renewal);
+    while (!token_renewal_is_idle(&renewal))
+        sim_broker_turn(&host);
+}
+
+/* Several sessions end while the endpoint is being asked. */
+static void no_reauthentication_of_a_node_waits_for_a_slow_endpoint(void **state)
+{
+    open_peer_with_provider();
+    start_renewal();
+    hang_jobs(TOKEN_MS * 94 / 100);
+    expect_prompt_responses(TOKEN_MS * 3 / 2);
+    assert_mark_reached(token_is_renewed_ahead);
+    assert_int_equal(provider.request_count, 2);
+    stop_renewal();
+    close_peer_and_provider();
+}
+
+static void an_idle_node_has_a_valid_token_for_its_next_login(void **state)
+{
+    open_peer_with_provider();
+    start_renewal();
+    for (int ms = 0; ms < TOKEN_MS * 3 / 2; ms += 1000) {
+        provider_issue();
+        sim_run_for(host.sim, 1000 * (int64_t)NS_PER_MS);
+    }
+    hang_jobs(10000);
+    expect_prompt_responses(5000);
+    assert_int_equal(provider.request_count, 2);
+    stop_renewal();
+    close_peer_and_provider();
+}
+
+static void a_failed_renewal_is_retried_with_a_growing_delay(void **state)
+{
+    open_peer_with_provider();
+    start_renewal();
+    pthread_mutex_lock(&provider.mutex);
+    provider.token[0] = '\0';
+    pthread_mutex_unlock(&provider.mutex);
+    sim_run_for(host.sim, (int64_t)TOKEN_MS * 90 / 100 * NS_PER_MS);
+    assert_int_equal(provider.request_count, 1 + 3);
+    provider_issue();
+    sim_run_for(host.sim, (int64_t)TOKEN_MS * 20 / 100 * NS_PER_MS);
+    assert_int_equal(provider.request_count, 1 + 4);
+    hang_jobs(10000);
+    expect_prompt_responses(5000);
+    stop_renewal();
+    close_peer_and_provider();
+}
+
+static void a_stopping_node_does_not_wait_for_the_endpoint(void **state)
+{
+    char why[WHY_SIZE];
+    open_peer_with_provider();
+    start_renewal();
+    stop_renewal();
+    assert_false(login_request_token(security.login, 0, test_mem(), why));
+    assert_non_null(strstr(why, "this node is stopping"));
+    close_peer_and_provider();
+}
+
 int main(void)
 {
+    static char short_sessions[] = "listener.name.plaintext.oauthbearer.connections.max.reauth.ms=3000";
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_slow_login_outlasts_the_request_that_began_it, set_up, tear_down),
         cmocka_unit_test_setup_teardown(no_call_fails_while_sessions_expire, set_up, tear_down),
@@ -391,6 +467,11 @@ int main(void)
         cmocka_unit_test_setup_teardown(no_call_waits_for_the_next_token_while_the_last_is_valid, set_up, tear_down),
         cmocka_unit_test_setup_teardown(calls_wait_for_the_next_token_once_the_last_runs_out, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_peer_can_be_closed_while_it_gets_the_next_token, set_up, tear_down),
+        cmocka_unit_test_prestate_setup_teardown(no_reauthentication_of_a_node_waits_for_a_slow_endpoint, set_up,
+                                                 tear_down, short_sessions),
+        cmocka_unit_test_setup_teardown(an_idle_node_has_a_valid_token_for_its_next_login, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_failed_renewal_is_retried_with_a_growing_delay, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_stopping_node_does_not_wait_for_the_endpoint, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
