@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from tests.histories import responses, successes
 from tests.histories.facts import Facts, Stored, session_of
-from tests.histories.history import COPIERS, COPIES, PLAIN, Event
+from tests.histories.history import COPIERS, COPIES, DEFAULT_CONSUMER, PLAIN, Event, worker_of
 from tests.histories.traffic import ADDS, SEQUENCE_ERRORS, Request
 
 ATOMICITY = ("torn transaction", "aborted transaction visible", "committed transaction lost", "not copied once")
@@ -64,14 +64,14 @@ def _order(facts: Facts) -> Iterator[Anomaly]:
 
 
 def _reads(facts: Facts) -> Iterator[Anomaly]:
-    """Members commit only what they have read, so together they leave no gap."""
+    """Members commit only what they have read, so together they leave no gap. The default consumer starts at the end of the log."""
     for (group, partition), reads in facts.reads.items():
         stored = {(record.offset, record.value) for record in facts.logs.get(partition, [])}
         for offset, value in sorted(reads.keys() - stored):
             for reader in sorted(set(reads[offset, value])):
                 yield Anomaly("wrong read", f"{value} is not committed at offset {offset} of {partition}", reader, values=(value,))
-        next_reader = ""
-        for offset, value in sorted(stored, reverse=True):
+        next_reader, first_offset = "", min(reads)[0] if worker_of(group) == DEFAULT_CONSUMER else 0
+        for offset, value in sorted((record for record in stored if record[0] >= first_offset), reverse=True):
             next_reader = reads.get((offset, value), [next_reader])[-1]
             if next_reader and (offset, value) not in reads:
                 yield Anomaly("skipped record", f"{group} did not get {value} at offset {offset} of {partition}", next_reader, values=(value,))

@@ -41,8 +41,9 @@ Event = dict[str, Any]
 PLAIN, TRANSACTED, COPIES = TOPICS = ("plain", "transacted", "copies")
 COPIERS = "copiers"  # the group that copies PLAIN to COPIES
 OFFSETS_TOPIC, TRANSACTIONS_TOPIC = "__consumer_offsets", "__transaction_state"
+DEFAULT_CONSUMER = "platformatic.consumer"  # the worker that has its library's default settings
 PARTITIONS = 3
-# The client programs have the same time-outs.
+# The client programs have the same time-outs, except for platformatic, which keeps its defaults.
 REQUEST_SECONDS, TRANSACTION_SECONDS = 4, 20
 HUNG_SECONDS = 120  # without faults. On an overloaded machine, the Java client can take 45 s to send its first request.
 OFFSETS_HUNG_SECONDS = 40  # for librdkafka's send_offsets_to_transaction, which hangs in about every second outage

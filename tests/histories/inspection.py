@@ -37,7 +37,9 @@ def read_request(request: Request, body: Fields) -> list[Request]:
     """Returns the request itself, or one for each batch."""
     if request.api not in WRITES:
         return [request]
+    (body,) = body.get("Transactions") or [body]  # @platformatic/kafka sends the version of AddPartitionsToTxn that is meant for brokers.
     body = {name.removeprefix("V3AndBelow"): value for name, value in body.items()}
+    request.timeout_ms = body.get("TransactionTimeoutMs", 0)
     request.producer, request.epoch = body.get("ProducerId", -1), body.get("ProducerEpoch", -1)
     request.is_transactional, request.commits = bool(body["TransactionalId"]), body.get("Committed", False)
     entries = [entry for topic in body.get("Topics", []) for entry in topic["Partitions"]]

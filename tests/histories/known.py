@@ -13,7 +13,18 @@ from tests.harness.nodes import START_SECONDS
 from tests.histories import responses
 from tests.histories.anomalies import ATOMICITY, Anomaly
 from tests.histories.facts import Facts, Stored, Transaction, session_of
-from tests.histories.history import CLOCK_SECONDS, OFFSETS_HUNG_SECONDS, OFFSETS_TOPIC, REQUEST_SECONDS, TRANSACTION_SECONDS, TRANSACTIONS_TOPIC, Event
+from tests.histories.history import (
+    CLOCK_SECONDS,
+    DEFAULT_CONSUMER,
+    OFFSETS_HUNG_SECONDS,
+    OFFSETS_TOPIC,
+    PARTITIONS,
+    REQUEST_SECONDS,
+    TRANSACTION_SECONDS,
+    TRANSACTIONS_TOPIC,
+    Event,
+    worker_of,
+)
 from tests.histories.traffic import ADDS, FENCING_ERRORS, SEQUENCE_ERRORS, STATE_ERRORS, WRITES, Request
 
 NEAR_SECONDS = 30
@@ -314,8 +325,21 @@ def _explain_failures(faults: list[Event], requests: list[Request]) -> bool:
     return any(map(_affects_nodes, faults)) or (bool(faults) and all(elected.intersection(_coordinator_topics(api)) for api in apis))
 
 
+def _should_outlast_clean_stop(facts: Facts, session: str, time: float) -> bool:
+    """The default consumer has met only the fault "stop", during which the proxy loses and delays nothing. Three brokers had returned records
+    of its three partitions, so each led one, and it knew their leader epochs. Otherwise its retry can fail."""
+    requests = facts.traffic.by_session[session]
+    opened = min((each.start for each in requests), default=time)
+    faults = facts.faults_between(max(opened - FAILOVER_SECONDS, time - SETTLE_SECONDS), time)
+    if worker_of(session) != DEFAULT_CONSUMER or [fault["name"] for fault in faults] != ["stop"] or facts.has_apache_nodes():
+        return False
+    earlier = [each for each in requests if each.end <= faults[0]["start"]]
+    sources = {each.node for each in earlier if each.api == "Fetch" and each.values and each.end >= faults[0]["start"] - NEAR_SECONDS}
+    return len(sources) == PARTITIONS
+
+
 def _gives_up(facts: Facts, anomaly: Anomaly) -> bool:
-    if anomaly.kind != "client stopped":
+    if anomaly.kind != "client stopped" or _should_outlast_clean_stop(facts, anomaly.session, anomaly.event["time"]):
         return False
     time, settle = anomaly.event["time"], START_SECONDS if facts.has_apache_nodes() else SETTLE_SECONDS
     requests = facts.traffic.between(anomaly.session, time - NEAR_SECONDS, time)

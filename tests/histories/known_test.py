@@ -6,6 +6,7 @@ import random
 from typing import Any
 
 from tests.histories.example import KNOWN, NO_RESPONSE, PRODUCER, Cases, Example
+from tests.histories.history import DEFAULT_CONSUMER
 from tests.histories.responses_test import OUT_OF_ORDER, REFUSED, UNKNOWN_PRODUCER, WRONG
 
 
@@ -164,6 +165,35 @@ def stopped_clients() -> Cases:
         yield f"{nodes} refuses the batch after one with sequence {sequence} in the next transaction", reused.batch(2, sequence + 1, OUT_OF_ORDER), verdict
 
 
+def default_consumers() -> Cases:
+    def consumer(nodes: str = "Rbc,Rbc,Rbc") -> Example:
+        history = Example(nodes=nodes)
+        history.session = f"{DEFAULT_CONSUMER}.0"
+        return history.call("consumer", history.session, history.session)
+
+    def ended(*faults: str, sources: tuple[int, ...] = (1, 2, 3), nodes: str = "Rbc,Rbc,Rbc") -> Example:
+        history = consumer(nodes)
+        for node in sources:
+            history.request("Fetch", node=node, values=["java.transactor.0:1:1"])
+        for name in faults:
+            history.fault(name=name)
+        return history.request("Fetch", "INVALID_FETCH_SESSION_EPOCH").stop("fetch failed 4 times")
+
+    yield "a clean stop ends the default consumer's stream", ended("stop"), "client stopped"
+    yield "a kill ends it", ended("kill"), KNOWN
+    yield "a clean stop after another fault ends it", ended("pause", "stop"), KNOWN
+    yield "a clean stop ends it before every broker has returned records", ended("stop", sources=(1, 2)), KNOWN
+    yield "a clean stop ends it beside Apache Kafka", ended("stop", nodes="Abc,Rbc,Rbc"), KNOWN
+    for reads, verdict in (((1, 2), ""), ((0, 2), "skipped record")):
+        history = consumer().send(0, 0).send(1, 1).send(2, 2).log(0, 1, 2)
+        for number in reads:
+            history.read(number, number)
+        yield f"the default consumer reads the offsets {reads}", history, verdict
+    for timeout_ms, verdict in ((5000, ""), (20000, WRONG)):
+        opened = Example("platformatic").request("InitProducerId", is_transactional=True, timeout_ms=timeout_ms, granted=[PRODUCER, 0]).begin()
+        yield f"a producer with a time-out of {timeout_ms} ms is fenced after 10 s", opened.batch(0, 0, "INVALID_PRODUCER_EPOCH", start=15), verdict
+
+
 def former_coordinators() -> Cases:
     def refused(nodes: str = "Abc,Rbc", coordinator: int = 2, error: str = "INVALID_PRODUCER_EPOCH", **fault: Any) -> Example:
         return Example("librdkafka", nodes).begin(node=coordinator).fault(**{"name": "pause"} | fault).batch(0, 0, error, start=7)
@@ -222,4 +252,4 @@ def hung_clients() -> Cases:
     yield "librdkafka hangs, and its offsets were never added", hang(unadded, "offsets"), "client hung"
 
 
-CASES = (faults_that_resemble_bugs_of_clients, records, transactions, aborts_after_retries, stopped_clients, former_coordinators, hung_clients)
+CASES = (faults_that_resemble_bugs_of_clients, records, transactions, aborts_after_retries, stopped_clients, default_consumers, former_coordinators, hung_clients)

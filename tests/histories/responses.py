@@ -83,7 +83,9 @@ def _has_timed_out(traffic: Traffic, request: Request) -> bool:
     # With KIP-890, even a write that is refused may have begun the transaction.
     writes = (other for other in traffic.by_epoch[request.producer, request.epoch] if other.has_kip_890 and other.is_transactional)
     openings = (*traffic.before(request, *ADDS), *writes)
-    return any(other.last_effect >= ended and request.end - other.sent >= TRANSACTION_SECONDS - CLOCK_SECONDS for other in openings)
+    timeouts = (init.timeout_ms / 1000 for init in traffic.inits[worker_of(request.session)] if init.timeout_ms)
+    seconds = next(timeouts, TRANSACTION_SECONDS)
+    return any(other.last_effect >= ended and request.end - other.sent >= seconds - CLOCK_SECONDS for other in openings)
 
 
 def _may_be_fenced(traffic: Traffic, request: Request) -> bool:

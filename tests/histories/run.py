@@ -1,4 +1,4 @@
-"""Six client libraries work on a cluster under overlapping faults, and their history is checked. See docs/histories.md."""
+"""Seven client libraries work on a cluster under overlapping faults, and their history is checked. See docs/histories.md."""
 
 from __future__ import annotations
 

@@ -31,12 +31,16 @@ from pathlib import Path
 from tests.harness.cache import locked
 from tests.harness.nodes import KAFKA, TOP, end_with_parent
 from tests.harness.ports import free_port
-from tests.harness.programs import python_with
+from tests.harness.programs import node_with, python_with
 from tests.histories.history import HUNG_SECONDS, OFFSETS_HUNG_SECONDS, History, now
 
 SOURCES = Path(__file__).resolve().parent / "clients"
 BUILD = TOP / "build/histories"
 KAFKAJS = "kafkajs@2.2.4"
+
+
+def install_platformatic() -> list[str]:
+    return [*node_with("platformatic", "@platformatic/kafka@2.15.0"), str(SOURCES / "platformatic_client.js")]
 
 
 def install() -> dict[str, list[str]]:
@@ -57,6 +61,7 @@ def install() -> dict[str, list[str]]:
         "sarama": [str(BUILD / "go"), "sarama"],
         "aiokafka": [python, str(SOURCES / "aiokafka_client.py")],
         "kafkajs": ["node", str(SOURCES / "kafkajs_client.js")],
+        "platformatic": install_platformatic(),
     }
 
 

@@ -1,4 +1,4 @@
-"""Follows the ends of replicated partitions with requests that the six libraries do not send, so that the rules of fields.py see them:
+"""Follows the ends of replicated partitions with requests that the seven libraries do not send, so that the rules of fields.py see them:
 every version, min_bytes=0, short waits, small limits, followers, and a Fetch right after a record was acknowledged with acks=1."""
 
 from __future__ import annotations

@@ -47,6 +47,7 @@ class Request:
     aborted: Sequence[str] = ()  # the fetched records that the response marks as aborted
     requested: Sequence[str] | None = None  # the "TOPIC,PARTITION" of OffsetFetch, or None for all
     accepts_unstable: bool = False  # OffsetFetch without require_stable
+    timeout_ms: int = 0  # of the transactions, in InitProducerId
     commits: bool = False  # EndTxn
     granted: Sequence[int] = ()  # the producer id and epoch in the response
     referred: Sequence[int] = ()  # the leaders or the coordinator that the response names

@@ -8,7 +8,7 @@ import random
 import threading
 import time
 
-from tests.histories.history import COPIERS, COPIES, MAX_FAILED_UNITS, PARTITIONS, PLAIN, TOPICS, TRANSACTED, History, now
+from tests.histories.history import COPIERS, COPIES, DEFAULT_CONSUMER, MAX_FAILED_UNITS, PARTITIONS, PLAIN, TOPICS, TRANSACTED, History, now
 from tests.histories.sessions import Ended, Program, Session
 
 # These have the group protocol of KIP-848, and commit offsets in a transaction as members of a generation (KIP-447).
@@ -136,7 +136,7 @@ class Producer(Worker):
 
 
 class Transactor(Worker):
-    """Each transaction also commits its own number, as an offset of a group without members. franz-go has no call for that."""
+    """Each transaction also commits its own number, as an offset of a group without members. Two libraries have no call for that."""
 
     role = "transactor"
 
@@ -150,7 +150,7 @@ class Transactor(Worker):
         if random.random() < 0.3 and not session.has_failed:  # A late request can arrive between the two halves.
             time.sleep(random.uniform(0, 1))
             send_burst(session, TRANSACTED)
-        offsets = [] if self.program.library == "franz-go" else [f"{PLAIN},{session.unit % PARTITIONS},{session.unit}"]
+        offsets = [] if self.program.library in ("franz-go", "platformatic") else [f"{PLAIN},{session.unit % PARTITIONS},{session.unit}"]
         return end_transaction(session, self.group, offsets) and is_everywhere
 
 
@@ -227,8 +227,18 @@ class Consumer(Worker):
         return bool(read) and session.call("commit-offsets", *next_offsets(read)) is not None
 
 
+class DefaultConsumer(Consumer):
+    """With default settings it starts at the end of the logs. A group would wait a minute for its predecessor, so each has its own.
+    It reads one topic, so that each broker leads one of its partitions at first."""
+
+    def open(self, session: Session) -> None:
+        self.group = session.name
+        session.require("consumer", session.name, self.group, TRANSACTED)
+
+
 def workers_of(program: Program, history: History, acks: str) -> list[Worker]:
-    workers = [Producer(program, history, acks), Transactor(program, history), Consumer(program, history)]
+    consumer = (DefaultConsumer if f"{program.library}.{Consumer.role}" == DEFAULT_CONSUMER else Consumer)(program, history)
+    workers = [Producer(program, history, acks), Transactor(program, history), consumer]
     if program.library in ZOMBIE_LIBRARIES:
         workers.append(Zombie(program, history))
     return [*workers, Copier(program, history)] if program.library in COMPLETE_LIBRARIES else workers
