@@ -222,7 +222,8 @@ struct log_scan {
     int64_t valid_pos, end_offset; /* out */
     int64_t indexed_offset;        /* the last one of the batch at from_pos, according to the index */
     bool ends_after_gap;           /* out: the last batch does not begin at gap_offset, where it was expected */
-    int64_t gap_offset;
+    int64_t gap_offset, last_base_offset;
+    uint32_t last_crc;
     int64_t compacted_offset;      /* out: of the last batch that lacks records or follows a gap; 0: none does */
 };
 enum err log_scan_segment(struct log *log, struct fs *fs, struct segment *segment, struct log_scan *scan) MUST_CHECK;

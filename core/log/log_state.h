@@ -3,6 +3,7 @@
 #define RINGMAIN_CORE_LOG_LOG_STATE_H
 
 #include "core/journal/journal.h"
+#include "core/log/follower/log_follow.h"
 
 struct log_journal_state { /* log_journal.c, whose diagram shows the offsets */
     struct journal_source source;
@@ -87,13 +88,14 @@ struct log_recovery_result { /* log_open.c, log_recover.c */
     enum log_stage stage;
     const struct log_options *options; /* NULL once the log is open */
     int64_t truncated_bytes;
-    int64_t presumed_offset;      /* without a recovery point, the batches below it were taken for durable */
-    int64_t cleaned_offset;       /* as in struct log_options; compaction may have left gaps after those segments */
-    int64_t replaced_offset;      /* the same by the *.deleted files, which a truncation leaves too */
-    bool has_compacted_batches;   /* above the recovery point, which is therefore out of date */
-    bool has_wrong_epochs;        /* leader-epoch-checkpoint has a higher epoch for a batch than the batch itself */
-    int64_t epochs_offset;        /* where the checkpoint's first epoch began; 0: it has none */
-    int64_t missing_front_offset; /* -1: nothing is missing, or it is recorded as corruption */
+    int64_t presumed_offset;          /* without a recovery point, the batches below it were taken for durable */
+    int64_t cleaned_offset;           /* as in struct log_options; compaction may have left gaps after those segments */
+    int64_t replaced_offset;          /* the same by the *.deleted files, which a truncation leaves too */
+    bool has_compacted_batches;       /* above the recovery point, which is therefore out of date */
+    bool has_wrong_epochs;            /* leader-epoch-checkpoint has a higher epoch for a batch than the batch itself */
+    int64_t epochs_offset;            /* where the checkpoint's first epoch began; 0: it has none */
+    int64_t missing_front_offset;     /* -1: nothing is missing, or it is recorded as corruption */
+    struct log_last_batch unverified; /* log_unverified_batch; end_offset 0: none */
     bool used_manifest, found_deleted; /* the latter: retention had deleted segments */
     bool is_incomplete;                /* the directory has the mark of log_incomplete.h */
     bool is_checkpointing_kept;        /* the checkpoint that is being written covers what recovery has kept */

@@ -4,7 +4,7 @@
 #include "core/log/log_denied.h"
 #include "core/log/log_retain.h"
 #include "core/log/recovery/log_incomplete.h"
-#include "core/partition/follower/follow.h"
+#include "core/partition/follower/last_batch.h"
 #include "core/partition/retention_bounds.h"
 #include "core/partition/retention_log.h"
 #include "core/partition/shard_map.h"
@@ -363,6 +363,8 @@ static bool collect_entries(struct shard_data *data, int32_t *count)
         int64_t point = log_recovery_point(partition->log), start = log_start_offset(partition->log);
         int64_t cleaned_offset = MIN(partition->_cleaner.offset, partition->_checkpoint.truncation_floor);
         point = MIN(point, partition->_checkpoint.truncation_floor);
+        if (data->stop == NULL) /* so that the batch is still compared after another crash */
+            point = MIN(point, last_batch_gap_offset(partition));
         if (follow_restarts(partition) && partition->config->remote_storage_enable)
             start = partition->_follower.operation->offset; /* with the old start, a crash would leave a gap */
         else if (follow_restarts(partition) && start > partition->_checkpoint.truncation_floor)

@@ -1,6 +1,7 @@
 #include "replication/follower/internal.h"
 
 #include "core/partition/context.h"
+#include "core/partition/follower/last_batch.h"
 #include "core/partition/follower/refetch.h"
 #include "core/partition/repair.h"
 #include "core/wire/error.h"
@@ -307,7 +308,7 @@ static void following_note_error(struct following *following, int16_t error)
          following->leader->id, (long long)following->sent.fetch_offset, kafka_error_name(error));
 }
 
-/* True: the response was only checked. */
+/* True: the response was only checked, and is done with. */
 static bool following_check_response(struct following *following, const struct fetch_response_partition_data *data)
 {
     const struct repair_response response = {.sent = &following->sent,
@@ -317,7 +318,20 @@ static bool following_check_response(struct following *following, const struct f
                                              .high_watermark = data->high_watermark,
                                              .log_start_offset = data->log_start_offset,
                                              .records = data->records.data};
-    return repair_take_response(following->partition, &response);
+    struct partition *partition = following->partition;
+    bool is_usable;
+    if (following->sent.is_check && following->sent.fetch_offset == last_batch_gap_offset(partition)) {
+        is_usable = last_batch_compare(partition, &response);
+        if (is_usable)
+            leader_reset_session(following->leader);
+    } else if (repair_take_response(partition, &response)) {
+        following->is_behind = true;
+        is_usable = refetch_take_response(partition, &following->sent, data->error_code, data->records.data);
+    } else {
+        return false;
+    }
+    following_done(following, !is_usable || data->error_code != KAFKA_ERROR_NONE);
+    return true;
 }
 
 /* A leader that has lost the end of its log has a batch without records in its place. If this log ends inside that
@@ -343,12 +357,8 @@ static void following_apply_response(struct following *following, const struct f
     following->record_bytes = (int64_t)data->records.data.length;
     following_begin(following);
     following_schedule(following);
-    if (following_check_response(following, data)) {
-        following->is_behind = true;
-        bool is_intact = refetch_take_response(partition, &following->sent, data->error_code, data->records.data);
-        following_done(following, !is_intact || data->error_code != KAFKA_ERROR_NONE);
+    if (following_check_response(following, data))
         return;
-    }
     if (data->error_code == KAFKA_ERROR_OFFSET_OUT_OF_RANGE) {
         truncate_out_of_range(following);
         return;

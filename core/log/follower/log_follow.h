@@ -94,6 +94,15 @@ bool log_clear_repair_mark(struct log *log);
 int64_t log_intact_end_offset(const struct log *log);
 bool log_repair_is_lossless(const struct log *log); /* no intact record follows that offset */
 
+struct log_last_batch { /* it follows a gap from gap_offset on */
+    int64_t gap_offset, base_offset, end_offset;
+    uint32_t crc;
+};
+/* The last batch of a compacted replica, if a start after a crash could not verify its base offset. NULL: it could, or
+ * the log has changed since. */
+const struct log_last_batch *log_unverified_batch(const struct log *log);
+void log_forget_unverified_batch(struct log *log);
+
 /* ---- leader epochs -----------------------------------------------------------------------------------------------
  */
 

@@ -139,6 +139,8 @@ static enum err scan_walk(struct log *log, struct segment *segment, struct log_s
                                ? MAX(scan->indexed_offset - header.last_offset_delta, expected_offset)
                                : expected_offset;
         scan->ends_after_gap = header.magic == BATCH_MAGIC && header.base_offset > scan->gap_offset;
+        scan->last_base_offset = header.base_offset;
+        scan->last_crc = header.crc;
         if (header.leader_epoch >= 0 && header.base_offset >= log_last_epoch_start(log))
             log->recovery.has_wrong_epochs |= header.leader_epoch < log_last_epoch(log);
         if (scan->note)
@@ -319,6 +321,17 @@ static bool recover_suspects_last_batch(const struct log *log, const struct log_
     return scan->ends_after_gap && (is_one_bit_off || !log_may_be_compacted(log, scan->gap_offset));
 }
 
+/* Otherwise only the leader can tell, unless a checkpoint has the batch's end or the journal has written it again. */
+static void recover_note_unverified(struct log *log, const struct log_options *options, const struct log_scan *scan)
+{
+    if (!options->clean && options->has_replicas && scan->ends_after_gap &&
+        scan->end_offset > MAX(options->recovery_point, options->replayed_offset))
+        log->recovery.unverified = (struct log_last_batch){.gap_offset = scan->gap_offset,
+                                                           .base_offset = scan->last_base_offset,
+                                                           .end_offset = scan->end_offset,
+                                                           .crc = scan->last_crc};
+}
+
 /* Reads a segment as far as it must be; the last one always from its last known place, to find where it ends. */
 static enum err recover_segment(struct log *log, struct fs *fs, const struct log_options *options,
                                 struct segment *segment, bool last, bool *cut)
@@ -359,7 +372,11 @@ static enum err recover_segment(struct log *log, struct fs *fs, const struct log
     /* No later batch shows whether a bit of its base offset has flipped, but another replica does. */
     bool is_suspect = last && !options->clean && options->has_replicas && recover_suspects_last_batch(log, &scan);
     err = is_suspect ? log_mark_damaged(log, fs, scan.gap_offset) : ERR_OK;
-    return err == ERR_OK ? recover_end(log, fs, segment, &scan, cut) : err;
+    if (err == ERR_OK)
+        err = recover_end(log, fs, segment, &scan, cut);
+    if ((last || *cut) && !is_suspect)
+        recover_note_unverified(log, options, &scan);
+    return err;
 }
 
 /* A tiered log normally begins above its start offset, so only the manifest shows that segments were removed. */

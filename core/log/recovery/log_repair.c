@@ -123,3 +123,15 @@ bool log_repair_is_lossless(const struct log *log)
            (log->corruption.count > 0 && log->corruption.ranges[0].offset == log->corruption.repair_offset &&
             log->corruption.ranges[0].end_offset == log->end_offset);
 }
+
+const struct log_last_batch *log_unverified_batch(const struct log *log)
+{
+    const struct log_last_batch *batch = &log->recovery.unverified;
+    bool is_last = batch->end_offset == log->end_offset && log->truncation.count == 0;
+    return is_last && log->local_start_offset < log->end_offset ? batch : NULL;
+}
+
+void log_forget_unverified_batch(struct log *log)
+{
+    log->recovery.unverified = (struct log_last_batch){0};
+}

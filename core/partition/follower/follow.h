@@ -50,7 +50,7 @@ struct partition_position {
     int64_t fetch_offset;       /* the log's end */
     int32_t last_fetched_epoch; /* -1: an empty log */
     int64_t log_start_offset;   /* partition_durable_start */
-    bool is_check;              /* the records are only checked, before a repair or a refetch (repair.h, refetch.h) */
+    bool is_check;              /* the records are only checked (repair.h, refetch.h, last_batch.h) */
 };
 /* False: it cannot fetch now. It leads, has no leader, is not online or is busy, or the records that a killed process
  * left in the page cache are still being fsynced. */

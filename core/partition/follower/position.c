@@ -1,5 +1,7 @@
 /* Where and when a follower fetches next. */
+#include "core/log/log_tiered.h"
 #include "core/partition/follower/follow.h"
+#include "core/partition/follower/last_batch.h"
 #include "core/partition/follower/refetch.h"
 #include "core/partition/internal.h"
 
@@ -13,7 +15,14 @@ bool partition_follow_position(const struct partition *partition, struct partiti
                                             .fetch_offset = log_end_offset(partition->log),
                                             .last_fetched_epoch = log_last_epoch(partition->log),
                                             .log_start_offset = partition_durable_start(partition)};
-    if (refetch_is_checking(partition))
+    int64_t gap_offset = last_batch_gap_offset(partition);
+    if (gap_offset < INT64_MAX) /* with an epoch, because the leader takes the records before it for acknowledged */
+        *position = (struct partition_position){.leader_epoch = partition->leader_epoch,
+                                                .fetch_offset = gap_offset,
+                                                .last_fetched_epoch = log_epoch_of(partition->log, gap_offset - 1),
+                                                .log_start_offset = -1,
+                                                .is_check = true};
+    else if (refetch_is_checking(partition))
         *position = (struct partition_position){.leader_epoch = partition->leader_epoch,
                                                 .fetch_offset = partition->_follower.check.next_offset,
                                                 .last_fetched_epoch = -1,

@@ -11,6 +11,7 @@ from tests.harness.topics import batches, compare, records
 
 OFFSET_LOW_POS, EPOCH_LOW_POS = 7, 15
 RECORDS = [f"record-{number}" for number in range(12)]
+NO_JOURNAL = STABLE_LEADERS | {"ringmain.journal.bytes": "0"}
 
 
 def flip(segment: Path, offset: int, at: int, mask: int) -> None:
@@ -78,7 +79,7 @@ def a_replica_is_repaired_from_a_leader_that_had_compacted_further(cluster: Clus
     return compare(cluster, "t")
 
 
-@scenario(Tier.CI, settings=STABLE_LEADERS | {"ringmain.journal.bytes": "0"})
+@scenario(Tier.CI, settings=NO_JOURNAL)
 def a_killed_follower_skips_no_records_after_a_flip_in_its_last_batch(cluster: Cluster) -> list[str]:
     """Without a journal, whose replay would overwrite the bit."""
     follower, more = cluster.node(3), [f"more-{number}" for number in range(40)]
@@ -92,3 +93,35 @@ def a_killed_follower_skips_no_records_after_a_flip_in_its_last_batch(cluster: C
     follower.start()
     cluster.wait_for_isr("t", 3)
     return compare(cluster, "t")
+
+
+def flip_the_last_offset_of_a_compacted_follower(cluster: Cluster) -> list[str]:
+    """The keys differ, so compaction removes nothing."""
+    follower = cluster.node(3)
+    cluster.assign("t", [1, 2, 3], "--config", "cleanup.policy=compact")
+
+    def produce(numbers: range) -> None:
+        for number in numbers:
+            must(cluster, "produce", "t", "--key-separator", ":", text=f"key-{number}:value\n")
+
+    produce(range(4))
+    follower.kill()
+    flip(follower.data / f"t-0/{0:020}.log", 3, OFFSET_LOW_POS, 4)
+    (follower.data / "recovery-point-offset-checkpoint").write_text("0\n1\nt 0 0\n")  # in case a checkpoint came first
+    cluster.wait_for_isr("t", 2)
+    produce(range(4, 12))
+    follower.start()
+    cluster.wait_for_isr("t", 3)
+    wait_until(lambda: b"key-11" in batches(follower, "t"), "the follower has the last record")
+    require("its leader does not have its last batch" in follower.log(), "the comparison has found the flip")
+    return compare(cluster, "t")
+
+
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=NO_JOURNAL)
+def a_killed_follower_of_a_compacted_topic_skips_no_records_after_a_flip(cluster: Cluster) -> list[str]:
+    return flip_the_last_offset_of_a_compacted_follower(cluster)
+
+
+@scenario(Tier.PRODUCT, nodes="Abc,Rb,Rb", settings=NO_JOURNAL)
+def a_follower_of_apache_kafka_skips_no_compacted_records_after_a_flip(cluster: Cluster) -> list[str]:
+    return flip_the_last_offset_of_a_compacted_follower(cluster)

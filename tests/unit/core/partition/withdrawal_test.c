@@ -1,6 +1,8 @@
 /* Goal: a replica that lacks records does not pass for complete, and truncates only what its leader has served. */
 #include "core/controller/controller.h"
+#include "core/partition/follower/last_batch.h"
 #include "core/partition/repair.h"
+#include "core/shard/internal.h"
 #include "tests/support/marks.h"
 #include "tests/unit/core/partition/replicated.h"
 
@@ -358,6 +360,100 @@ static void a_leader_without_the_batch_after_a_gap_is_no_source(void **state)
     assert_int_equal(truncation_between_gaps("35", false), -1);
 }
 
+/* ---- the last batch of a compacted log --------------------------------------------------------------------------- */
+
+#define CRASH        "rm .kafka_cleanshutdown && printf '0\\n1\\norders 0 0\\n' >recovery-point-offset-checkpoint"
+#define RAISE_3_TO_7 "printf '\\7' | dd of=" SEGMENT " bs=1 conv=notrunc status=none seek=214"
+
+static void crash_compacted(const char *offsets, const char *command)
+{
+    topic.config.cleanup_policy = CONFIG_CLEANUP_COMPACT;
+    restart_with(offsets, command);
+    publish(2, "123", false);
+    marks_reset();
+}
+
+static struct partition_position next_position(void)
+{
+    struct partition_position position;
+    while (!partition_follow_position(first(), &position))
+        machine_turn(machine, true);
+    return position;
+}
+
+/* The leader responds to the fetch at the gap with the batches at these offsets. */
+static bool compare_with(const char *offsets, int16_t error, int64_t high_watermark)
+{
+    struct sent_batches sent;
+    const struct partition_position position = next_position();
+    assert_true(position.is_check);
+    assert_int_equal(position.fetch_offset, 3);
+    assert_int_equal(position.last_fetched_epoch, EPOCH);
+    assert_int_equal(repair_take_truncation(first()), -1);
+    const struct repair_response response = {
+        .sent = &position, .error = error, .high_watermark = high_watermark, .records = batches_of(&sent, offsets)};
+    return last_batch_compare(first(), &response);
+}
+
+static void expect_no_repair(void)
+{
+    assert_null(first()->_repair);
+    assert_false(next_position().is_check);
+    assert_int_equal(next_position().fetch_offset, 8);
+}
+
+static void a_raised_last_offset_is_repaired_only_after_the_follower_has_withdrawn(void **state)
+{
+    crash_compacted("0123", CRASH " && " RAISE_3_TO_7);
+    assert_true(compare_with("3456789", KAFKA_ERROR_NONE, 10));
+    assert_mark_reached(last_batch_differs_from_the_leaders);
+    assert_true(repair_is_withdrawn(first()));
+    struct partition_position position = next_position();
+    assert_false(repair_prepare_fetch(first(), &position));
+    assert_int_equal(partition_log_end(first()), 8);
+    publish(2, "23", true);
+    assert_int_equal(fetch("89", KAFKA_ERROR_NONE), 8);
+    assert_int_equal(fetch("3456789", KAFKA_ERROR_NONE), 3);
+    assert_int_equal(repair_take_truncation(first()), 3);
+}
+
+static void a_last_batch_beyond_the_end_of_the_leader_is_repaired(void **state)
+{
+    crash_compacted("0123", CRASH " && " RAISE_3_TO_7);
+    assert_true(compare_with("", KAFKA_ERROR_NONE, 3));
+    assert_int_equal(log_repair_offset(first()->log), 3);
+}
+
+static void a_gap_that_the_leader_has_too_causes_no_repair(void **state)
+{
+    crash_compacted("0127", CRASH);
+    assert_false(compare_with("", KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER, -1));
+    assert_false(compare_with("", KAFKA_ERROR_NONE, 10));
+    assert_true(compare_with("78", KAFKA_ERROR_NONE, 10));
+    expect_no_repair();
+}
+
+static void a_last_batch_that_the_leader_has_compacted_away_causes_no_repair(void **state)
+{
+    crash_compacted("0127", CRASH);
+    assert_true(compare_with("89", KAFKA_ERROR_NONE, 10));
+    expect_no_repair();
+}
+
+static void a_last_batch_that_is_not_compared_yet_is_served_and_holds_the_recovery_point(void **state)
+{
+    crash_compacted("0127", CRASH);
+    publish(1, "1", false);
+    assert_int_equal(read_at(3, -1, -1).error, KAFKA_ERROR_NONE);
+    log_flush(first()->log);
+    while (log_recovery_point(first()->log) < 8 || data->report.is_running)
+        machine_turn(machine, true);
+    shard_data_checkpoint(data);
+    while (data->report.is_running)
+        machine_turn(machine, true);
+    run_in_directory("grep -qx 'orders 0 3' recovery-point-offset-checkpoint");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -379,6 +475,11 @@ int main(void)
         ON_DISK(a_leader_that_lacks_nothing_may_have_compacted_further),
         ON_DISK(a_leader_vouches_for_its_gaps_only_while_it_knows_of_no_loss),
         ON_DISK(a_leader_without_the_batch_after_a_gap_is_no_source),
+        ON_DISK(a_raised_last_offset_is_repaired_only_after_the_follower_has_withdrawn),
+        ON_DISK(a_last_batch_beyond_the_end_of_the_leader_is_repaired),
+        ON_DISK(a_gap_that_the_leader_has_too_causes_no_repair),
+        ON_DISK(a_last_batch_that_the_leader_has_compacted_away_causes_no_repair),
+        ON_DISK(a_last_batch_that_is_not_compared_yet_is_served_and_holds_the_recovery_point),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
