@@ -159,7 +159,13 @@ static bool recovery_is_better(const struct image_partition *state, const struct
     if (order == 0)
         order = controller_was_in_sync(state, replica->broker_id) - controller_was_in_sync(state, best->broker_id);
     if (order == 0)
-        return replica->written_offset <= replica->end_offset && best->written_offset > best->end_offset;
+        order = (best->written_offset > best->end_offset) - (replica->written_offset > replica->end_offset);
+    /* The last leader has applied every DeleteRecords, which a replica that was down has missed. */
+    bool was_leader = state->last_known_elr_count > 0 && state->last_known_elr[0] == replica->broker_id;
+    if (order == 0 && was_leader && replica->start_offset > best->start_offset) {
+        COVERAGE_MARK(last_leader_has_deleted_more);
+        return true;
+    }
     return order > 0;
 }
 
@@ -336,9 +342,12 @@ static enum err recovery_elect(struct controller *controller, const struct image
     }
     change.isr = (struct id_list){isr, 0};
     change.recovery_state = LEADER_RECOVERED;
-    for (int32_t i = 0; i < partition->replica_count; i++)
-        if (partition->replicas[i].has_reported && recovery_compare(&partition->replicas[i], leader) == 0)
-            isr[change.isr.count++] = partition->replicas[i].broker_id;
+    for (int32_t i = 0; i < partition->replica_count; i++) {
+        const struct recovery_replica *replica = &partition->replicas[i];
+        if (replica->has_reported && recovery_compare(replica, leader) == 0 &&
+            replica->start_offset >= leader->start_offset)
+            isr[change.isr.count++] = replica->broker_id;
+    }
     return partition_change_write(&change, controller, &record);
 }
 

@@ -43,7 +43,7 @@ struct recovery_replica {
     int32_t last_epoch;   /* the highest leader epoch found so far; -1: none */
     int64_t end_offset;
     int64_t written_offset; /* above end_offset: the log knows that it has lost the records in between */
-    int64_t high_watermark;
+    int64_t high_watermark, start_offset;
     bool has_reported;  /* the search is over: last_epoch and end_offset are final */
     bool has_responded; /* if only with an error */
     bool is_ringmain;   /* Apache Kafka does not fsync before it acknowledges */

@@ -301,8 +301,10 @@ static void query_take_result(struct recovery_partition *partition, int32_t brok
     if (!is_found && (replica->has_reported || result->error_code != KAFKA_ERROR_OFFSET_OUT_OF_RANGE))
         return;
     replica->_is_in_flight = false;
-    if (is_found)
+    if (is_found) {
         replica->high_watermark = result->high_watermark;
+        replica->start_offset = result->log_start_offset;
+    }
     struct recovery_overlap *overlap = query_next_overlap(partition, replica);
     if (!replica->has_reported)
         query_advance(replica, partition->leader_epoch, is_found ? &result->diverging_epoch : NULL);

@@ -192,6 +192,7 @@ static void fill_deletion(struct admin *admin, int64_t offset)
     admin->deletion.request.topics.items = &admin->deletion.topic;
     admin->deletion.request.topics.count = 1;
     admin->deletion.request.timeout_ms = CALL_MS / 2;
+    cluster_begin_deletion(admin->asker.cluster, admin->partition, offset);
     if (offset > part->start_most)
         part->start_most = offset;
 }
@@ -335,7 +336,7 @@ static int16_t note_deletion(struct cluster *cluster, const struct delete_record
     if (low_watermark < asked->offset)
         cluster_broke(cluster, "partition %d begins at %" PRId64 " after DeleteRecords to %" PRId64,
                       asked->partition_index, low_watermark, asked->offset);
-    cluster_note_deletion(cluster, asked->partition_index, asked->offset);
+    cluster_confirm_deletion(cluster, asked->partition_index);
     return error;
 }
 

@@ -121,38 +121,50 @@ static void check_candidate(struct cluster *cluster, int32_t node, const struct 
         *known = (struct inside_part){partition->high_watermark, partition->partition_epoch};
 }
 
-void cluster_note_deletion(struct cluster *cluster, int32_t index, int64_t offset)
+/* The leader that responds may have been replaced, before the request or before its response has arrived. So a node is
+ * absent if any image lacks it in the ISR at either time. */
+static void observe_deletion(const struct cluster *cluster, int32_t index, struct inside_deletion *deletion)
 {
-    struct inside_deletion *known = &cluster->inside.deletions[index];
-    const struct image_partition *newest = NULL;
     for (int i = 0; i < cluster->count; i++) {
         const struct image *image = cluster_image_of(cluster, i);
         const struct image_topic *topic = image == NULL ? NULL : image_topic_by_id(image, cluster->topic_id);
-        if (topic != NULL && (newest == NULL || topic->partitions[index].partition_epoch > newest->partition_epoch))
-            newest = &topic->partitions[index];
+        if (topic == NULL)
+            continue;
+        const struct image_partition *state = &topic->partitions[index];
+        deletion->partition_epoch = MAX(deletion->partition_epoch, state->partition_epoch);
+        for (int k = 0; k < cluster->count; k++)
+            deletion->absent_nodes |= is_among(state->isr, state->isr_count, k + 1) ? 0 : 1U << k;
     }
-    if (newest == NULL || offset <= known->offset)
-        return;
-    *known = (struct inside_deletion){.offset = offset, .partition_epoch = newest->partition_epoch};
-    for (int i = 0; i < cluster->count; i++)
-        if (is_among(newest->elr, newest->elr_count, i + 1) ||
-            is_among(newest->last_known_elr, newest->last_known_elr_count, i + 1))
-            known->absent_nodes |= 1U << i;
 }
 
-/* DeleteRecords does not wait for a replica that is down. If that one is elected from the ELR, the promise ends. */
+void cluster_begin_deletion(struct cluster *cluster, int32_t index, int64_t offset)
+{
+    cluster->inside.asked_deletion = (struct inside_deletion){.offset = offset};
+    observe_deletion(cluster, index, &cluster->inside.asked_deletion);
+}
+
+void cluster_confirm_deletion(struct cluster *cluster, int32_t index)
+{
+    observe_deletion(cluster, index, &cluster->inside.asked_deletion);
+    if (cluster->inside.asked_deletion.offset > cluster->inside.deletions[index].offset)
+        cluster->inside.deletions[index] = cluster->inside.asked_deletion;
+}
+
+/* DeleteRecords does not wait for a replica that is down. If that one is elected before it has joined the ISR with the
+ * new offset, the promise ends. */
 static void check_deletion(struct cluster *cluster, int i, const struct partition *partition)
 {
     struct inside_deletion *known = &cluster->inside.deletions[partition->index];
     const struct image_partition *image = partition->image;
     if (image->partition_epoch < known->partition_epoch || !is_among(image->isr, image->isr_count, i + 1))
         return;
-    if (partition_log_start(partition) >= known->offset)
-        return;
-    if ((known->absent_nodes & 1U << i) == 0 || image->isr_count > 1)
+    if (partition_durable_start(partition) >= known->offset)
+        known->absent_nodes &= ~(1U << i);
+    else if (image->leader > 0 && (known->absent_nodes & 1U << (image->leader - 1)) != 0)
+        known->offset = 0;
+    if (partition_log_start(partition) < known->offset)
         cluster_broke(cluster, "K60: node %d has partition %d from %" PRId64 " on, which was deleted below %" PRId64,
                       i + 1, partition->index, partition_log_start(partition), known->offset);
-    known->offset = 0;
 }
 
 /* A leader waits for everybody whom the controller counts as in sync, also before it has heard so. */

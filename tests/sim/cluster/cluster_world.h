@@ -186,8 +186,8 @@ struct cluster_inside {
     struct inside_deletion {
         int64_t offset;          /* the highest that DeleteRecords has confirmed */
         int32_t partition_epoch; /* the newest that any replica knew then */
-        uint32_t absent_nodes;   /* by index: they were in the ELR, and may still not know of it */
-    } deletions[PARTITIONS];
+        uint32_t absent_nodes;   /* by index: they were not in the ISR then, and have not joined it since */
+    } deletions[PARTITIONS], asked_deletion;
     int64_t next_count_ns;
     uint64_t events; /* of the simulation, at the last look */
 };
@@ -315,8 +315,10 @@ void cluster_try_firewall(struct cluster *cluster); /* while the cluster is heal
 void cluster_commit_foreign(struct cluster *cluster); /* cluster_foreign.c */
 void cluster_check_foreign(struct cluster *cluster, int i, const struct image *image);
 void cluster_look_inside(struct cluster *cluster);
-void cluster_note_deletion(struct cluster *cluster, int32_t index, int64_t offset); /* it was confirmed: K60 */
-const struct image *cluster_image_of(const struct cluster *cluster, int i);         /* NULL: the node does not serve */
+/* K60: a DeleteRecords is sent, and has succeeded. */
+void cluster_begin_deletion(struct cluster *cluster, int32_t index, int64_t offset);
+void cluster_confirm_deletion(struct cluster *cluster, int32_t index);
+const struct image *cluster_image_of(const struct cluster *cluster, int i); /* NULL: the node does not serve */
 bool cluster_has_full_isrs(const struct cluster *cluster); /* every partition of every topic, as every node knows */
 bool cluster_is_in_sync(const struct cluster *cluster);    /* and every node has applied all committed metadata */
 

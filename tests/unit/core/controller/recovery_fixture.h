@@ -20,6 +20,7 @@ struct paper_log {
     struct fetch_response_epoch_end_offset previous; /* the epoch before the last one */
     int64_t high_watermark;
     int64_t lost_count; /* of offsets after end_offset that it knows to have lost */
+    int64_t start_offset;
 };
 
 static struct recovery recovery;
@@ -116,7 +117,8 @@ static inline void serve_query(struct cluster *cluster, int32_t id)
     const struct fetch_request *request = recovery_build_request(&recovery, id, cluster->now_ms, &cluster->arena);
     const struct fetch_request_fetch_partition *query = &request->topics.items[0].partitions.items[0];
     struct fetch_response_partition_data data = {.diverging_epoch.epoch = -1,
-                                                 .high_watermark = logs[id].high_watermark};
+                                                 .high_watermark = logs[id].high_watermark,
+                                                 .log_start_offset = logs[id].start_offset};
     struct fetch_response_fetchable_topic_response topic = {.topic_id = topic_of(cluster)->id,
                                                             .partitions = {&data, 1}};
     int32_t epoch = query->last_fetched_epoch;

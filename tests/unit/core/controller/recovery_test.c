@@ -1,4 +1,5 @@
 /* Elections by log comparison: which reports are enough, and that brokers which fail together are fenced together. */
+#include "tests/support/marks.h"
 #include "tests/unit/core/controller/recovery_fixture.h"
 
 static void two_of_three_lead_after_a_power_failure(void **state)
@@ -30,6 +31,34 @@ static void a_restored_last_leader_loses_to_a_longer_log(void **state)
     assert_string_equal(recover(cluster, 100 * WAIT_MS), "-1 - 23 1");
     restart(cluster, 3, NO_MARKER, LOG(1000, 200));
     assert_string_equal(recover(cluster, 0), "3 3 - -");
+}
+
+/* Broker 3 leads after the first power failure, and deletes records while broker 1 is down. */
+static void a_replica_that_has_missed_a_deletion_is_neither_preferred_nor_in_sync(void **state)
+{
+    struct cluster *cluster = *state;
+    const struct paper_log deleted = {.last_epoch = 1000, .end_offset = 200, .start_offset = 50};
+    set_config(cluster, "min.insync.replicas", "2");
+    cut_power(cluster);
+    cluster_heartbeat(cluster, 3, false, false);
+    assert_string_equal(partition_text(cluster), "3 3 12 -");
+    cut_power(cluster);
+    restart(cluster, 1, NO_MARKER, LOG(1000, 200));
+    restart(cluster, 2, NO_MARKER, deleted);
+    restart(cluster, 3, NO_MARKER, deleted);
+    marks_reset();
+    assert_string_equal(recover(cluster, 0), "3 23 - -");
+    assert_mark_reached(last_leader_has_deleted_more);
+}
+
+/* It may have lost its oldest segments, and the others would then delete theirs. */
+static void a_follower_is_not_preferred_for_its_later_log_start(void **state)
+{
+    struct cluster *cluster = *state;
+    cut_power(cluster);
+    restart(cluster, 1, NO_MARKER, LOG(1000, 200));
+    restart(cluster, 2, NO_MARKER, (struct paper_log){.last_epoch = 1000, .end_offset = 200, .start_offset = 50});
+    assert_string_equal(recover(cluster, 0), "1 12 - -");
 }
 
 static void a_newer_epoch_beats_a_longer_log(void **state)
@@ -603,6 +632,8 @@ int main(void)
         RECOVERY_TEST(two_of_three_lead_after_a_power_failure),
         RECOVERY_TEST(a_leader_that_acknowledges_alone_leaves_no_eligible_replicas),
         RECOVERY_TEST(a_restored_last_leader_loses_to_a_longer_log),
+        RECOVERY_TEST(a_replica_that_has_missed_a_deletion_is_neither_preferred_nor_in_sync),
+        RECOVERY_TEST(a_follower_is_not_preferred_for_its_later_log_start),
         RECOVERY_TEST(a_newer_epoch_beats_a_longer_log),
         RECOVERY_TEST(committed_records_beat_the_newer_epoch_of_a_restored_member),
         RECOVERY_TEST(a_third_member_decides_between_two_that_diverge),
