@@ -203,7 +203,7 @@ run: all
 
 # Writes the generated pages; the tests that do it fail when a page in the tree is stale.
 DOCUMENTERS := $(addprefix $(BUILD)/tests/unit/,core/config/config_test net/handlers/document_test core/metrics/metrics_test \
-                 core/partition/permits_test core/files/file_name_test core/log/decide_test)
+                 core/partition/permits_test core/partition/replicas_test core/files/file_name_test core/log/decide_test)
 docs: $(DOCUMENTERS)
 	$(Q)for test in $^; do RINGMAIN_WRITE_DOCS=1 $$test >/dev/null || exit; done
 

@@ -7,29 +7,16 @@
 
 enum broker_state { BROKER_FENCED, BROKER_SERVING, BROKER_STOPPING, BROKER_MAY_STOP /* fenced, and told so */ };
 
-enum { QUICK_COUNT = 4, STEADY_MAX = 1024, SUSPECT_PART = 8 /* of quick_timeout_ms */ };
-
-void sessions_init(struct sessions *sessions, struct mem *mem, int64_t timeout_ms, int64_t quick_timeout_ms)
+void sessions_init(struct sessions *sessions, struct mem *mem, int64_t timeout_ms, int64_t ringmain_timeout_ms)
 {
-    *sessions =
-        (struct sessions){.mem = mem, .timeout_ms = timeout_ms, .quick_timeout_ms = quick_timeout_ms, .failure_ms = -1};
+    ASSERT(ringmain_timeout_ms <= timeout_ms);
+    *sessions = (struct sessions){
+        .mem = mem, .timeout_ms = timeout_ms, .ringmain_timeout_ms = ringmain_timeout_ms, .failure_ms = -1};
 }
 
 static int64_t session_timeout_ms(const struct sessions *sessions, const struct session *session)
 {
-    bool is_quick = session->quick_count >= QUICK_COUNT && sessions->quick_timeout_ms < sessions->timeout_ms;
-    return is_quick ? sessions->quick_timeout_ms : sessions->timeout_ms;
-}
-
-static void session_touch(const struct sessions *sessions, struct session *session, int64_t now_ms)
-{
-    if (session->expired_contact_ms >= 0 && now_ms - session->expired_contact_ms < sessions->quick_timeout_ms)
-        session->steady_count = MIN(session->steady_count * 4, STEADY_MAX);
-    session->expired_contact_ms = -1;
-    bool is_quick = session->contact_ms >= 0 && (now_ms - session->contact_ms) * 2 < sessions->quick_timeout_ms;
-    session->quick_count = is_quick ? MIN(session->quick_count + 1, STEADY_MAX) : 0;
-    session->contact_ms = session->alive_ms = now_ms;
-    session->is_suspect = false;
+    return session->is_ringmain ? sessions->ringmain_timeout_ms : sessions->timeout_ms;
 }
 
 void sessions_fini(struct sessions *sessions)
@@ -60,8 +47,6 @@ static struct session *session_add(struct sessions *sessions, const struct image
     *session = (struct session){.id = broker->id,
                                 .epoch = broker->epoch,
                                 .contact_ms = -1,
-                                .steady_count = QUICK_COUNT,
-                                .expired_contact_ms = -1,
                                 .alive_ms = -1,
                                 .checked_ms = -1,
                                 .applied = -1,
@@ -122,14 +107,18 @@ void sessions_forget(struct sessions *sessions, int32_t id)
         *session = sessions->items[--sessions->count];
 }
 
-void sessions_expire_early(struct sessions *sessions, int32_t id)
+void sessions_expire(struct sessions *sessions, int32_t id)
 {
     struct session *session = session_of(sessions, id);
-    if (session == NULL)
-        return;
-    session->expired_contact_ms = session->contact_ms;
-    session->contact_ms = -1;
-    session->quick_count = 0;
+    if (session != NULL)
+        session->contact_ms = -1;
+}
+
+void sessions_note_ringmain(struct sessions *sessions, int32_t id)
+{
+    struct session *session = session_of(sessions, id);
+    if (session != NULL)
+        session->is_ringmain = true;
 }
 
 bool sessions_is_confirmed(const struct sessions *sessions, int32_t id)
@@ -159,10 +148,9 @@ static int64_t suspect_ms(const struct sessions *sessions, const struct image *i
     if (broker->id != image->node_id && needs_check(sessions, broker))
         return sessions->failure_ms;
     if (broker->fenced || broker->id == image->node_id || session == NULL || session->contact_ms < 0 ||
-        session->is_suspect || session->quick_count < session->steady_count ||
-        sessions->quick_timeout_ms >= sessions->timeout_ms)
+        session->is_suspect || !session->is_ringmain)
         return -1;
-    return session->contact_ms + sessions->quick_timeout_ms / SUSPECT_PART;
+    return session->contact_ms + SESSIONS_LATE_MS;
 }
 
 const struct image_broker *sessions_next_suspect(struct sessions *sessions, const struct image *image, int64_t now_ms)
@@ -187,6 +175,7 @@ void sessions_extend(struct sessions *sessions, int64_t hung_ms, int64_t now_ms)
         struct session *session = &sessions->items[i];
         if (session->contact_ms >= 0)
             session->contact_ms = MIN(session->contact_ms + hung_ms, now_ms);
+        session->is_suspect = false;
     }
 }
 
@@ -263,9 +252,9 @@ enum err controller_heartbeat(struct controller *controller, struct sessions *se
     struct session *session = session_add(sessions, broker);
     if (session == NULL)
         return ERR_NO_MEMORY;
-    session_touch(sessions, session, now_ms);
-    if (broker->fenced && request->ringmain_memory_bytes == 0) /* Kafka's heartbeats are rapid only while it starts */
-        session->quick_count = 0;
+    session->contact_ms = session->alive_ms = now_ms;
+    session->is_suspect = false;
+    session->is_ringmain = request->ringmain_memory_bytes != 0;
     session->applied = request->current_metadata_offset;
     session->memory_bytes = request->ringmain_memory_bytes;
     session->is_unreachable = request->ringmain_is_unreachable;
@@ -287,6 +276,7 @@ enum err controller_heartbeat(struct controller *controller, struct sessions *se
     response->is_caught_up = request->current_metadata_offset >= broker->registered_at;
     response->is_fenced = next == BROKER_FENCED || next == BROKER_MAY_STOP;
     response->should_shut_down = next == BROKER_MAY_STOP;
+    response->ringmain_session_timeout_ms = session->is_ringmain ? (int32_t)sessions->ringmain_timeout_ms : 0;
     return err;
 }
 

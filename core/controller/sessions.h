@@ -9,10 +9,8 @@
  *     |          leads nothing any more, and every serving broker knows it          v
  *     +------------------------------------------------------------------------  STOPPING
  *
- * Kafka's brokers send a heartbeat every 2 s and expire after 9 s. A broker with frequent heartbeats, like
- * Ringmain's, expires earlier: when one is late, the caller probes it (sessions_next_suspect), and it is fenced at once
- * if that fails (sessions_expire_early). If it returns within its session timeout, it must be steady four times as long
- * before it is suspected again, so that an overloaded node does not lose its partitions repeatedly.
+ * Silence ends a session only after its timeout, which for Ringmain's brokers may be a shorter one. The caller probes a
+ * broker that may have failed (sessions_next_suspect), and ends its session at once on evidence (sessions_expire).
  *
  * A failed broker leaves an ISR only when one of the remaining members is known to have outlived it, or has failed as
  * well; brokers that failed together are fenced together. Otherwise a power failure would shrink the ISR onto one dead
@@ -30,21 +28,21 @@
 #include "core/controller/controller.h"
 #include "io/base/mem.h"
 
+enum { SESSIONS_LATE_MS = 1000 }; /* several heartbeats of a Ringmain broker */
+
 struct session {
     int32_t id;
     int64_t epoch;
-    int64_t contact_ms;         /* -1: not yet */
-    int32_t quick_count;        /* heartbeats in a row that came much earlier than quick_timeout_ms */
-    int32_t steady_count;       /* this many are needed before a late heartbeat counts */
-    int64_t expired_contact_ms; /* its last contact before an early expiry; -1: none */
-    int64_t alive_ms;           /* of the last heartbeat or response to a probe; -1: none in this term */
-    int64_t checked_ms;         /* the failure_ms for which it was last named by sessions_next_suspect */
-    bool is_cordoned;           /* all of its log directories are, by its last heartbeat */
-    bool is_unreachable;        /* other brokers cannot replicate from it, by its last heartbeat */
-    bool is_suspect;            /* since its last contact */
-    int64_t applied;            /* the last metadata offset that it has applied */
-    int64_t memory_bytes;       /* its ringmain.memory.bytes, by its last heartbeat; 0: not reported */
-    int64_t stops_behind;       /* STOPPING: the offset at which that was decided; -1: not stopping */
+    int64_t contact_ms;   /* -1: not yet */
+    int64_t alive_ms;     /* of the last heartbeat or response to a probe; -1: none in this term */
+    int64_t checked_ms;   /* the failure_ms for which it was last named by sessions_next_suspect */
+    bool is_ringmain;     /* it sends frequent heartbeats */
+    bool is_cordoned;     /* all of its log directories are, by its last heartbeat */
+    bool is_unreachable;  /* other brokers cannot replicate from it, by its last heartbeat */
+    bool is_suspect;      /* since its last contact */
+    int64_t applied;      /* the last metadata offset that it has applied */
+    int64_t memory_bytes; /* its ringmain.memory.bytes, by its last heartbeat; 0: not reported */
+    int64_t stops_behind; /* STOPPING: the offset at which that was decided; -1: not stopping */
 };
 
 struct sessions {
@@ -52,12 +50,12 @@ struct sessions {
     struct session *items;
     int32_t count, capacity;
     int64_t timeout_ms;
-    int64_t quick_timeout_ms; /* of a broker that sends heartbeats often; 0: of none */
-    int64_t failure_ms;       /* since when a failed broker waits to be fenced; -1: none does */
-    int64_t deferred_ms;      /* when that was last put off */
+    int64_t ringmain_timeout_ms; /* for Ringmain's brokers; at most timeout_ms */
+    int64_t failure_ms;          /* since when a failed broker waits to be fenced; -1: none does */
+    int64_t deferred_ms;         /* when that was last put off */
 };
 
-void sessions_init(struct sessions *sessions, struct mem *mem, int64_t timeout_ms, int64_t quick_timeout_ms);
+void sessions_init(struct sessions *sessions, struct mem *mem, int64_t timeout_ms, int64_t ringmain_timeout_ms);
 void sessions_fini(struct sessions *sessions);
 /* This node has become the active controller. */
 enum err sessions_begin(struct sessions *sessions, const struct image *image, int64_t now_ms) MUST_CHECK;
@@ -68,8 +66,10 @@ int64_t sessions_memory_bytes(const struct sessions *sessions, int32_t id); /* 0
 int64_t sessions_contact_ms(const struct sessions *sessions, int32_t id);   /* -1: never */
 /* A broker that is not fenced and has no session is fenced next. */
 void sessions_forget(struct sessions *sessions, int32_t id);
-/* The same for a broker that has failed a probe, and may still be alive. */
-void sessions_expire_early(struct sessions *sessions, int32_t id);
+/* The same for a broker that has failed a probe. */
+void sessions_expire(struct sessions *sessions, int32_t id);
+/* The shorter timeout applies to that broker even before its first heartbeat. */
+void sessions_note_ringmain(struct sessions *sessions, int32_t id);
 /* The broker is alive now, although this is not a heartbeat. */
 void sessions_confirm(struct sessions *sessions, int32_t id, int64_t now_ms);
 /* The broker has sent a heartbeat or responded to a probe since this controller became active. */

@@ -356,8 +356,6 @@ static void acknowledge(struct partition *partition, struct partition_append *ap
             answer(append, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
             return;
         }
-        if (UNLIKELY(partition->isr_count < partition->replica_count) && partition->replicas != NULL)
-            append->pause_until_ns = stalled_followers_pace(partition, append->length);
         begin_wait(partition, append);
         if (partition_needs_flush(partition))
             partition_flush(partition);

@@ -1,5 +1,16 @@
 /* What holds of every partition between two turns: the table in partition.h. */
 #include "core/partition/internal.h"
+#include "core/partition/leader/replicas.h"
+
+static void check_leader(const struct partition *partition)
+{
+    int64_t before = -1;
+    replicas_check(partition->replicas);
+    LIST_EACH_ENTRY (const struct partition_append, append, &partition->_waiting.held_acks, link) {
+        ASSERT(append->acks == 1 && append->waits_ns >= before);
+        before = append->waits_ns;
+    }
+}
 
 static void check_online(const struct partition *partition)
 {
@@ -47,6 +58,8 @@ void partition_check(const struct partition *partition)
     else
         ASSERT(list_empty(&partition->_waiting.appends) && !flushes);
     ASSERT(partition->state != PARTITION_CREATING || partition->log == NULL);
+    if (partition->replicas != NULL)
+        check_leader(partition);
     check_permits(partition);
     ASSERT(partition->_follower.operation != NULL || partition->_checkpoint.truncation_floor == INT64_MAX);
     wait_queue_check(&partition->waits);

@@ -13,6 +13,7 @@ enum err partition_context_init(struct partition_context *context)
     list_init(&context->flush.short_interval);
     list_init(&context->flush.flushing);
     context->flush.timer.fire = flush_fire;
+    list_init(&context->follows.running);
     list_init(&context->follows.next_checkpoint);
     list_init(&context->follows.running_checkpoint);
     stalled_followers_init(context);

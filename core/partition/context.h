@@ -56,6 +56,8 @@ struct partition_listener {
     void (*isr_change_due)(struct partition *partition);
     /* Has the cluster fenced this broker, as far as the broker can know? */
     bool (*is_broker_isolated)(const struct partition *partition);
+    /* Have its heartbeats had a gap in which it may have been fenced, or is it fenced? */
+    bool (*may_be_replaced)(const struct partition *partition);
     /* May it have been fenced, although Kafka's session would not have expired yet? */
     bool (*may_be_fenced_early)(const struct partition *partition);
 };
@@ -96,8 +98,10 @@ struct partition_context {
         int64_t counted_ns, turn_ns; /* when they were counted, and when the next one may be flushed early */
         struct io_timer timer;
     } flush;
-    struct {           /* follow.c */
-        int32_t count; /* appends and truncations in progress */
+    struct {                 /* follow.c */
+        int32_t count;       /* appends and truncations in progress */
+        struct list running; /* the same, oldest first */
+        int64_t refused_ns;  /* when one last failed with KAFKA_STORAGE_ERROR; 0: never */
         /* Truncations that wait for the next checkpoint, and for the running one. */
         struct list next_checkpoint, running_checkpoint;
         struct follow_scratch *scratch; /* a spare scratch buffer; NULL: none */
@@ -111,10 +115,12 @@ struct partition_context {
     struct {                      /* the control shard reads these to find a shard that is blocked on its disk */
         _Atomic(uint32_t) writes; /* incremented before and after each write on the event loop */
         _Atomic(uint32_t) polls;  /* of stalled_disk_poll() */
+        _Atomic(bool) has_stalled_follower; /* by the last of those polls */
     } progress;
     struct {                        /* stalled_disk.c */
         int64_t rejoin_ns;          /* replicas outside the ISR do not fetch before this time */
         struct io_timer *idle_poll; /* the poll's timer while it runs at its longest interval; otherwise NULL */
+        int64_t resumed_ns;         /* of the last poll that was late, as after a pause of the process */
         int64_t stepped_down_ns;    /* when a partition last stepped down */
     } handover;
     struct throttle leader_throttle, follower_throttle;

@@ -110,7 +110,7 @@ static void flush_now(struct partition *partition)
     if (log_is_flushing(partition->log))
         return;
     leave(partition); /* the journal has the bytes, or the log is sealed or being deleted */
-    if (partition->replicas != NULL) { /* stalled_disk.c looks for leaders in these lists */
+    if (partition->replica_count > 1) { /* stalled_disk.c looks for replicas in these lists */
         enter(partition);
         arm(context, deadline_ns(partition));
     }

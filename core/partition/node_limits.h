@@ -9,7 +9,6 @@
 #ifndef RINGMAIN_CORE_PARTITION_NODE_LIMITS_H
 #define RINGMAIN_CORE_PARTITION_NODE_LIMITS_H
 
-#include "core/partition/leader/slow_links.h"
 #include "core/partition/throttle.h"
 #include "io/base/budget.h"
 
@@ -56,15 +55,19 @@ void cleaner_queue_renew(struct cleaner_queue *queue, int shard, int64_t due_ns)
 void cleaner_queue_leave(struct cleaner_queue *queue, int shard);
 int cleaner_queue_running_count(const struct cleaner_queue *queue, int64_t now_ns); /* at least 1 */
 
+struct disk_report_slot { /* leader/stalled_followers.c */
+    _Atomic(int32_t) broker_id;
+    _Atomic(int64_t) until_ns; /* its last report of a bad disk counts until then */
+};
+
 struct node_limits {
     struct budget dirty_bytes; /* a total of 0: the kernel's limit is not known */
     struct budget fetch_sessions;
     struct throttle_rate leader_rate, follower_rate, move_rate;
     struct fair_limit remote_cache[NODE_REMOTE_POOLS], uploads;
     struct cleaner_queue cleaners;
-    struct slow_links slow_links;
-    _Atomic(int64_t) stalled_ns[SLOW_LINKS_MAX]; /* when a follower was last found stalled, by a hash of its id */
-    _Atomic(int64_t) producer_ids;               /* the sum of the shards' counts (producer_budget.h) */
+    struct disk_report_slot disk_reports[256]; /* by a hash of the broker id */
+    _Atomic(int64_t) producer_ids;             /* the sum of the shards' counts (producer_budget.h) */
     _Atomic(int64_t) producer_id_floor;     /* a log has had an id just below it that the metadata had not given out */
     _Atomic(uint32_t) descriptor_shortages; /* counts up when a shard cannot open a file, so that all close idle ones */
 };

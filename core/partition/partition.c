@@ -123,14 +123,11 @@ void partition_taken(struct partition *partition, uint64_t bytes, int32_t replic
 {
     if (is_remote)
         remote_log_count(partition->_context, partition, METRIC_REMOTE_FETCH_BYTES, bytes);
-    struct replica *replica =
-        replica_id < 0 || partition->replicas == NULL ? NULL : replicas_find(partition->replicas, replica_id);
-    if (replica != NULL)
-        replica->delivery = bytes > 0 ? REPLICA_RECORDS_SENT : REPLICA_NO_ROOM_IN_RESPONSE;
     if (replica_id >= 0 && partition->_role.is_leader_throttled) {
         struct partition_context *context = partition->_context;
+        struct replica *replica = partition->replicas == NULL ? NULL : replicas_find(partition->replicas, replica_id);
         throttle_count(&context->leader_throttle, context->config->leader_replication_throttled_rate,
-                       io_now_ns(context->io), bytes, replica == NULL || !replica->in_isr);
+                       io_now_ns(context->io), bytes, replica == NULL || !replica_is_in_isr(replica));
     }
     if (replica_id < 0)
         partition->counts.bytes_out += bytes;

@@ -109,7 +109,7 @@ struct partition {
 struct partition_roll_call {
     void (*done)(struct partition_roll_call *call); /* perhaps inside the call */
     int16_t error;
-    int64_t _number;
+    int64_t _number, _due_ns;
     struct list _link;
 };
 
@@ -145,7 +145,6 @@ struct partition_append {
     struct batch_record_error *record_errors; /* in the arena of partition_validate */
     int32_t record_error_count;
     int32_t leader_epoch; /* of the partition, for the hints of KIP-951 */
-    int64_t pause_until_ns; /* its connection is to wait for a follower that catches up; 0: it is not */
     int64_t waits_ns;     /* since when it waited for the device; 0: it did not */
 
     /* Between partition_validate and the answer: */
@@ -240,7 +239,6 @@ struct partition_read {
     bool is_remote_failure; /* the error comes from remote storage */
     /* A follower is to be answered at once: its next fetch is waited for (partition_check_leadership). */
     bool is_called;
-    bool is_refetch;    /* a follower keeps requesting these bytes, because it cannot store them */
     bool lacks_nothing; /* with bytes, for the check of a repair: their gaps are from compaction */
     bool is_unverified; /* the bytes that are sent have to be read again with `verifies` */
     int64_t high_watermark, last_stable_offset, log_start_offset; /* -1 on error */

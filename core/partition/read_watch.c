@@ -116,7 +116,7 @@ static void read_watch_set_watermarks(struct read_watch *watch, int64_t high_wat
 static bool read_watch_follower_is_in_sync(const struct partition *partition, int32_t replica_id)
 {
     const struct replica *replica = replicas_find(partition->replicas, replica_id);
-    return replica->in_isr && replica->check_confirmed == partition->replicas->last_check;
+    return replica_is_in_isr(replica) && replica->check_confirmed == partition->replicas->last_check;
 }
 
 /* The reader will come back at `end`. If it names the epoch of its last record, that has to be the log's last epoch, in

@@ -67,7 +67,6 @@ static void node_link_connect(struct node_link *link)
     link->_peer.node_id = link->_node_id;
     link->_peer.cluster_id = link->_cluster_id;
     link->_peer.detects_stalls = link->detects_stalls;
-    link->_peer.reports_progress = link->reports_progress;
     link->_peer.client_id = link->client_id;
     link->_peer.drops_unsent = link->drops_unsent;
     link->_peer.connect_timeout_ms = link->connect_timeout_ms;
@@ -171,11 +170,6 @@ void node_link_request(struct node_link *link, struct node_call *call)
 bool node_link_is_up(const struct node_link *link)
 {
     return link->_peer.state == PEER_UP;
-}
-
-int64_t node_link_round_trip_ms(const struct node_link *link)
-{
-    return node_link_is_up(link) ? peer_round_trip_ms(&link->_peer) : 0;
 }
 
 bool node_link_is_verified(const struct node_link *link)

@@ -52,7 +52,6 @@ struct node_link {
     const char *purpose;                           /* for the log, such as "replica-fetcher" */
     const struct peer_security *security;          /* as a peer's */
     bool drops_unsent, detects_stalls;             /* as a peer's; both are on after node_link_init */
-    bool reports_progress;                         /* as a peer's */
     bool is_searching;                             /* the target is a guess, so its failures are not logged */
 
     struct io *_io;
@@ -91,7 +90,6 @@ void node_link_request(struct node_link *link, struct node_call *call);
 void node_link_cancel(struct node_link *link);
 bool node_link_is_securing(const struct node_link *link); /* as peer_is_securing */
 bool node_link_is_up(const struct node_link *link);
-int64_t node_link_round_trip_ms(const struct node_link *link);    /* of the network; 0 while it is not up */
 bool node_link_is_verified(const struct node_link *link);         /* it is up, and the node has confirmed its id */
 bool node_link_serves_idle_fetches(const struct node_link *link); /* it is up, and the node has said so */
 bool node_link_is_off(const struct node_link *link); /* it has no connection, and is not opening or closing one */

@@ -1,7 +1,6 @@
 #include "core/peer/peer.h"
 
 #include "core/peer/peer_login.h"
-#include "core/peer/peer_progress.h"
 #include "core/wire/error.h"
 #include "core/wire/fetch_codec.h"
 #include "core/wire/messages.h"
@@ -179,11 +178,6 @@ static int64_t peer_deadline_ns(const struct peer *peer)
 bool peer_awaits_response(const struct peer *peer)
 {
     return !list_empty(&peer->_calls) || !list_empty(&peer->_held_calls);
-}
-
-int64_t peer_round_trip_ms(const struct peer *peer)
-{
-    return stream_round_trip_ms(&peer->_stream);
 }
 
 static int64_t peer_stall_check_ns(const struct peer *peer)
@@ -466,7 +460,6 @@ static size_t peer_begin_response(struct peer *peer, struct slice head)
         return 0;
     }
     peer->_frame_length = length;
-    peer->_progress_ns = peer->_heard_ns;
     peer->_frame_got = MIN(length, head.length - 4);
     memcpy(peer->_frame, head.data + 4, peer->_frame_got);
     return peer->_frame_got;
@@ -540,8 +533,6 @@ static void peer_received(struct io_op *op)
         *(peer->_frame != NULL ? &peer->_frame_got : &peer->_head_length) += (size_t)op->result;
         peer->_heard_ns = io_now_ns(peer->_io);
         peer_parse_responses(peer);
-        if (peer->_frame != NULL && peer->reports_progress && peer->state == PEER_UP)
-            peer_progress_report(peer);
     }
     if (peer->state == PEER_CLOSING)
         peer_finish_closing(peer);

@@ -56,7 +56,6 @@ struct peer {
     int32_t secure_timeout_ms;  /* extends that on a secured listener: from the connect or the last step of TLS */
     size_t response_max_bytes;  /* a longer one ends the connection with ERR_LIMIT */
     bool detects_stalls;        /* ends with ERR_STALLED when the network stops delivering (stream_is_stalled) */
-    bool reports_progress;      /* while a response arrives slowly (peer_progress.h) */
     struct stream_endpoint endpoint;
     struct io_address address;            /* if it has a port, peer_open makes it the endpoint */
     int32_t node_id;                      /* expected there; negative: any */
@@ -95,8 +94,6 @@ struct peer {
     int16_t _lowest[PEER_APIS], _highest[PEER_APIS];
     uint8_t *_frame; /* the response that is being received, behind its length; NULL: none has begun */
     size_t _frame_length, _frame_got;
-    int64_t _progress_ns; /* when it began to arrive, or its progress was last reported */
-    int _progress_count;  /* of those reports, the ones without a response */
     size_t _head_length;
     uint8_t _head[PEER_HEAD_BYTES];
 };
@@ -115,7 +112,6 @@ void peer_fail(struct peer *peer, enum err why);
 const char *peer_failure_text(const struct peer *peer, enum err why);
 bool peer_is_securing(const struct peer *peer); /* it is connected to a TLS or SASL listener, and not up yet */
 bool peer_awaits_response(const struct peer *peer);
-int64_t peer_round_trip_ms(const struct peer *peer); /* of the network, while it is up */
 /* The highest version of an API that both sides know, while it is up; -1: there is none. */
 int peer_version(const struct peer *peer, int16_t api_key);
 /* request: the API's struct. An error means that nothing was started: ERR_CLOSED: it is not up; ERR_NO_MEMORY;

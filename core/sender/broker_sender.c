@@ -160,11 +160,6 @@ static void broker_queue_set_target(struct broker_queue *queue, const struct ima
     node_link_set_epoch(link, image_broker_by_id(image, queue->node_id)->epoch);
 }
 
-int64_t broker_queue_round_trip_ms(const struct broker_queue *queue)
-{
-    return node_link_round_trip_ms(&queue->_connection->link);
-}
-
 int broker_sender_securing_count(const struct broker_sender *sender)
 {
     int count = 0;

@@ -66,6 +66,5 @@ void broker_sender_stop(struct broker_sender *sender);                /* cancels
 int broker_sender_securing_count(const struct broker_sender *sender); /* of connections in a handshake or a login */
 bool broker_sender_is_idle(const struct broker_sender *sender);
 void broker_sender_fini(struct broker_sender *sender); /* when it is idle, or its event loop will not run again */
-int64_t broker_queue_round_trip_ms(const struct broker_queue *queue); /* of the network; 0: not connected */
 
 #endif

@@ -59,6 +59,13 @@ static bool listener_is_broker_isolated(const struct partition *partition)
     return events != NULL && events->is_left_out != NULL && events->is_left_out(events);
 }
 
+static bool listener_may_be_replaced(const struct partition *partition)
+{
+    struct shard_data_events *events = shard_of(partition)->events;
+    return events == NULL || events->may_be_replaced == NULL ||
+           events->may_be_replaced(events, io_now_ns(partition->_context->io));
+}
+
 static bool listener_may_be_fenced_early(const struct partition *partition)
 {
     struct shard_data_events *events = shard_of(partition)->events;
@@ -82,6 +89,7 @@ const struct partition_listener shard_partition_listener = {
     .role_changed = listener_role_changed,
     .isr_change_due = listener_isr_change_due,
     .is_broker_isolated = listener_is_broker_isolated,
+    .may_be_replaced = listener_may_be_replaced,
     .may_be_fenced_early = listener_may_be_fenced_early,
 };
 

@@ -42,6 +42,7 @@ struct shard_data_events {
     void (*isr_change_due)(struct shard_data_events *events, struct partition *partition);
     /* Asked: has the cluster gone on without this node, as far as that can be known here? */
     bool (*is_left_out)(struct shard_data_events *events);
+    bool (*may_be_replaced)(struct shard_data_events *events, int64_t now_ns);
     bool (*may_be_fenced_early)(struct shard_data_events *events, int64_t now_ns);
     /* It lies in another log directory (log_dir_move.h). */
     void (*moved)(struct shard_data_events *events, struct partition *partition);

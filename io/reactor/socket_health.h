@@ -16,7 +16,6 @@ struct io_socket_health {
     bool is_unacknowledged; /* a retransmission or a keepalive probe has not been acknowledged */
     int64_t last_ack_ms;    /* how long ago any acknowledgment arrived */
     int64_t round_trip_ms;  /* smoothed, plus four times its variation */
-    uint64_t moved_bytes;   /* received, plus those that the peer has acknowledged */
 };
 
 /* Sends a keepalive probe after each IO_KEEPALIVE_MS of silence, so that a socket that only waits has something to be

@@ -225,7 +225,6 @@ static void arrive(struct sim_socket *socket, struct segment *segment)
 {
     struct sim *sim = socket->sim;
     socket->coming_bytes -= segment->length;
-    socket->arrived_bytes += segment->length;
     socket->backoff_ns = 0;
     socket->heard_ns = sim->now_ns;
     if (segment->kind == SEGMENT_BREAK) {
@@ -574,9 +573,6 @@ struct io_socket_health sim_socket_health(struct io *io, io_socket handle)
     struct io_socket_health health = {.round_trip_ms = 2 * sim->network.delay_max_ns / 1000000};
     if (peer == NULL || socket->broken)
         return health;
-    const struct sim_link *limited = sim_link_to(peer);
-    bool has_proxy = limited != NULL && limited->has_proxy;
-    health.moved_bytes = socket->arrived_bytes + peer->arrived_bytes + (has_proxy ? peer->coming_bytes : 0);
     bool is_cut = peer->node->silent || sim_is_blocked(socket->node, peer->node, socket->port) ||
                   sim_is_blocked(peer->node, socket->node, socket->port);
     bool is_retransmitting = peer->backoff_ns > 0 && !list_empty(&peer->coming);

@@ -20,7 +20,6 @@ struct sim_socket {
     size_t in_start, in_end, in_capacity;
     struct list coming; /* struct segment */
     size_t coming_bytes;
-    uint64_t arrived_bytes;
     int64_t coming_ns; /* of the last one: they stay in order */
     bool ended;        /* the peer has finished */
     bool broken, no_linger, keeps_alive;

@@ -57,13 +57,3 @@ bool stream_is_stalled(struct stream *stream)
         stream->_unacknowledged_ns = now_ns;
     return now_ns - stream->_unacknowledged_ns >= (STREAM_STALL_MS + 2 * health.round_trip_ms) * NS_PER_MS;
 }
-
-int64_t stream_round_trip_ms(const struct stream *stream)
-{
-    return io_socket_health(stream->_io, stream->_socket).round_trip_ms;
-}
-
-uint64_t stream_moved_bytes(const struct stream *stream)
-{
-    return io_socket_health(stream->_io, stream->_socket).moved_bytes;
-}

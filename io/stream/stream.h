@@ -53,8 +53,6 @@ bool stream_peer_has_closed(const struct stream *stream);
  * Call stream_watch once, then stream_is_stalled a few times a second while a response is overdue. */
 void stream_watch(struct stream *stream);
 bool stream_is_stalled(struct stream *stream);
-int64_t stream_round_trip_ms(const struct stream *stream); /* the kernel's estimate, on the high side */
-uint64_t stream_moved_bytes(const struct stream *stream);  /* as in struct io_socket_health; a system call */
 
 /* ---- TLS ---- */
 

@@ -1,7 +1,8 @@
 /* net/broker/recently_fenced.h -- the brokers that were fenced so recently that Kafka would still list them.
  *
- * aiokafka knows only the brokers of its last Metadata response, and never bootstraps again. If early fencing left one
- * broker in that response, the client would depend on it for five minutes, although the others return within seconds.
+ * aiokafka knows only the brokers of its last Metadata response, and never bootstraps again. If a quick fencing left
+ * one broker in that response, the client would depend on it for five minutes, although the others return within
+ * seconds.
  *
  * Core: each data shard has its own. Memory: none; it keeps the last few brokers, and a zeroed struct is empty. */
 #ifndef RINGMAIN_NET_BROKER_RECENTLY_FENCED_H

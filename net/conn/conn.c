@@ -128,11 +128,6 @@ bool request_has_conn(const struct request *request)
     return request->_conn != NULL;
 }
 
-const struct stream *request_stream(const struct request *request)
-{
-    return &request->_conn->stream;
-}
-
 struct conn_watcher *request_find_conn_watcher(const struct request *request,
                                                void (*closed)(struct conn_watcher *watcher))
 {

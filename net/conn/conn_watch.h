@@ -17,7 +17,5 @@ bool request_has_conn(const struct request *request); /* false: a local request,
 struct conn_watcher *request_find_conn_watcher(const struct request *request,
                                                void (*closed)(struct conn_watcher *watcher));
 void request_add_conn_watcher(const struct request *request, struct conn_watcher *watcher);
-/* It may be used until closed(), unless the connection moves to another shard (conn_move.h). */
-const struct stream *request_stream(const struct request *request);
 
 #endif

@@ -406,6 +406,12 @@ static void isr_change_due(struct shard_data_events *events, struct partition *p
     alter_partition_propose(&shard_of(events, partition)->isr, partition);
 }
 
+static bool may_be_replaced(struct shard_data_events *events, int64_t now_ns)
+{
+    const struct liveness *liveness = &CONTAINER_OF(events, struct boot, data_events)->control.member.liveness;
+    return liveness_may_be_replaced(liveness, now_ns) || liveness_is_isolated(liveness);
+}
+
 static bool may_be_fenced_early(struct shard_data_events *events, int64_t now_ns)
 {
     const struct boot *boot = CONTAINER_OF(events, struct boot, data_events);
@@ -493,6 +499,7 @@ static enum err open_shards(struct boot *boot, const struct broker_options *opti
                                                    .role = role_has_changed,
                                                    .isr_change_due = isr_change_due,
                                                    .is_left_out = is_left_out,
+                                                   .may_be_replaced = may_be_replaced,
                                                    .may_be_fenced_early = may_be_fenced_early,
                                                    .moved = partition_has_moved};
     enum err err = control_open_gate(&boot->control, boot->config);

@@ -4,6 +4,7 @@
 #include "io/reactor/diag.h"
 #include "replication/cluster/controller_call.h"
 #include "replication/cluster/lifecycle.h"
+#include "replication/cluster/liveness.h"
 
 enum {
     ACTIVE_ARENA_BYTES = 256 << 20,
@@ -45,7 +46,7 @@ static struct sessions *active_open_sessions(struct active_controller *active)
         return &active->_sessions;
     sessions_fini(&active->_sessions);
     sessions_init(&active->_sessions, io_mem(active_io(active)), config->broker_session_timeout_ms,
-                  config->ringmain_session_timeout_ms);
+                  liveness_configured_session_ms(config));
     active->_has_sessions = sessions_begin(&active->_sessions, image, now_ms) == ERR_OK;
     if (!active->_has_sessions)
         return NULL;

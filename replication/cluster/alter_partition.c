@@ -115,7 +115,7 @@ static bool isr_add_partition(struct alter_partition_manager *manager, struct is
         ids[i] = members[i]->id;
         wire_set_defaults(&alter_partition_request_broker_state_struct, &states[i]);
         states[i].broker_id = members[i]->id;
-        states[i].broker_epoch = is_self ? own_epoch : members[i]->broker_epoch;
+        states[i].broker_epoch = is_self ? own_epoch : replica_proposed_epoch(members[i]);
     }
     item->partition_index = partition->index;
     item->leader_epoch = partition->leader_epoch;

@@ -9,13 +9,11 @@
 #include "replication/cluster/active_controller.h"
 
 enum {
-    PROBE_RESPONSES_MAX = 6, /* of a suspect, until the suspicion is dropped */
-    PROBE_PAUSE_MS = 50,     /* doubles with each attempt */
-    PROBE_TIMEOUT_MIN_MS = 100,
-    PROBE_ROUTINE_TIMEOUT_MS = 2000,
+    PROBE_PAUSE_MS = 50, /* doubles with each attempt */
+    PROBE_SUSPECT_PAUSE_MAX_MS = 200,
+    PROBE_TIMEOUT_MS = 2000,
     PROBE_ROUTINE_INTERVAL_MS = 10000,
     PROBE_ROUTINE_FAILURES_MAX = 2, /* one may be the failure that the next election is about */
-    PROBE_QUEUED_HANDSHAKES = 4,    /* after an election, those of votes, fetches and heartbeats come first */
     PROBE_PENDING_MS = 120000,      /* longer than usual DNS caches; after that a firewall is the likely cause */
     KAFKA_HEARTBEAT_INTERVAL_MS = 2000,
 };
@@ -33,15 +31,15 @@ struct probe {
     bool is_ringmain;         /* by its last response */
     bool has_logged_tls;      /* that TLS fails, or that this node has no settings for it */
     bool is_obsolete;         /* it is freed when its connection has closed */
-    int32_t round_trip_ms;    /* of the network, at the last response */
-    int32_t handshake_ms;     /* from the connection to the last response */
     int failure_count;        /* in a row */
     int64_t pending_until_ms; /* 0: it has responded */
     bool was_refused;         /* the last attempt; a broker opens its listener only after it is unfenced */
     struct probe_suspicion {
         bool is_open;
+        bool has_disconnected; /* the connection of its heartbeats has closed */
+        bool has_successor;    /* another process has registered with its endpoint or one of its log directories */
         int64_t begun_ms, counts_from_ms;
-        int response_count;
+        int attempt_count;
     } suspicion;
 };
 
@@ -100,22 +98,17 @@ static bool probe_is_suspect(const struct probe *probe)
            sessions_contact_ms(&active->_sessions, probe->broker_id) <= probe->suspicion.begun_ms;
 }
 
-/* A fifth of the short session timeout. A node that has just lost the quorum's leadership because it did not respond
- * gets the minimum. Connecting and the request take one round trip each on top, and TLS up to two. */
-static int32_t probe_timeout_ms(const struct probe *probe)
+/* The time in which a live broker sends a heartbeat. */
+static int64_t probe_grace_ms(const struct probe *probe)
 {
-    int32_t ms = (int32_t)(probe->all->_active->_sessions.quick_timeout_ms / 5);
-    bool is_failed_leader = quorum_missed(metadata_quorum(probe_node(probe)->metadata)) == probe->broker_id;
-    int round_trips = stream_uses_tls(probe->peer.endpoint.security) ? 4 : 2;
-    return (ms < PROBE_TIMEOUT_MIN_MS || is_failed_leader ? PROBE_TIMEOUT_MIN_MS : ms) +
-           round_trips * probe->round_trip_ms;
+    return SESSIONS_LATE_MS + (probe->is_ringmain ? 0 : KAFKA_HEARTBEAT_INTERVAL_MS);
 }
 
 static void probe_suspect(struct probe *probe, int64_t grace_ms)
 {
     int64_t now_ms = probe_now_ms(probe);
     if (probe_is_suspect(probe)) {
-        probe->suspicion.counts_from_ms = grace_ms == 0 ? now_ms : probe->suspicion.counts_from_ms;
+        probe->suspicion.counts_from_ms = MIN(probe->suspicion.counts_from_ms, now_ms + grace_ms);
         return;
     }
     probe->suspicion =
@@ -123,73 +116,56 @@ static void probe_suspect(struct probe *probe, int64_t grace_ms)
     if (probe->peer.state == PEER_OFF)
         probe_connect(probe);
     else
-        peer_close(&probe->peer); /* that attempt has a longer timeout; probe_closed starts the next one */
+        peer_close(&probe->peer); /* its response may predate the failure; probe_closed starts the next attempt */
 }
 
-/* A missing route says no more about the process than a lost packet, so it has to last as long. The same holds for a
- * connection that is closed without a response, as a broker with a blocked control shard does (io/reactor/cutoff.h). */
+/* A timeout or a missing route is only silence. A broker whose disk blocks all its shards closes new connections
+ * (io/reactor/cutoff.h). So does a proxy that has lost its way to the broker, but that one closes the connection of the
+ * heartbeats too. */
 static bool probe_failure_counts(const struct probe *probe, enum err why)
 {
-    int64_t now_ms = probe_now_ms(probe);
-    if (now_ms < probe->suspicion.counts_from_ms)
+    const struct probe_suspicion *suspicion = &probe->suspicion;
+    if (probe->has_response || why == ERR_CANCELED || probe_now_ms(probe) < suspicion->counts_from_ms)
         return false;
-    const struct sessions *sessions = &probe->all->_active->_sessions;
-    if (sessions->quick_timeout_ms >= sessions->timeout_ms) /* early fencing is off for a process that may be running */
-        return why == ERR_REFUSED;
-    if (why == ERR_UNREACHABLE || (probe->is_ringmain && (why == ERR_CLOSED || why == ERR_RESET)))
-        return now_ms - probe->suspicion.begun_ms >= probe_timeout_ms(probe);
-    return why == ERR_REFUSED || why == ERR_TIMEOUT;
+    if (suspicion->has_successor)
+        return true;
+    if (why == ERR_CLOSED || why == ERR_RESET)
+        return probe->is_reachable && probe->is_ringmain && !suspicion->has_disconnected &&
+               probe_now_ms(probe) - sessions_contact_ms(&probe->all->_active->_sessions, probe->broker_id) >=
+                   SESSIONS_LATE_MS;
+    return why == ERR_REFUSED && (probe->is_reachable || probe_is_of_own_node(probe));
 }
 
 static void probe_end_session(struct probe *probe, enum err why)
 {
     struct active_controller *active = probe->all->_active;
     ASSERT(probe_is_suspect(probe) && !probe->has_response);
-    ASSERT(probe->is_reachable || probe_is_of_own_node(probe));
     if (!image_broker_by_id(metadata_latest(active->node->metadata), probe->broker_id)->in_controlled_shutdown)
         DIAG(active->node->io, DIAG_WARN, "a broker does not respond on its listener", "broker=%d at=%s error=\"%s\"",
              (int)probe->broker_id, HOST_PORT(probe->peer.endpoint.host, probe->peer.endpoint.port), err_text(why));
     probe->is_reachable = probe->suspicion.is_open = false; /* if a new firewall was the cause, it costs one fencing */
-    sessions_expire_early(&active->_sessions, probe->broker_id);
+    sessions_expire(&active->_sessions, probe->broker_id);
     active_controller_check(active);
     probe_wait(probe, PROBE_PAUSE_MS);
 }
 
 static void probe_evaluate(struct probe *probe, enum err why)
 {
-    struct probe_suspicion *suspicion = &probe->suspicion;
-    if (probe->has_response) {
-        suspicion->is_open = ++suspicion->response_count < PROBE_RESPONSES_MAX;
-        probe_wait(probe,
-                   suspicion->is_open ? PROBE_PAUSE_MS << (suspicion->response_count - 1) : PROBE_ROUTINE_INTERVAL_MS);
-    } else if (!probe->is_reachable && !probe_is_of_own_node(probe) && why != ERR_CANCELED) {
-        suspicion->is_open = false; /* the session decides */
-        probe_wait(probe, PROBE_PAUSE_MS);
-    } else if (probe_failure_counts(probe, why)) {
+    if (probe_failure_counts(probe, why))
         probe_end_session(probe, why);
-    } else {
-        probe_wait(probe, why == ERR_CANCELED ? 0 : PROBE_PAUSE_MS);
-    }
+    else if (why == ERR_CANCELED && !probe->has_response)
+        probe_wait(probe, 0);
+    else
+        probe_wait(probe, backoff_after(probe->suspicion.attempt_count++, PROBE_PAUSE_MS, PROBE_SUSPECT_PAUSE_MAX_MS));
 }
 
 /* ---- attempts ---------------------------------------------------------------------------------------------------- */
-
-/* A handshake waits for the CPU of both nodes. It is not begun again while its failure would not count. */
-static int32_t probe_tls_timeout_ms(const struct probe *probe)
-{
-    if (!probe->suspicion.is_open)
-        return PROBE_ROUTINE_INTERVAL_MS;
-    int32_t grace_ms = (int32_t)(probe->suspicion.counts_from_ms - probe_now_ms(probe));
-    return MAX(grace_ms, probe_timeout_ms(probe)) + PROBE_QUEUED_HANDSHAKES * probe->handshake_ms;
-}
 
 static void probe_connect(struct probe *probe)
 {
     io_timer_stop(probe_node(probe)->io, &probe->timer);
     probe->suspicion.is_open = probe_is_suspect(probe);
     probe->has_response = false;
-    probe->peer.connect_timeout_ms = probe->suspicion.is_open ? probe_timeout_ms(probe) : PROBE_ROUTINE_TIMEOUT_MS;
-    probe->peer.secure_timeout_ms = stream_uses_tls(probe->peer.endpoint.security) ? probe_tls_timeout_ms(probe) : 0;
     if (peer_open(&probe->peer) != ERR_OK)
         probe_wait(probe, PROBE_PAUSE_MS);
 }
@@ -204,8 +180,6 @@ static void probe_responded(struct peer *peer)
     struct probe *probe = CONTAINER_OF(peer, struct probe, peer);
     probe->has_response = probe->is_reachable = true;
     probe->is_ringmain = peer->is_verified;
-    probe->round_trip_ms = (int32_t)peer_round_trip_ms(peer);
-    probe->handshake_ms = (int32_t)(probe_now_ms(probe) - peer->dialer.connected_ns / NS_PER_MS);
     probe->failure_count = 0;
     probe->pending_until_ms = 0;
     if (probe_is_suspect(probe)) {
@@ -285,6 +259,8 @@ static void broker_probes_add(struct broker_probes *probes, const struct image *
     probe->peer.endpoint = target;
     probe->peer.endpoint.security = (enum stream_security)endpoint->security;
     probe->peer.security = node->to_brokers;
+    probe->peer.connect_timeout_ms = PROBE_TIMEOUT_MS;
+    probe->peer.secure_timeout_ms = PROBE_ROUTINE_INTERVAL_MS;
     probe->peer.skips_login = true;
     probe->peer.node_id = broker->id;
     probe->peer.cluster_id = image->cluster_id;
@@ -316,35 +292,37 @@ void broker_probes_update(struct broker_probes *probes)
     }
 }
 
-/* The time in which a live broker sends a heartbeat, beyond that of Ringmain's brokers. */
-static int64_t probe_heartbeat_allowance_ms(const struct probe *probe)
-{
-    return probe->is_ringmain ? 0 : KAFKA_HEARTBEAT_INTERVAL_MS;
-}
-
 void broker_probes_suspect(struct broker_probes *probes, int32_t broker_id)
 {
     struct probe *probe = broker_probes_find(probes, broker_id);
-    if (probe != NULL)
-        probe_suspect(probe, probe_timeout_ms(probe) + probe_heartbeat_allowance_ms(probe));
+    if (probe == NULL)
+        return;
+    int64_t silent_ms = probe_now_ms(probe) - sessions_contact_ms(&probes->_active->_sessions, broker_id);
+    probe_suspect(probe, MAX(probe_grace_ms(probe) - silent_ms, 0));
 }
 
 void broker_probes_note_disconnect(struct broker_probes *probes, int32_t broker_id)
 {
     struct probe *probe = broker_probes_find(probes, broker_id);
-    if (probe != NULL)
-        probe_suspect(probe, 0);
+    if (probe == NULL)
+        return;
+    probe_suspect(probe, 0);
+    probe->suspicion.has_disconnected = true;
 }
 
+/* A broker that is no voter may need seconds to find this controller, so it begins with a full session. */
 void broker_probes_take_over(struct broker_probes *probes)
 {
+    const struct quorum *quorum = metadata_quorum(probes->_active->node->metadata);
     broker_probes_update(probes);
     LIST_EACH_ENTRY (struct probe, probe, &probes->_list, link) {
-        int64_t grace_ms = probes->_active->_sessions.quick_timeout_ms / 2 + probe_heartbeat_allowance_ms(probe);
         bool is_likely_dead = probe->broker_id == probes->_previous_leader || probe_is_of_own_node(probe);
         probe->suspicion.is_open = false;
-        if (!probe->is_obsolete)
-            probe_suspect(probe, is_likely_dead ? 0 : grace_ms);
+        if (probe->is_obsolete)
+            continue;
+        if (probe->is_ringmain && quorum_has_voter(quorum, probe->broker_id))
+            sessions_note_ringmain(&probes->_active->_sessions, probe->broker_id);
+        probe_suspect(probe, is_likely_dead ? 0 : probe_grace_ms(probe));
     }
     probes->_previous_leader = -1;
 }
@@ -370,12 +348,15 @@ void broker_probes_note_registration(struct broker_probes *probes, const struct 
     const struct image_broker *broker = image_broker_by_id(image, request->broker_id);
     struct probe *probe = broker_probes_find(probes, request->broker_id);
     if (probe == NULL || broker == NULL || !slice_equal_string(request->cluster_id, image->cluster_id) ||
-        sessions_is_confirmed(&probes->_active->_sessions, broker->id) || !probe_has_successor(probe, broker, request))
+        !probe_has_successor(probe, broker, request))
         return;
     if (sessions_contact_ms(&probes->_active->_sessions, broker->id) < 0)
         return; /* its session has ended already, and the fencing waits for other brokers */
-    probe->is_reachable = true;
-    probe_suspect(probe, 0);
+    if (sessions_is_confirmed(&probes->_active->_sessions, broker->id))
+        broker_probes_suspect(probes, broker->id); /* the new process may run on a copy of its disk */
+    else
+        probe_suspect(probe, 0);
+    probe->suspicion.has_successor = true;
 }
 
 /* ---- start and stop ---------------------------------------------------------------------------------------------- */

@@ -1,16 +1,16 @@
-/* replication/cluster/broker_probe.h -- lets the active controller fence a dead or hung broker before its session ends.
+/* replication/cluster/broker_probe.h -- lets the active controller fence a broker at once if there is evidence that it
+ * has failed. A broker that is only silent keeps its session.
  *
  * A probe connects to the broker's inter-broker listener and sends ApiVersions. In KRaft only brokers connect to
- * controllers, so a firewall may block the other direction. A failed probe therefore counts only if this controller has
- * reached the same broker epoch before; otherwise the session decides. Every controller, standby or active, learns that
- * in advance: it probes each broker when it is unfenced, and every ten seconds after that.
+ * controllers, so a firewall may block the other direction. A refusal therefore counts only if this controller has
+ * reached the same broker epoch before. Every controller, standby or active, learns that in advance: it probes each
+ * broker when it is unfenced, and every ten seconds after that.
  *
  * A broker is suspect when the connection of its heartbeats closes, when its heartbeat is late or another broker has
- * failed, and when this node becomes the active controller. It is fenced if a probe fails and no heartbeat arrives
- * meanwhile. A refused connection counts at once only after a disconnect, and for the broker on the node of the
- * previous active controller. Otherwise the broker first gets the time for a heartbeat: a firewall may be newer than
- * the last probe. A suspect that responds is probed again for about a second, because a process that is being killed
- * closes its sockets one after the other.
+ * failed, when a successor registers, and when this node becomes the active controller. It is then probed until it
+ * sends a heartbeat, because a process that is being killed closes its sockets one after the other. A refusal counts at
+ * once after a disconnect, and for the broker on the node of the previous active controller. Otherwise the broker first
+ * gets the time for a heartbeat: a firewall may be newer than the last probe.
  *
  * The same probes tell elections which brokers have not been reached since they were unfenced (controller_reach).
  *
@@ -39,8 +39,7 @@ void broker_probes_update(struct broker_probes *probes); /* the image or the quo
 void broker_probes_suspect(struct broker_probes *probes, int32_t broker_id);
 void broker_probes_note_disconnect(struct broker_probes *probes, int32_t broker_id); /* of its heartbeats */
 void broker_probes_take_over(struct broker_probes *probes);
-/* After a restart of all nodes no broker has been reached. But if one has sent no heartbeat to this controller, and a
- * new process registers with its endpoint or one of its log directories, a failed probe counts all the same. */
+/* If a new process registers with a broker's endpoint or one of its log directories, any failure of a probe counts. */
 void broker_probes_note_registration(struct broker_probes *probes, const struct broker_registration_request *request);
 void broker_probes_stop(struct broker_probes *probes);
 bool broker_probes_is_idle(const struct broker_probes *probes); /* after broker_probes_stop */

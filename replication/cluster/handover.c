@@ -8,7 +8,6 @@
 
 enum {
     HANDOVER_POLL_MS = 125,
-    HANDOVER_IDLE_POLL_MS = 2000,
     HANDOVER_IDLE_POLLS_MIN = 4, /* in broker.session.timeout.ms, for the watchdog */
     HANDOVER_BACKOFF_MIN_MS = 250,
     HANDOVER_BACKOFF_MAX_MS = 300000,
@@ -105,9 +104,10 @@ static void handover_poll(struct io_timer *timer)
     struct alter_partition_manager *manager = CONTAINER_OF(timer, struct alter_partition_manager, handover.timer);
     struct partition_context *context = shard_data_context(manager->options.data);
     int count = log_dirs_count(context->dirs);
+    stalled_disk_note_delay(context, io_now_ns(context->io) - timer->deadline_ns);
     bool is_busy = stalled_disk_poll(context, manager->handover.disks, count);
     int idle_ms = context->config->broker_session_timeout_ms / HANDOVER_IDLE_POLLS_MIN;
-    idle_ms = MIN(idle_ms, HANDOVER_IDLE_POLL_MS);
+    idle_ms = MIN(idle_ms, STALLED_DISK_IDLE_POLL_MS);
     bool is_idle = !is_busy && idle_ms > STALLED_DISK_QUIET_POLL_MS;
     for (int dir = 0; dir < count; dir++) {
         if (manager->handover.disks[dir].waited_ns == 0 && !log_dirs_is_full(context->dirs, dir))

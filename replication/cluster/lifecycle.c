@@ -35,15 +35,6 @@ static const struct broker_config *lifecycle_config(const struct lifecycle *life
     return metadata_latest(lifecycle->channel->node->metadata)->config;
 }
 
-/* Often enough for the controller to notice a failure early. */
-static int64_t lifecycle_interval_ms(const struct lifecycle *lifecycle)
-{
-    enum { BEATS = 10 };
-    const struct broker_config *config = lifecycle_config(lifecycle);
-    int64_t quick_ms = config->ringmain_session_timeout_ms / BEATS;
-    return MIN(quick_ms, config->broker_heartbeat_interval_ms);
-}
-
 static void lifecycle_timer(struct io_timer *timer)
 {
     lifecycle_send(CONTAINER_OF(timer, struct lifecycle, _timer));
@@ -88,6 +79,7 @@ void lifecycle_init(struct lifecycle *lifecycle, struct controller_channel *chan
                                     .replica_dirs = replica_dirs,
                                     .epoch = -1,
                                     ._timer.fire = lifecycle_timer};
+    disk_report_init(&lifecycle->disk_report, channel->node);
 }
 
 void lifecycle_register(struct lifecycle *lifecycle, const struct broker_registration_request *request,
@@ -141,6 +133,7 @@ bool lifecycle_leave(struct lifecycle *lifecycle, void (*moved)(struct lifecycle
 void lifecycle_apply(struct lifecycle *lifecycle, const struct image *image)
 {
     int32_t leaving_count = 0;
+    broker_sender_apply(&lifecycle->disk_report.sender, image);
     for (int32_t i = 0; i < image->broker_count; i++)
         leaving_count += image->brokers[i].in_controlled_shutdown && !image->brokers[i].fenced;
     /* A broker in controlled shutdown waits until all brokers have reported that they know the new leaders. */
@@ -163,6 +156,7 @@ void lifecycle_stop(struct lifecycle *lifecycle)
 {
     lifecycle->_is_stopped = true;
     io_timer_stop(lifecycle_io(lifecycle), &lifecycle->_timer);
+    broker_sender_stop(&lifecycle->disk_report.sender);
 }
 
 /* ---- registration ------------------------------------------------------------------------------------------------ */
@@ -293,9 +287,9 @@ static void lifecycle_note_stale(struct lifecycle *lifecycle)
 /* Updates the state, and returns the time until the next heartbeat. */
 static int64_t lifecycle_take_response(struct lifecycle *lifecycle, const struct broker_heartbeat_response *response)
 {
-    int64_t interval_ms = lifecycle_interval_ms(lifecycle);
+    liveness_note_heartbeat(lifecycle->liveness, response->ringmain_session_timeout_ms);
+    int64_t interval_ms = liveness_heartbeat_interval_ms(lifecycle->liveness);
     lifecycle->_response_ms = lifecycle_now_ms(lifecycle);
-    liveness_note_heartbeat(lifecycle->liveness);
     /* A registration of the previous process may have arrived after ours. */
     if (response->error_code == KAFKA_ERROR_STALE_BROKER_EPOCH && lifecycle->state == LIFECYCLE_CATCHING_UP)
         lifecycle_enter_state(lifecycle, LIFECYCLE_REGISTERING);
@@ -304,6 +298,8 @@ static int64_t lifecycle_take_response(struct lifecycle *lifecycle, const struct
     if (response->error_code != KAFKA_ERROR_NONE)
         return interval_ms;
     lifecycle_note_fence(lifecycle, response->is_fenced);
+    if (lifecycle->state == LIFECYCLE_SERVING)
+        disk_report_sample(&lifecycle->disk_report, &lifecycle->_watchdog, lifecycle->epoch);
     if (lifecycle->state == LIFECYCLE_SERVING &&
         watchdog_sample(&lifecycle->_watchdog, lifecycle->channel->node, interval_ms, response->is_fenced))
         return 0;

@@ -18,6 +18,7 @@
 #include "core/wire/messages.h"
 #include "io/base/why.h"
 #include "replication/cluster/controller_channel.h"
+#include "replication/cluster/disk_report.h"
 #include "replication/cluster/watchdog.h"
 
 struct replica_dirs;
@@ -45,6 +46,7 @@ struct lifecycle {
     int16_t error; /* REFUSED: the controller's error code, and the reason as text */
     char why[WHY_SIZE];
     bool is_unreachable; /* set by net/http/status/in_sync.c, for the heartbeats */
+    struct disk_report disk_report;
 
     const struct broker_registration_request *_registration;
     struct broker_heartbeat_request _beat;

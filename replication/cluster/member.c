@@ -59,7 +59,8 @@ bool cluster_member_is_stopped(const struct cluster_member *member)
     return active_controller_is_idle(&member->active) && controller_channel_is_stopped(&member->channel) &&
            replica_dirs_is_idle(&member->replica_dirs) && liveness_is_idle(&member->liveness) &&
            token_expiry_is_idle(&member->token_expiry) && balancer_is_idle(&member->balancer) &&
-           strays_is_idle(&member->strays) && deleted_watch_is_idle(&member->deleted_watch);
+           strays_is_idle(&member->strays) && deleted_watch_is_idle(&member->deleted_watch) &&
+           broker_sender_is_idle(&member->lifecycle.disk_report.sender);
 }
 
 void cluster_member_fini(struct cluster_member *member)
@@ -72,6 +73,7 @@ void cluster_member_fini(struct cluster_member *member)
     strays_fini(&member->strays);
     controller_channel_fini(&member->channel);
     liveness_fini(&member->liveness);
+    broker_sender_fini(&member->lifecycle.disk_report.sender);
     balancer_fini(&member->balancer);
     active_controller_fini(&member->active);
 }

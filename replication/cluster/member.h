@@ -6,6 +6,7 @@
  *                    strays.h                   deletes stray replicas whose records other brokers have
  *                    alter_partition.h          ISR changes; one for each data shard, so it is not in this struct
  *                    handover.h, watchdog.h     giving up leadership when a disk is full, slow or hung
+ *                    disk_report.h              tells the leaders when such a disk holds up replication
  *                    controller_channel.h       carries the requests of all of these to the active controller
  *   as a controller  controller_registration.h  its own endpoints and features
  *                    active_controller.h        broker sessions, fencing and periodic elections while it is active

@@ -1,6 +1,7 @@
 #include "replication/cluster/watchdog.h"
 
 #include "core/partition/context.h"
+#include "core/partition/leader/stalled_disk.h"
 #include "core/shard/shard_data.h"
 #include "io/reactor/cutoff.h"
 #include "io/reactor/diag.h"
@@ -23,18 +24,21 @@ static const char *watchdog_find_stall(struct watchdog *watchdog, const struct c
     bool is_due = quorum_end_offset(quorum) > committed + 1 || quorum_lacks_space(quorum);
     if (watchdog_note(&watchdog->_metadata, committed, is_due, interval_ms) >= config->broker_session_timeout_ms)
         reason = "the metadata log is not being written to disk";
+    watchdog->has_blocked_shard = false;
     ASSERT(node->shard_count <= WATCHDOG_SHARDS_MAX);
     for (int i = 0; i < node->shard_count; i++) {
         struct partition_context *context = shard_data_context(node->shards[i]);
         uint32_t writes = atomic_load_explicit(&context->progress.writes, memory_order_relaxed);
         uint32_t polls = atomic_load_explicit(&context->progress.polls, memory_order_relaxed);
-        if (watchdog_note(&watchdog->_timers[i], polls, polls != 0, interval_ms) >= config->broker_session_timeout_ms)
+        int64_t silent_ms = watchdog_note(&watchdog->_timers[i], polls, polls != 0, interval_ms);
+        watchdog->has_blocked_shard |= silent_ms >= STALLED_DISK_IDLE_POLL_MS + STALLED_DISK_QUIET_POLL_MS;
+        if (silent_ms >= config->broker_session_timeout_ms)
             reason = "the event loop of a data shard is blocked";
         if (watchdog_note(&watchdog->_writes[i], writes, writes % 2 == 1, interval_ms) >=
-            config->ringmain_replica_stall_time_max_ms - interval_ms)
+            stalled_disk_limit_ms(config) - interval_ms)
             reason = watchdog->_writes[i].unchanged_ms > 0 ? "a write to a log directory does not return" : reason;
     }
-    return config->ringmain_replica_stall_time_max_ms > 0 ? reason : NULL;
+    return stalled_disk_limit_ms(config) > 0 ? reason : NULL;
 }
 
 static bool watchdog_most_remain(const struct image *image)
@@ -49,7 +53,7 @@ static bool watchdog_most_remain(const struct image *image)
 static void watchdog_update_cutoff(const struct watchdog *watchdog, const struct cluster_node *node, bool is_fenced)
 {
     const struct image *image = metadata_latest(node->metadata);
-    int64_t limit_ms = watchdog_most_remain(image) ? image->config->ringmain_replica_stall_time_max_ms : 0;
+    int64_t limit_ms = watchdog_most_remain(image) ? stalled_disk_limit_ms(image->config) : 0;
     io_cutoff_set_policy(node->io, (struct io_cutoff_policy){.is_forced = watchdog->wants_fence && is_fenced,
                                                              .blocked_write_ms = limit_ms});
     int64_t count = io_cutoff_take_count(node->io);

@@ -3,7 +3,7 @@
  * A data shard that is blocked in a system call cannot resign (handover.h), and a controller whose metadata log hangs
  * does not learn which partitions it has been given. Heartbeats go on in both cases. So the broker asks to be fenced if
  *
- *   1. one write of a data shard has been blocked for ringmain.replica.stall.time.max.ms;
+ *   1. one write of a data shard has been blocked for stalled_disk_limit_ms();
  *   2. a data shard with a replicated partition has not run its timers for broker.session.timeout.ms; or
  *   3. no metadata record that this node has fetched was applied for broker.session.timeout.ms.
  *
@@ -12,7 +12,7 @@
  * half of the brokers remain unfenced, and it stops asking as soon as the stall ends.
  *
  * While it is fenced at its own request, its clients are disconnected (io/reactor/cutoff.h). The same happens if the
- * control shard is blocked in a write too; then the heartbeats stop, and the controller fences the broker unasked.
+ * control shard is blocked in a write too; then the heartbeats stop, and the controller finds its probes closed.
  *
  * Core: control shard; it reads two atomics of each data shard. Memory: none.
  */
@@ -30,6 +30,7 @@ struct watchdog_signal {
 
 struct watchdog { /* starts zeroed */
     bool wants_fence;
+    bool has_blocked_shard; /* for longer than the longest interval of its polls; for disk_report.h */
     struct watchdog_signal _writes[WATCHDOG_SHARDS_MAX], _timers[WATCHDOG_SHARDS_MAX], _metadata;
 };
 

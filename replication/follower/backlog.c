@@ -81,8 +81,8 @@ void backlog_note_append(struct following *following)
     }
 }
 
-/* With equal turns, the lag of a busy partition among many would grow, and its leader would then stop acks=all for it
- * (replica_stall.h). So it is urgent from when producers have added half of what its last turn has copied. */
+/* With equal turns, the lag of a busy partition among many would grow, and it would not join the ISR until the others
+ * have. So it is urgent from when producers have added half of what its last turn has copied. */
 void backlog_order(struct leader *leader)
 {
     enum { URGENT_FETCHES_MAX = 3 }; /* then the others go first */

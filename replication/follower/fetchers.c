@@ -126,7 +126,6 @@ struct leader *leader_of(struct fetchers *fetchers, int32_t id, bool is_backlog)
              io_shard(fetchers->io));
     leader->node.security = fetchers->options.security;
     leader->node.purpose = "replica-fetcher";
-    leader->node.reports_progress = true;
     leader->node.client_id = slice_from_string(leader->client_id);
     list_push_back(&fetchers->leaders, &leader->link);
     return leader;

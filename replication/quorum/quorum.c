@@ -445,9 +445,12 @@ int32_t quorum_epoch(const struct quorum *quorum)
     return quorum->raft.election.epoch;
 }
 
-int32_t quorum_missed(const struct quorum *quorum)
+bool quorum_has_voter(const struct quorum *quorum, int32_t node_id)
 {
-    return quorum->raft.state != RAFT_LEADER ? -1 : quorum->raft.failed_leader;
+    for (int32_t i = 0; !quorum->is_alone && i < quorum->raft.voters.count; i++)
+        if (quorum->raft.voters.keys[i].id == node_id)
+            return true;
+    return false;
 }
 
 int64_t quorum_majority_heard_ms(const struct quorum *quorum)
@@ -462,11 +465,7 @@ bool quorum_is_catching_up(const struct quorum *quorum)
 
 bool quorum_has_lost_vote(const struct quorum *quorum)
 {
-    const struct raft *raft = &quorum->raft;
-    for (int32_t i = 0; !quorum->is_alone && i < raft->voters.count; i++)
-        if (raft->voters.keys[i].id == raft->self.id)
-            return !raft_is_voter(raft);
-    return false;
+    return quorum_has_voter(quorum, quorum->raft.self.id) && !raft_is_voter(&quorum->raft);
 }
 
 int64_t quorum_leader_high_watermark(const struct quorum *quorum)

@@ -119,7 +119,7 @@ enum quorum_role quorum_role(const struct quorum *quorum);
 bool quorum_is_active(const struct quorum *quorum);
 int32_t quorum_leader(const struct quorum *quorum); /* node id; -1: none */
 int32_t quorum_epoch(const struct quorum *quorum);
-int32_t quorum_missed(const struct quorum *quorum); /* the leader whose silence has made this node leader; -1: none */
+bool quorum_has_voter(const struct quorum *quorum, int32_t node_id);
 int64_t quorum_majority_heard_ms(const struct quorum *quorum); /* -1: this node does not lead, or needs nobody */
 /* Where other nodes reach the leader's controller listener. False: unknown, or it is this node. */
 bool quorum_leader_address(const struct quorum *quorum, struct slice *host, uint16_t *port);

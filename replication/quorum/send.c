@@ -33,7 +33,6 @@ struct outbound {
         struct end_quorum_epoch_request end;
         struct fetch_request fetch;
         struct fetch_snapshot_request chunk;
-        struct api_versions_request ping;
     };
     union {
         struct vote_request_topic_data vote_topic;
@@ -359,8 +358,7 @@ static void outbound_check_identity(struct outbound *outbound, const struct raft
         node->identity = NODE_UNCHECKED;
     } else if (err == ERR_OK && node->identity == NODE_KNOWN_WRONG) {
         node->identity = NODE_CHECKED;
-    } else if (err == ERR_OK && node->identity == NODE_UNCHECKED && outbound->api != RAFT_PING &&
-               error != KAFKA_ERROR_INCONSISTENT_CLUSTER_ID) {
+    } else if (err == ERR_OK && node->identity == NODE_UNCHECKED && error != KAFKA_ERROR_INCONSISTENT_CLUSTER_ID) {
         node->identity = NODE_KNOWN_WRONG;
         for (size_t i = 0; i < COUNT_OF(node->links); i++)
             if (!node_link_is_verified(&node->links[i]))
@@ -381,10 +379,7 @@ static void outbound_send_done(struct node_call *call)
     quorum->network.refused_count =
         call->err == ERR_REFUSED || call->err == ERR_UNREACHABLE ? quorum->network.refused_count + 1 : 0;
     reply.is_gone = call->err == ERR_REFUSED;
-    if (call->err == ERR_OK && outbound->api == RAFT_PING) {
-        reply.error = error = KAFKA_ERROR_NONE; /* any response shows that the process is alive */
-        reply.epoch = -1;
-    } else if (call->err == ERR_OK && outbound->api == RAFT_FETCH)
+    if (call->err == ERR_OK && outbound->api == RAFT_FETCH)
         error = read_fetch(outbound, &reply, &bytes);
     else if (call->err == ERR_OK && outbound->api == RAFT_FETCH_SNAPSHOT)
         error = read_fetch_snapshot(outbound, &reply, &bytes);
@@ -558,21 +553,12 @@ static void build_fetch_snapshot(struct outbound *outbound, const struct raft_me
     outbound->call.api_key = API_FETCH_SNAPSHOT;
 }
 
-/* Any shard responds to ApiVersions, even while the control shard is busy. */
-static void build_ping(struct outbound *outbound, const struct raft_message *message)
-{
-    outbound->ping = (struct api_versions_request){.client_software_name = SLICE_LITERAL("ringmain"),
-                                                   .client_software_version = SLICE_LITERAL(RINGMAIN_VERSION),
-                                                   .node_id = -1};
-    outbound->call.api_key = API_VERSIONS;
-}
-
 /* False: the request cannot be sent now, and the state machine treats it as lost. */
 static bool outbound_send(struct quorum *quorum, const struct raft_message *message)
 {
     static void (*const build[])(struct outbound *, const struct raft_message *) = {
         [RAFT_VOTE] = build_vote,   [RAFT_BEGIN_EPOCH] = build_begin_epoch,       [RAFT_END_EPOCH] = build_end_epoch,
-        [RAFT_FETCH] = build_fetch, [RAFT_FETCH_SNAPSHOT] = build_fetch_snapshot, [RAFT_PING] = build_ping,
+        [RAFT_FETCH] = build_fetch, [RAFT_FETCH_SNAPSHOT] = build_fetch_snapshot,
     };
     ASSERT(raft_is_election_stored(&quorum->raft)); /* invariant 1 of raft.h */
     struct quorum_address address;

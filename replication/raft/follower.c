@@ -89,18 +89,10 @@ bool raft_next_fetch(struct raft *raft, struct raft_message *message)
         return false;
     raft->_fetch_ticket = raft_new_ticket(raft);
     raft->_fetch_sent_ms = raft->now_ms;
-    raft_build_fetch(raft, message, is_to_leader ? raft->election.leader : RAFT_SOME_SERVER, raft->_fetch_ticket);
-    if (is_to_leader)
-        raft_note_fetch_sent(raft);
-    return true;
-}
-
-void raft_build_fetch(const struct raft *raft, struct raft_message *message, int32_t to, uint64_t ticket)
-{
     *message = (struct raft_message){
         .api = raft->_loads_snapshot ? RAFT_FETCH_SNAPSHOT : RAFT_FETCH,
-        .to = to,
-        .ticket = ticket,
+        .to = is_to_leader ? raft->election.leader : RAFT_SOME_SERVER,
+        .ticket = raft->_fetch_ticket,
         .epoch = raft->election.epoch,
         .end = raft_log_end(raft),
         .high_watermark = raft->high_watermark,
@@ -108,6 +100,7 @@ void raft_build_fetch(const struct raft *raft, struct raft_message *message, int
         .snapshot = raft->_snapshot,
         .position = raft->_snapshot_position,
     };
+    return true;
 }
 
 /* The offset up to which this log certainly matches the leader's. */
@@ -179,10 +172,10 @@ enum raft_verdict raft_handle_fetch_response(struct raft *raft, const struct raf
     bool is_followed = raft->state == RAFT_FOLLOWER && reply->error == KAFKA_ERROR_NONE &&
                        reply->epoch == raft->election.epoch && reply->leader == raft->election.leader;
     raft->_fetch_ticket = 0;
-    if (was_to_leader && reply->error == RAFT_LOST)
-        raft_note_fetch_failure(raft, reply->is_gone);
-    else if (was_to_leader || is_followed)
-        raft_note_leader_response(raft);
+    if (was_to_leader && reply->is_gone)
+        raft_note_leader_refusal(raft);
+    else if ((was_to_leader && reply->error != RAFT_LOST) || is_followed)
+        raft_forget_leader_refusal(raft);
     if (is_followed) {
         raft->_tries_others = false;
         return follower_handle_response(raft, reply);

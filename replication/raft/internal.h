@@ -42,18 +42,13 @@ void raft_watch_quorum(struct raft *raft);
 void raft_follow_watermark(struct raft *raft, int64_t high_watermark);
 bool raft_wants_fetch(const struct raft *raft); /* once the backoff has passed */
 bool raft_next_fetch(struct raft *raft, struct raft_message *message);
-void raft_build_fetch(const struct raft *raft, struct raft_message *message, int32_t to, uint64_t ticket);
 enum raft_verdict raft_handle_fetch_response(struct raft *raft, const struct raft_reply *reply);
 
 /* leader_health.c */
 int32_t raft_fetch_wait_ms(const struct raft *raft);
-void raft_note_fetch_sent(struct raft *raft);
-void raft_note_leader_response(struct raft *raft);
-void raft_note_fetch_failure(struct raft *raft, bool is_gone);
-void raft_forget_leader(struct raft *raft, bool is_election);
+void raft_note_leader_refusal(struct raft *raft);
+void raft_forget_leader_refusal(struct raft *raft); /* the leader has responded, or the state changes */
 void raft_watch_leader(struct raft *raft);
-bool raft_next_ping(struct raft *raft, struct raft_message *message);
-void raft_handle_ping_response(struct raft *raft, uint64_t ticket, const struct raft_reply *reply);
 bool raft_support_candidate(struct raft *raft, struct raft_key candidate);
 void raft_end_pre_vote(struct raft *raft);
 int64_t raft_health_deadline(const struct raft *raft);

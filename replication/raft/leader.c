@@ -101,8 +101,6 @@ static void note_fetch(struct raft *raft, const struct raft_fetch *fetch)
 {
     struct raft_peer *peer = (struct raft_peer *)raft_peer_of(raft, fetch->replica);
     int64_t end = raft_log_end(raft).offset;
-    if (fetch->replica.id == raft->failed_leader)
-        raft->failed_leader = RAFT_NONE; /* it is back */
     if (peer == NULL)
         return; /* an observer */
     if (fetch->offset >= end)

@@ -112,7 +112,7 @@ bool raft_next_message(struct raft *raft, struct raft_message *message)
             return true;
         }
     }
-    return raft_next_ping(raft, message) || raft_next_fetch(raft, message);
+    return raft_next_fetch(raft, message);
 }
 
 /* ---- responses --------------------------------------------------------------------------------------------------- */
@@ -132,11 +132,10 @@ enum raft_verdict raft_handle_response(struct raft *raft, uint64_t ticket, const
 {
     struct raft_peer *peer = NULL;
     bool is_fetch = ticket != 0 && ticket == raft->_fetch_ticket;
-    bool is_ping = ticket != 0 && (ticket == raft->_ping_ticket || ticket == raft->_mistake_ticket);
     for (int32_t i = 0; i < raft->_peer_count && ticket != 0; i++)
         if (raft->_peers[i].ticket == ticket)
             peer = &raft->_peers[i];
-    if (peer == NULL && !is_fetch && !is_ping)
+    if (peer == NULL && !is_fetch)
         return RAFT_IGNORE; /* the request belongs to an earlier state */
     if (reply->error != RAFT_LOST) {
         enum raft_state state = raft->state;
@@ -147,10 +146,7 @@ enum raft_verdict raft_handle_response(struct raft *raft, uint64_t ticket, const
     }
     if (is_fetch)
         return raft_handle_fetch_response(raft, reply);
-    if (is_ping)
-        raft_handle_ping_response(raft, ticket, reply);
-    else
-        raft_handle_peer_response(raft, peer, reply);
+    raft_handle_peer_response(raft, peer, reply);
     return RAFT_IGNORE;
 }
 

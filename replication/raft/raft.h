@@ -10,8 +10,8 @@
  *     |   +-------- fetch timer --------+                                                            RESIGNED
  *     +------------- a higher epoch without a leader, from any state; RESIGNED by its timer, epoch + 1 ---+
  *
- * A FOLLOWER becomes CANDIDATE directly, long before its fetch timeout, if a majority finds that the leader has
- * failed: leader_health.c.
+ * A FOLLOWER becomes CANDIDATE directly, long before its fetch timeout, if the leader's port refuses a
+ * majority: leader_health.c.
  *
  * The inputs are requests, responses, storage completions and time. The outputs are requests, responses and writes.
  * This module does no I/O, reads no clock and allocates nothing.
@@ -108,7 +108,6 @@ enum raft_api {
     RAFT_END_EPOCH,
     RAFT_FETCH,
     RAFT_FETCH_SNAPSHOT,
-    RAFT_PING, /* checks that the process is alive; its state machine is not involved */
 };
 
 enum { RAFT_SOME_SERVER = -2 }; /* the caller picks a bootstrap server or voter, round-robin */
@@ -168,9 +167,6 @@ struct raft_todo {
     bool notify_leader; /* leader or epoch have changed */
 };
 
-/* A follower's view of its leader; leader_health.c has the diagram. */
-enum raft_leader_health { RAFT_HEALTHY, RAFT_LATE, RAFT_PINGED, RAFT_BUSY, RAFT_FAILED };
-
 struct raft_peer { /* another voter, seen from here */
     struct raft_key key;
     uint64_t ticket; /* of the request in flight; 0: none */
@@ -204,7 +200,6 @@ struct raft {
     bool is_repairing;     /* invariant 5 */
     bool started_empty;    /* invariant 6; until it has caught up or is elected */
     bool is_initial_voter; /* invariant 6; its log is empty, and it has found all others empty */
-    int32_t failed_leader; /* the leader whose failure led to this node's election, or RAFT_NONE */
 
     /* private from here */
     uint64_t _changed, _stored; /* elections: the newest, and the newest on disk */
@@ -234,19 +229,11 @@ struct raft {
     struct raft_point _snapshot;
     int64_t _snapshot_position;
 
-    enum raft_leader_health _health; /* FOLLOWER, like all below but the last three */
-    int64_t _waiting_ms;             /* when the first fetch without a response was sent; -1: none */
-    uint64_t _ping_ticket;           /* of the ping in flight; 0: none */
-    int64_t _ping_ready_ms;
-    int64_t _failure_ms;        /* PINGED: when the leader counts as failed; -1: not early */
-    bool _is_pre_voting;        /* FAILED: a round of pre-votes is running */
-    int64_t _round_ms;          /* FAILED: when that round ends, or the next begins */
-    struct raft_key _supported; /* FAILED: it has this node's pre-vote, and is not opposed until then */
+    bool _leader_is_gone;       /* FOLLOWER: its port has refused a fetch; the following fields apply only then */
+    bool _is_pre_voting;        /* a round of pre-votes is running */
+    int64_t _round_ms;          /* when that round ends, or the next begins */
+    struct raft_key _supported; /* it has this node's pre-vote, and is not opposed until then */
     int64_t _supported_until_ms;
-    int64_t _steady_ms;        /* the leader has responded in time since then */
-    int64_t _trust_ms;         /* how long it must have done so for early detection; at first half a fetch timeout */
-    uint64_t _mistake_ticket;  /* of the ping to a leader that was replaced early */
-    int64_t _mistake_until_ms; /* a response before this fetch deadline shows a false detection */
 };
 
 struct raft_options {

@@ -40,7 +40,7 @@ static void enter_state(struct raft *raft, enum raft_state state)
     raft->_fetch_ticket = 0;
     raft->_fetch_ready_ms = raft->now_ms;
     raft->_loads_snapshot = raft->_tries_others = raft->_leader_has_resigned = false;
-    raft_forget_leader(raft, state != RAFT_PROSPECTIVE);
+    raft_forget_leader_refusal(raft);
     raft_reset_peers(raft);
 }
 
@@ -66,8 +66,6 @@ void raft_become_prospective(struct raft *raft)
 
 void raft_become_candidate(struct raft *raft)
 {
-    if (raft->election.leader != RAFT_NONE) /* else another candidate has tried before */
-        raft->failed_leader = raft->_has_fetched ? raft->election.leader : RAFT_NONE;
     enter_state(raft, RAFT_CANDIDATE);
     set_election(raft, raft->election.epoch + 1, RAFT_NONE);
     raft->_leader_is_reachable = false;
@@ -99,7 +97,6 @@ void raft_become_follower(struct raft *raft, int32_t epoch, int32_t leader)
     set_election(raft, epoch, leader);
     raft->_leader_is_reachable = true;
     raft->_has_fetched = false;
-    raft->failed_leader = RAFT_NONE;
     raft->_fetch_ms = raft_fetch_deadline(raft);
 }
 
@@ -214,10 +211,8 @@ void raft_init(struct raft *raft, const struct raft_options *options)
                           .random = options->random,
                           .now_ms = options->now_ms,
                           .high_watermark = -1,
-                          .failed_leader = RAFT_NONE,
                           ._next_ticket = 1,
-                          ._election_ms = -1,
-                          ._trust_ms = options->settings.fetch_timeout_ms / 2};
+                          ._election_ms = -1};
     list_init(&raft->_responses);
     raft_set_voters(raft, options->voters);
     resume(raft, options->stored);
@@ -313,8 +308,8 @@ void raft_check(const struct raft *raft)
     ASSERT(raft->state != RAFT_CANDIDATE || (election->leader == RAFT_NONE && election->vote.id == raft->self.id));
     ASSERT(raft->state != RAFT_FOLLOWER || (election->leader != RAFT_NONE && election->leader != raft->self.id));
     ASSERT(raft->state != RAFT_LEADER || raft->_epoch_start <= raft_log_end(raft).offset);
-    ASSERT(raft->_health == RAFT_HEALTHY || raft->state == RAFT_FOLLOWER);
-    ASSERT(!raft->_is_pre_voting || raft->_health == RAFT_FAILED);
+    ASSERT(!raft->_leader_is_gone || raft->state == RAFT_FOLLOWER);
+    ASSERT(!raft->_is_pre_voting || raft->_leader_is_gone);
     ASSERT(!raft->is_repairing || (raft->state != RAFT_LEADER && raft->state != RAFT_CANDIDATE));
     ASSERT(raft->_stored <= raft->_changed);
     ASSERT(!raft->_replaces_log || raft->state == RAFT_FOLLOWER || raft->state == RAFT_UNATTACHED);

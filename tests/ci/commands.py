@@ -196,7 +196,7 @@ def _product(build: str) -> Iterator[Case]:
     yield part.background(TSAN, " && ".join(f"{MAKE} SAN=thread T={tests} all unit-programs" for tests in THREADED), nice=10, function="step")
     for tests in THREADED:
         yield part.suite(f"{tests} with TSan", 600, f"tests/support/run_unit.sh build-thread {tests}", Mode.APART, TSAN)
-    yield part.suite("histories with TSan", 1200, "python3 tests/histories/run.py build-thread/ringmain --seconds 120 --seed 1", after=TSAN)
+    yield part.suite("histories with TSan", 1200, "python3 tests/histories/run.py build-thread/ringmain --seconds 120 --seed 2", after=TSAN)
 
 
 def _deployment(binary: str) -> Iterator[Case]:

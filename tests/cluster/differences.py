@@ -47,7 +47,7 @@ def new_topic(cluster: Cluster, leader: Node, *settings: str) -> str:
 
 
 def plain_broker(cluster: Cluster) -> Node:
-    """The next one in turn that is not the active controller. A broker that has just been fenced early gets more time."""
+    """The next one in turn that is not the active controller."""
     controller = cluster.active_controller()
     others = [node for node in cluster.brokers if node is not controller]
     return others[next(_turns) % len(others)]
@@ -298,7 +298,6 @@ def main() -> int:
     with Cluster(arguments.binary, plans, settings, Network.open()) as cluster, started_on_drives(cluster):
         for name in arguments.situations or situations:
             wait_until_replicated(cluster)
-            time.sleep(2)  # a broker gets the short session timeout only after several frequent heartbeats
             for what, result in situations[name](cluster).items():
                 print(f"{name}: {what}: {result}", flush=True)
         require(not cluster.crashes(), "no node crashes")

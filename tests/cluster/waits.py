@@ -82,7 +82,6 @@ def pause_controller(cluster: Cluster, topic: str) -> tuple[float, float]:
     others = [n for n in cluster.nodes if n is not old]
     cluster.assign(topic, [old.id, *(n.id for n in others if n.is_broker)][:3])
     cluster.wait_for_isr(topic, 3)
-    time.sleep(2)  # The short session applies only after several punctual heartbeats.
     cluster.excluded = [old]
     began = time.monotonic()
     old.pause()

@@ -19,7 +19,7 @@ from tests.harness.results import Results
 
 PROGRAM = TOP / "build/conformance/conformance"
 STORIES, EVENTS = 60, 40  # each story has brokers and a topic of its own; their ids fit a byte
-SETTINGS = {"broker.session.timeout.ms": "600000", "ringmain.session.timeout.ms": "600000", "controller.quorum.append.linger.ms": "0"}
+SETTINGS = {"broker.session.timeout.ms": "600000", "controller.quorum.append.linger.ms": "0"}
 SETTINGS["ringmain.recovery.wait.ms"] = "-1"  # brokers on paper report no logs; no election may follow from a timeout
 DRAWN = ("topicId", "brokerEpoch")  # by chance, or by the place in the log
 SETS = ("eligibleLeaderReplicas", "lastKnownElr", "features")  # in the order of a Java HashSet

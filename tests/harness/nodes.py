@@ -36,18 +36,16 @@ JAVA = ["java", "-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", KAFKA
 UNSEEDED = random.SystemRandom()  # for addresses and ids, which two runs of one test must not share
 START_SECONDS = 180
 QUERY_SECONDS = 3
-# A broker that stalls for half a second is fenced and loses its leaderships. These settings allow it Kafka's nine seconds.
-LATE_FENCING = {"ringmain.session.timeout.ms": "9000"}
-# An active controller that stalls is replaced regardless. With these no leader or ISR changes after a stall of five seconds.
-# They also delay cordons and changes of voters.
+# Those of docs/clusters.md, with which a silent node is replaced sooner than in Kafka.
+SHORT_TIMERS = {"ringmain.session.timeout.ms": "2000", "ringmain.replica.stall.time.max.ms": "2000", "controller.quorum.fetch.timeout.ms": "1000"}
+# With these, not even the active controller is replaced after a stall of many seconds. They also delay changes of voters.
 STABLE_LEADERS = {
-    "ringmain.session.timeout.ms": "30000",
     "broker.session.timeout.ms": "30000",
     "controller.quorum.fetch.timeout.ms": "30000",
     "ringmain.replica.stall.time.max.ms": "30000",
 }
 # The shards of a server with 64 CPUs. Small journals preallocate less, and so many threads on a few CPUs may stall.
-MANY_SHARDS = {"ringmain.shards": "52", "ringmain.journal.bytes": "262144", "ringmain.pin.threads": "false", **LATE_FENCING}
+MANY_SHARDS = {"ringmain.shards": "52", "ringmain.journal.bytes": "262144", "ringmain.pin.threads": "false"}
 CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGTRAP)
 
 

@@ -13,7 +13,7 @@ from tests.harness.cache import cached, locked
 from tests.harness.nodes import KAFKA, TOP, Cluster, kafka_libs
 
 PREVIOUS_RELEASE = "722165f"  # 0.2
-LATEST_RELEASE = "129ee32"  # 0.7
+LATEST_RELEASE = "ea9b856"  # 0.8
 NODE = "nodejs=24.16.0"
 
 

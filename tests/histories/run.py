@@ -14,7 +14,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests.harness.network import Network
-from tests.harness.nodes import Cluster, Plan, wait_for
+from tests.harness.nodes import SHORT_TIMERS, Cluster, Plan, wait_for
 from tests.harness.requirements import Need, missing
 from tests.harness.results import Results
 from tests.histories import check, final_state
@@ -189,7 +189,8 @@ def parse_arguments() -> argparse.Namespace:
 def run_once(arguments: argparse.Namespace, binary: str, commands: dict[str, list[str]], control: Control) -> set[str]:
     """Returns the kinds of anomalies without a known cause."""
     random.seed(arguments.seed)
-    with Cluster(binary, Plan.read(arguments.nodes), SETTINGS, Network.open()) as cluster:
+    timers = {key: value for key, value in SHORT_TIMERS.items() if key.startswith("ringmain.") and arguments.seed % 2 == 0}
+    with Cluster(binary, Plan.read(arguments.nodes), SETTINGS | timers, Network.open()) as cluster:
         history = History(cluster.folder / "history.jsonl")
         history.add("run", nodes=arguments.nodes)
         print(f"nodes {arguments.nodes}, seed {arguments.seed}, in {cluster.folder}", flush=True)

@@ -15,7 +15,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests.harness import frames, wire
-from tests.harness.nodes import LATE_FENCING, TOP, Cluster, Plan, wait_for
+from tests.harness.nodes import TOP, Cluster, Plan, wait_for
 from tests.harness.requirements import Need, missing
 from tests.harness.results import Results
 from tests.harness.wire import Code, Fields, flat, one
@@ -31,7 +31,7 @@ SETTINGS = {
     "transaction.state.log.replication.factor": "1",
     "transaction.state.log.min.isr": "1",
 }
-RINGMAIN_SETTINGS = {"ringmain.shards": "2", "ringmain.journal.bytes": str(1 << 20), **LATE_FENCING}
+RINGMAIN_SETTINGS = {"ringmain.shards": "2", "ringmain.journal.bytes": str(1 << 20)}
 OLDEST = {"Produce": 3, "Fetch": 4, "ListOffsets": 1, "Metadata": 0}
 REPLICAS = {"single": [1], "replicated": [1, 2], "followed": [2, 1], "elsewhere": [2]}  # The requests go to node 1.
 NAMES = (*REPLICAS, "unknown")

@@ -409,11 +409,6 @@ static void take_call(struct node *node, const struct question *question)
 
 void node_asked(struct node *node, const struct question *question)
 {
-    if (question->message.api == RAFT_PING) { /* the core has no part in it */
-        const struct answer answer = {.to = question->from, .reply = {.epoch = -1, .leader = RAFT_NONE}};
-        node->nodes->host->answer(node->nodes, node->id, &answer);
-        return;
-    }
     raft_now(&node->raft, node->nodes->now_ms);
     if (question->message.api == RAFT_FETCH)
         take_fetch(node, question);

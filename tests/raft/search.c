@@ -121,7 +121,7 @@ static bool is_awaited(const struct search *search, const struct asker *asker)
     const struct node *node = &search->all[asker->node];
     if (node->life != asker->life)
         return false;
-    bool is = node->raft._fetch_ticket == asker->ticket || node->raft._ping_ticket == asker->ticket;
+    bool is = node->raft._fetch_ticket == asker->ticket;
     for (int32_t i = 0; i < node->raft._peer_count; i++)
         is |= node->raft._peers[i].ticket == asker->ticket;
     return is;
@@ -194,9 +194,8 @@ static void fold_core(uint64_t *hash, const struct raft *raft)
     fold(hash, raft->_changed - raft->_stored);
     fold(hash, (uint64_t)raft->todo.store_election | raft->_has_begun << 1 | raft->_has_fetched << 2 |
                    raft->_leader_is_reachable << 3 | raft->_tries_others << 4 | raft->_appending << 5 |
-                   (raft->_fetch_ticket != 0) << 6 | raft->_is_pre_voting << 7 | (raft->_waiting_ms >= 0) << 8 |
+                   (raft->_fetch_ticket != 0) << 6 | raft->_is_pre_voting << 7 | raft->_leader_is_gone << 8 |
                    raft->_leader_has_resigned << 9);
-    fold(hash, (uint64_t)raft->_health << 1 | (raft->_ping_ticket != 0));
     fold(hash, raft->_supported_until_ms > raft->now_ms ? (uint64_t)raft->_supported.id + 1 : 0);
     fold(hash, (uint64_t)raft->_leader_watermark);
     fold(hash, raft->state == RAFT_LEADER ? (uint64_t)raft->_epoch_start : 0);
@@ -346,7 +345,7 @@ static int list_choices(const struct search *search, struct choice *choices)
             add(choices, &count, (struct choice){.kind = WRITE, .node = id});
         if (left->timeouts > 0 && (search->depth > 0 || i == 0)) /* the first one is as good as any */
             add(choices, &count, (struct choice){.kind = TIME_OUT, .node = id});
-        if (left->timeouts > 0 && node->raft.state == RAFT_FOLLOWER && node->raft._waiting_ms >= 0)
+        if (left->timeouts > 0 && node->raft.state == RAFT_FOLLOWER && node->raft._fetch_ticket != 0)
             add(choices, &count, (struct choice){.kind = MISS, .node = id});
         if (left->losses > 0)
             add_losses(node, choices, &count);
@@ -387,7 +386,7 @@ static void time_out(struct node *node)
 /* Long before its fetch timer ends. */
 static void miss_leader(struct node *node)
 {
-    node->raft._health = RAFT_FAILED;
+    node->raft._leader_is_gone = true;
     node->raft._is_pre_voting = false;
     node->raft._round_ms = node->raft.now_ms;
     node->raft._supported_until_ms = 0;

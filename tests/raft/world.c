@@ -41,7 +41,6 @@ struct world {
     struct body *spare; /* bodies of events that have happened */
     bool cut[NODES_MAX][NODES_MAX];
     int64_t hangs_until_ms[NODES_MAX]; /* what is meant for it waits */
-    bool is_busy[NODES_MAX];           /* only its core hangs: other threads of its process go on */
     int64_t hung_ms, elections;        /* since when the leader hangs, -1: it does not; and how many there were */
     int64_t committed_in_storm;
     bool is_calm;
@@ -226,7 +225,6 @@ static void hang(struct world *world, int id, int64_t ms)
     if (!node->is_up)
         return;
     world->hangs_until_ms[id] = world->nodes.now_ms + ms;
-    world->is_busy[id] = world->settings.stall_ms == 0 && prng_chance(&world->nodes.random, 300000);
     if (node->raft.state == RAFT_LEADER) {
         world->hung_ms = world->nodes.now_ms;
         world->elections = world->nodes.counts.elections;
@@ -327,9 +325,8 @@ static const char *what_is_missing(const struct world *world)
 /* True: it happens when the node goes on. */
 static bool is_put_off(struct world *world, const struct event *event)
 {
-    bool is_ping = event->kind == EVENT_QUESTION && event->body->question.message.api == RAFT_PING;
     if (event->kind == EVENT_CLIENT || event->kind == EVENT_TROUBLE || event->kind == EVENT_START ||
-        !hangs(world, event->node) || (is_ping && world->is_busy[event->node]))
+        !hangs(world, event->node))
         return false;
     push(world, world->hangs_until_ms[event->node] - world->nodes.now_ms, *event);
     return true;

@@ -14,7 +14,7 @@ HERE = Path(__file__).resolve().parent
 sys.path[0] = str(HERE.parents[1])
 
 from tests.harness import network
-from tests.harness.nodes import LATE_FENCING, Cluster, Plan
+from tests.harness.nodes import Cluster, Plan
 from tests.harness.programs import install_kafka
 from tests.harness.requirements import Need, missing
 from tests.harness.results import Results
@@ -34,7 +34,7 @@ def reason_not_applicable(suite: str, test: str) -> str:
 def start_nodes(cluster: Cluster, suite: Suite) -> None:
     replicas = str(min(3, suite.nodes))
     cluster.settings = {f"{topic}.replication.factor": replicas for topic in ("default", "offsets.topic", "transaction.state.log")}
-    cluster.settings |= {"transaction.state.log.min.isr": str(min(2, suite.nodes)), **LATE_FENCING}
+    cluster.settings |= {"transaction.state.log.min.isr": str(min(2, suite.nodes))}
     suite.certificates = listeners.Certificates(cluster)
     listeners.configure(cluster, suite.certificates)
     cluster.settings |= suite.settings

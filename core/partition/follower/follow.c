@@ -15,6 +15,7 @@
 #include "core/log/log_versions.h"
 #include "core/partition/follower/refetch.h"
 #include "core/partition/internal.h"
+#include "core/partition/leader/stalled_disk.h"
 #include "core/partition/remote_log.h"
 #include "core/partition/repair.h"
 #include "core/wire/error.h"
@@ -147,6 +148,10 @@ static void follow_begin(struct partition *partition, struct partition_follow *f
     ASSERT(partition->_follower.operation == NULL);
     partition->_follower.operation = follow;
     partition->_context->follows.count++;
+    list_push_back(&partition->_context->follows.running, &follow->_running_link);
+    follow->_begun_ns = io_recent_ns(partition->_context->io);
+    if (UNLIKELY(partition->_context->handover.idle_poll != NULL))
+        stalled_disk_resume_polls(partition->_context);
     follow->_partition = partition;
     follow->_scratch = NULL;
     follow->_task = task;
@@ -223,6 +228,9 @@ static void follow_finish(struct partition_follow *follow, int16_t error)
     follow_enter(follow, FOLLOW_IDLE);
     partition->_follower.operation = NULL;
     context->follows.count--;
+    list_remove(&follow->_running_link);
+    if (UNLIKELY(error == KAFKA_ERROR_KAFKA_STORAGE_ERROR))
+        context->follows.refused_ns = io_recent_ns(context->io);
     follow->error = error;
     list_remove(&follow->_link);
     io_timer_stop(context->io, &follow->_timer);

@@ -112,7 +112,9 @@ struct partition_follow {
     struct log_observer _observer;
     struct io_hook _hook;
     struct io_timer _timer;
-    struct list _link; /* waits for the checkpoints */
+    struct list _link;         /* waits for the checkpoints */
+    struct list _running_link; /* in the context's list */
+    int64_t _begun_ns;
     int64_t _from;
     enum follow_task _task;
     enum follow_state _state;

@@ -12,7 +12,7 @@ enum {
 
 static bool held_acks_follower_lacks(const struct replicas *replicas, const struct replica *replica, int64_t end_offset)
 {
-    return replica->id != replicas->own_id && (replica->in_isr || replica->joins) && replica->end_offset < end_offset;
+    return replica->id != replicas->own_id && replica_is_in_maximal_isr(replica) && replica->end_offset < end_offset;
 }
 
 static bool held_acks_is_at_risk(const struct partition *partition, const struct partition_append *append)

@@ -1,6 +1,6 @@
 /* core/partition/leader/held_acks.h -- delays the responses to acks=1 while another broker may take over the partition.
  *
- * Ringmain replaces a running leader in cases in which Kafka does not: after a short silence, and in a hand-over. The
+ * Ringmain replaces a running leader in cases in which Kafka does not: with a short session, and in a hand-over. The
  * new leader's log then decides, so a record that was acknowledged before the followers had it would be lost. While
  * this broker may have been fenced early, or is handing the partition over, an append with acks=1 therefore waits:
  *

@@ -1,5 +1,6 @@
 #include "core/partition/leader/isr_log.h"
 
+#include "core/config/config.h"
 #include "core/partition/context.h"
 #include "core/partition/leader/replicas.h"
 #include "io/base/array.h"
@@ -21,6 +22,16 @@ static void isr_log_add(struct isr_log_ids *ids, int32_t id)
         ids->length += (size_t)snprintf(ids->text + ids->length, ID_SIZE, ids->length > 0 ? ",%d" : "%d", (int)id);
 }
 
+static const char *isr_log_reason(const struct partition *partition)
+{
+    if (!partition->replicas->removes_stalled)
+        return "it has not caught up for replica.lag.time.max.ms";
+    return partition->_context->config->ringmain_replica_stall_time_max_ms < 0
+               ? "it held up acks=all, and reports that a disk is hung or full"
+               : "it held up acks=all for ringmain.replica.stall.time.max.ms; check its disk and its link to this "
+                 "broker";
+}
+
 void isr_log_change(const struct partition *partition, const int32_t *isr, int32_t isr_count)
 {
     const struct replicas *replicas = partition->replicas;
@@ -32,12 +43,10 @@ void isr_log_change(const struct partition *partition, const int32_t *isr, int32
         bool is_member = replica->id == replicas->own_id || ids_contain(isr, isr_count, replica->id);
         if (is_member)
             isr_log_add(&members, replica->id);
-        if (is_member != replica->in_isr)
+        if (is_member != replica_is_in_isr(replica))
             isr_log_add(is_member ? &added : &removed, replica->id);
-        if (!is_member && replica->leaves)
-            reason = replica->is_stalled ? "it held up acks=all for ringmain.replica.stall.time.max.ms; check its disk "
-                                           "and its link to this broker"
-                                         : "it has not caught up for replica.lag.time.max.ms";
+        if (!is_member && replica->state == REPLICA_LEAVING)
+            reason = isr_log_reason(partition);
     }
     if (reason != NULL)
         DIAG(io, DIAG_WARN, "shrinking the ISR because a follower is out of sync",

@@ -8,7 +8,6 @@
 #include "core/partition/leader/held_acks.h"
 #include "core/partition/leader/isr_log.h"
 #include "core/partition/leader/mirror_lag.h"
-#include "core/partition/leader/replica_stall.h"
 #include "core/partition/leader/stalled_followers.h"
 #include "core/partition/repair.h"
 #include "core/wire/error.h"
@@ -26,8 +25,6 @@ struct replicas_leader lead_position(const struct partition *partition)
                                     .counted_offset = partition_counted_end(partition),
                                     .now_ns = io_now_ns(context->io),
                                     .lag_ns = lag_ms * NS_PER_MS,
-                                    .stall_ns = context->config->ringmain_replica_stall_time_max_ms * NS_PER_MS,
-                                    .fetch_wait_ns = context->config->replica_fetch_wait_max_ms * NS_PER_MS,
                                     .min_in_sync = partition_min_isr(partition)};
 }
 
@@ -55,11 +52,10 @@ static void lead_update_eligibility(const struct partition *partition)
     for (int32_t i = 0; i < partition->replicas->count; i++) {
         struct replica *replica = &partition->replicas->items[i];
         const struct image_broker *broker = image == NULL ? NULL : image_broker_by_id(image, replica->id);
-        replica->may_join = broker != NULL && !broker->fenced && !broker->in_controlled_shutdown &&
-                            (replica->broker_epoch == -1 || replica->broker_epoch == broker->epoch) &&
-                            (replica->in_isr || !lead_is_replica_offline(partition, broker));
-        if (UNLIKELY(!replica->may_join && !replica->in_isr))
-            stalled_followers_note_absent(partition, replica);
+        bool is_eligible = broker != NULL && !broker->fenced && !broker->in_controlled_shutdown &&
+                           (replica->broker_epoch == -1 || replica->broker_epoch == broker->epoch) &&
+                           (replica_is_in_isr(replica) || !lead_is_replica_offline(partition, broker));
+        replica_set_eligible(replica, is_eligible);
     }
 }
 
@@ -162,7 +158,6 @@ static void lead_set_isr(struct partition *partition, int32_t partition_epoch, c
     metrics_add(metrics, METRIC_ISR_SHRINKS, partition->replicas->is_changing && isr_count < before);
     metrics_add(metrics, METRIC_ISR_EXPANDS, partition->replicas->is_changing && isr_count > before);
     partition->replicas->isr_epoch = partition_epoch;
-    stalled_followers_before_change(partition);
     replicas_take_isr(partition->replicas, isr, isr_count);
 }
 
@@ -240,7 +235,7 @@ void lead_note_position(struct partition *partition, const struct partition_read
     replicas_fetched(partition->replicas, replica, read->fetch_offset, read->replica_start_offset, read->replica_epoch,
                      &leader);
     lead_advance(partition);
-    if (!replica->in_isr && !partition->replicas->is_changing &&
+    if (!replica_is_in_isr(replica) && !partition->replicas->is_changing &&
         replicas_catches_up(partition->replicas, replica, &leader))
         partition->_context->listener->isr_change_due(partition);
 }
@@ -249,9 +244,6 @@ void lead_note_fetch(struct partition *partition, struct partition_read *read)
 {
     struct replica *replica = replicas_find(partition->replicas, read->replica_id);
     read->is_called = replicas_note_check(partition->replicas, replica, !read->_was_noted);
-    if (!read->_was_noted)
-        replica_stall_note_fetch(replica, io_recent_ns(partition->_context->io));
-    read->is_refetch = read->fetch_offset == replica->end_offset && replica->refetch_count >= REPLICA_STALL_REFETCHES;
     read->_was_noted = true;
     lead_note_position(partition, read);
 }
@@ -260,7 +252,7 @@ bool lead_wants_verification(const struct partition *partition, const struct par
 {
     enum { REFETCH_MS = 2000 };
     const struct replica *replica = replicas_find(partition->replicas, read->replica_id);
-    return !replica->in_isr || read->fetch_offset < partition->high_watermark ||
+    return !replica_is_in_isr(replica) || read->fetch_offset < partition->high_watermark ||
            replica->fetched_ns - replica->progress_ns >= REFETCH_MS * NS_PER_MS;
 }
 
@@ -285,7 +277,7 @@ int32_t partition_near_replica(const struct partition *partition, struct slice r
     for (int32_t i = 0; i < replicas->count; i++) {
         const struct replica *replica = &replicas->items[i];
         bool has_it = replica->start_offset >= 0 && replica->start_offset <= offset && offset <= replica->end_offset;
-        if (replica->id == replicas->own_id || !replica->in_isr || !has_it ||
+        if (replica->id == replicas->own_id || !replica_is_in_isr(replica) || !has_it ||
             !lead_is_in_rack(image_broker_by_id(image, replica->id), rack))
             continue;
         if (best == NULL || replica->end_offset > best->end_offset ||
@@ -299,7 +291,7 @@ bool lead_is_throttled(struct partition *partition, const struct partition_read 
 {
     struct partition_context *context = partition->_context;
     const struct replica *replica = replicas_find(partition->replicas, read->replica_id);
-    if (!partition->_role.is_leader_throttled || replica->in_isr)
+    if (!partition->_role.is_leader_throttled || replica_is_in_isr(replica))
         return false;
     return throttle_wait_ns(&context->leader_throttle, context->config->leader_replication_throttled_rate,
                             io_now_ns(context->io)) > 0;

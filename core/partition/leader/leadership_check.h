@@ -1,5 +1,5 @@
 /* core/partition/leader/leadership_check.h -- a leadership check with a time limit, for reads that a replaced leader
- * would get wrong. See partition_check_leadership in lead.h, and docs/decisions/early-fencing.md.
+ * would get wrong. See partition_check_leadership in lead.h, and docs/decisions/replaced-leaders.md.
  *
  * Core: the partition's shard. Memory: the struct is the caller's until done(). Errors: Kafka's codes.
  */
@@ -11,7 +11,7 @@
 struct leadership_check {
     void (*done)(struct leadership_check *check); /* from a timer; the partition may have been removed by then */
     /* NONE: confirmed, or the ISR is too small to prove anything. REQUEST_TIMED_OUT: a follower has not fetched within
-     * half of ringmain.session.timeout.ms. Any other code: this broker no longer serves the partition. */
+     * a second. Any other code: this broker no longer serves the partition. */
     int16_t error;
     struct io *io;
     struct partition_roll_call _waiter;

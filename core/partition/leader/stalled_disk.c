@@ -1,10 +1,24 @@
 #include "core/partition/leader/stalled_disk.h"
 
+#include "core/partition/follower/follow.h"
 #include "core/partition/internal.h"
 #include "core/partition/leader/replicas.h"
+#include "io/base/coverage_mark.h"
 #include "io/base/duration.h"
 
-enum { SLOWER_BY = 4, FSYNC_LIMITS = 5 };
+enum { SLOWER_BY = 4, FSYNC_LIMITS = 5, FOLLOWER_SHARE = 4 /* of the limit */ };
+
+int64_t stalled_disk_limit_ms(const struct broker_config *config)
+{
+    int32_t configured_ms = config->ringmain_replica_stall_time_max_ms;
+    return configured_ms < 0 ? STALLED_DISK_LIMIT_MS : configured_ms;
+}
+
+/* The time since then, without a pause of this process. 0 if since_ns is 0. */
+static int64_t stalled_disk_waited_ns(const struct partition_context *context, int64_t since_ns)
+{
+    return since_ns == 0 ? 0 : io_now_ns(context->io) - MAX(since_ns, context->handover.resumed_ns);
+}
 
 static int32_t stalled_disk_successors_needed(const struct partition *partition)
 {
@@ -24,7 +38,7 @@ static bool stalled_disk_followers_have(const struct partition *partition, int64
     int32_t count = 0;
     for (int32_t i = 0; i < replicas->count; i++) {
         const struct replica *replica = &replicas->items[i];
-        count += replica->id != replicas->own_id && replica->in_isr && replica->end_offset > offset;
+        count += replica->id != replicas->own_id && replica_is_in_isr(replica) && replica->end_offset > offset;
     }
     return count >= stalled_disk_successors_needed(partition);
 }
@@ -40,13 +54,13 @@ static void stalled_disk_note_followers(struct stalled_disk *disk, int64_t laten
 static void stalled_disk_visit(const struct partition *partition, struct stalled_disk *disk, int64_t limit_ns)
 {
     int64_t now_ns = io_now_ns(partition->_context->io), durable = log_durable_offset(partition->log);
-    int64_t fsync_ns = partition->_flush.started_ns == 0 ? 0 : now_ns - partition->_flush.started_ns;
+    int64_t fsync_ns = stalled_disk_waited_ns(partition->_context, partition->_flush.started_ns);
     if (fsync_ns >= FSYNC_LIMITS * limit_ns && stalled_disk_followers_have(partition, durable))
         disk->waited_ns = fsync_ns;
     if (partition->config->durability != CONFIG_DURABILITY_FLUSHED)
         return;
     LIST_EACH_ENTRY (const struct partition_append, append, &partition->_waiting.appends, link) {
-        int64_t waited_ns = now_ns - append->waits_ns;
+        int64_t waited_ns = stalled_disk_waited_ns(partition->_context, append->waits_ns);
         if (!stalled_disk_followers_have(partition, append->last_offset)) {
             stalled_disk_note_followers(disk, waited_ns, now_ns, limit_ns);
             return;
@@ -72,16 +86,38 @@ static int64_t stalled_disk_blocked_ns(struct partition_context *context, int di
     if (!*log_dirs_blocked_flag(context->dirs, dir))
         queue->unresponsive_ns = 0;
     if (queue->is_blocked)
-        return write_queue_blocked_ns(context, dir);
-    return queue->unresponsive_ns == 0 ? 0 : io_now_ns(context->io) - queue->unresponsive_ns;
+        return MIN(write_queue_blocked_ns(context, dir), io_now_ns(context->io) - context->handover.resumed_ns);
+    return stalled_disk_waited_ns(context, queue->unresponsive_ns);
+}
+
+/* For how long the oldest append or truncation of a follower has run. A refused one counts until its retry is due. */
+static int64_t stalled_disk_follower_waited_ns(const struct partition_context *context)
+{
+    const struct list *running = &context->follows.running;
+    int64_t retry_ms = (int64_t)context->config->replica_fetch_backoff_ms + STALLED_DISK_QUIET_POLL_MS;
+    if (context->follows.refused_ns > 0 && io_now_ns(context->io) - context->follows.refused_ns < retry_ms * NS_PER_MS)
+        return INT64_MAX;
+    if (list_empty(running))
+        return 0;
+    return stalled_disk_waited_ns(context,
+                                  CONTAINER_OF(running->next, struct partition_follow, _running_link)->_begun_ns);
+}
+
+void stalled_disk_note_delay(struct partition_context *context, int64_t delay_ns)
+{
+    if (delay_ns <= STALLED_DISK_QUIET_POLL_MS * NS_PER_MS)
+        return;
+    COVERAGE_MARK(pause_does_not_count_as_stalled_disk);
+    context->handover.resumed_ns = io_now_ns(context->io);
 }
 
 bool stalled_disk_poll(struct partition_context *context, struct stalled_disk *disks, int count)
 {
     const struct list *const lists[] = {&context->flush.unflushed, &context->flush.short_interval,
                                         &context->flush.flushing};
-    int64_t limit_ns = context->config->ringmain_replica_stall_time_max_ms * NS_PER_MS;
-    bool has_dirty = false;
+    int64_t limit_ns = stalled_disk_limit_ms(context->config) * NS_PER_MS;
+    int64_t follower_ns = stalled_disk_follower_waited_ns(context);
+    bool has_dirty = follower_ns > 0;
     atomic_fetch_add_explicit(&context->progress.polls, 1, memory_order_relaxed);
     for (int dir = 0; dir < count; dir++) {
         disks[dir].waited_ns = disks[dir]._oldest_ns = 0;
@@ -93,6 +129,9 @@ bool stalled_disk_poll(struct partition_context *context, struct stalled_disk *d
             has_dirty = true;
             if (partition_has_successors(partition))
                 stalled_disk_visit(partition, &disks[partition->_dir], limit_ns);
+            else if (!partition->leads &&
+                     partition_needs_flush(partition)) /* a former leader cannot fetch until then */
+                follower_ns = MAX(follower_ns, stalled_disk_waited_ns(context, partition->_flush.started_ns));
         }
     for (int dir = 0; dir < count; dir++) {
         struct stalled_disk *disk = &disks[dir];
@@ -103,6 +142,8 @@ bool stalled_disk_poll(struct partition_context *context, struct stalled_disk *d
             disk->waited_ns = blocked_ns;
         has_dirty |= context->writes.dirs[dir].running > 0 || blocked_ns > 0;
     }
+    atomic_store_explicit(&context->progress.has_stalled_follower,
+                          limit_ns > 0 && follower_ns >= limit_ns / FOLLOWER_SHARE, memory_order_relaxed);
     return has_dirty;
 }
 
@@ -141,8 +182,7 @@ bool partition_metadata_is_outdated(const struct partition *partition)
 
 void stalled_disk_delay_rejoin(struct partition_context *context)
 {
-    context->handover.rejoin_ns =
-        io_now_ns(context->io) + context->config->ringmain_replica_stall_time_max_ms * NS_PER_MS / 4 * 3;
+    context->handover.rejoin_ns = io_now_ns(context->io) + stalled_disk_limit_ms(context->config) * NS_PER_MS / 4 * 3;
 }
 
 int64_t partition_rejoin_wait_ns(const struct partition *partition)

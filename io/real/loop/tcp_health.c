@@ -46,8 +46,7 @@ struct io_socket_health tcp_health_read(struct io *io, io_socket socket)
         info.tcpi_snd_wnd == 0 ? info.tcpi_probes > 1 : info.tcpi_probes > 0 || info.tcpi_retransmits > 0;
     struct io_socket_health health = {.is_unacknowledged = is_unacknowledged,
                                       .last_ack_ms = info.tcpi_last_ack_recv,
-                                      .round_trip_ms = tcp_health_estimate_ms(&info),
-                                      .moved_bytes = info.tcpi_bytes_received + info.tcpi_bytes_acked};
+                                      .round_trip_ms = tcp_health_estimate_ms(&info)};
     if (tcp_health_is_inflated(&info)) { /* the first retransmission would come too late as well */
         health.is_unacknowledged |= info.tcpi_snd_wnd > 0 && (info.tcpi_unacked > 0 || info.tcpi_notsent_bytes > 0);
         health.round_trip_ms = tcp_health_least_estimate_ms(&info);

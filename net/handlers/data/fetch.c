@@ -2,6 +2,7 @@
 #include "net/handlers/data/fetch.h"
 
 #include "core/controller/recovery_offset.h"
+#include "core/partition/leader/stalled_followers.h"
 #include "core/wire/error.h"
 #include "core/wire/fetch_codec.h"
 #include "net/broker/endpoints.h"
@@ -289,6 +290,16 @@ void fetch_give_up(struct fetch *fetch)
     request_close(fetch->request);
 }
 
+/* It needs the rights of a follower, because it shortens that follower's time in the ISR. */
+static void fetch_take_disk_report(const struct fetch *fetch)
+{
+    const struct request *request = fetch->request;
+    const struct image_broker *broker = image_broker_by_id(request->shard->image, fetch->replica_id);
+    if (broker != NULL && broker->epoch == fetch->message.replica_state.replica_epoch &&
+        !authorize_denies(request, ACL_CLUSTER, ACL_CLUSTER_ACTION, SLICE_NULL))
+        stalled_followers_note_report(&request->shard->broker->limits, broker->id, io_now_ns(request->io));
+}
+
 void handle_fetch(struct request *request)
 {
     struct fetch *fetch = ARENA_NEW(&request->arena, struct fetch);
@@ -305,6 +316,8 @@ void handle_fetch(struct request *request)
     int32_t most = request->shard->image->config->fetch_max_bytes;
     fetch->replica_id =
         request->header.version >= VERSION_REPLICA_STATE ? message->replica_state.replica_id : message->replica_id;
+    if (UNLIKELY(message->ringmain_has_bad_disk))
+        fetch_take_disk_report(fetch);
     if (quotas_are_set(request) && fetch->replica_id >= 0)
         quotas_exempt_follower(request);
     else if (quotas_are_set(request))

@@ -6,7 +6,6 @@
  *   fetch_read.c     reads on the shards that own the partitions
  *   fetch_answer.c   parts -> response, session bookkeeping
  *   fetch_affinity.c the shard of a follower's connection
- *   fetch_transfer.c whether a response to a follower is still being delivered
  *
  *     collect the changes -> read what has changed -> enough, an error, or no time left? -> respond -> release
  *              ^                                                  | no
@@ -117,7 +116,6 @@ bool fetch_part_is_idle(const struct fetch *fetch, const struct fetch_part *part
 void fetch_watches_note_wait(struct fetch *fetch); /* before each wait; it may move the deadline forward */
 void fetch_watches_close(struct fetch *fetch);
 struct fetch_affinity *fetch_connection_affinity(struct fetch_connection *connection);
-struct fetch_transfer *fetch_connection_transfer(struct fetch_connection *connection);
 
 /* fetch_affinity.c. Counts the response. True: the connection will try to move to another shard after it. */
 bool fetch_affinity_moves(struct fetch *fetch);

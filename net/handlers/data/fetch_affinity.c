@@ -1,7 +1,6 @@
 /* Moves a follower's connection to the shard that most of its records come from, which saves the messages between the
  * two. That shard then also sends the records. Large responses show that it is busy, and need few messages for their
  * bytes, so with them the connection leaves again (docs/decisions/shards-by-leader.md). */
-#include "io/base/duration.h"
 #include "net/conn/conn_move.h"
 #include "net/handlers/data/fetch.h"
 
@@ -10,7 +9,6 @@ enum {
     AFFINITY_JOIN_BYTES = 256 << 10, /* of a response on average; the connection leaves above twice as many */
     /* A single partition may have all of the broker's load, and shares no fetches that would make up for the sends. */
     AFFINITY_SINGLE_JOIN_BYTES = 8 << 10,
-    AFFINITY_SLOW_LINK_MS = 10000,
 };
 
 /* The majority vote of Boyer and Moore. */
@@ -32,16 +30,6 @@ static void fetch_affinity_count(struct fetch_affinity *affinity, const struct f
     affinity->response_count++;
 }
 
-/* Nothing observes the delivery of the response after which a connection moves (fetch_transfer.h). So that one must be
- * like those before it, and they must have been quick. */
-static bool fetch_affinity_may_be_slow(const struct fetch *fetch, uint64_t mean_bytes)
-{
-    const struct shard *shard = fetch->request->shard;
-    int64_t slow_ns = slow_links_moved_ns(&shard->broker->limits.slow_links, fetch->replica_id);
-    return slow_ns > io_now_ns(shard->io) - AFFINITY_SLOW_LINK_MS * NS_PER_MS ||
-           fetch->total_bytes > 2 * mean_bytes + AFFINITY_SINGLE_JOIN_BYTES;
-}
-
 bool fetch_affinity_moves(struct fetch *fetch)
 {
     if (fetch->replica_id < 0 || fetch->connection == NULL || fetch->total_bytes == 0)
@@ -54,7 +42,7 @@ bool fetch_affinity_moves(struct fetch *fetch)
     uint64_t mean_bytes = seen.bytes / AFFINITY_RESPONSES;
     uint64_t join_bytes = seen.has_several_partitions ? AFFINITY_JOIN_BYTES : AFFINITY_SINGLE_JOIN_BYTES;
     *affinity = (struct fetch_affinity){0};
-    if (seen.surplus < seen.part_count / 3 || fetch_affinity_may_be_slow(fetch, mean_bytes))
+    if (seen.surplus < seen.part_count / 3)
         return false;
     if (seen.shard == io_shard(fetch->request->io))
         return mean_bytes > 2 * join_bytes && conn_move_after(fetch->request, CONN_MOVE_TO_EMPTIEST);

@@ -8,7 +8,6 @@
 #include "net/broker/quotas.h"
 #include "net/handlers/authorize.h"
 #include "net/handlers/data/fetch.h"
-#include "net/handlers/data/fetch_transfer.h"
 
 typedef struct fetch_response_partition_data partition_answer;
 typedef struct fetch_response_fetchable_topic_response topic_answer;
@@ -280,14 +279,6 @@ static bool fetch_is_throttled(struct fetch *fetch, int32_t *throttle_ms)
     return true;
 }
 
-static uint64_t fetch_useful_bytes(const struct fetch *fetch)
-{
-    uint64_t bytes = 0;
-    for (int32_t i = 0; i < fetch->count; i++)
-        bytes += fetch->parts[i].read.is_refetch ? 0 : fetch->parts[i].take;
-    return bytes;
-}
-
 void fetch_answer(struct fetch *fetch)
 {
     struct request *request = fetch->request;
@@ -302,9 +293,6 @@ void fetch_answer(struct fetch *fetch)
     bool filled = fetch->error != KAFKA_ERROR_NONE || is_throttled || fill_topics(fetch, &response);
     tell_refusals(fetch);
     bool moves = fetch_affinity_moves(fetch);
-    if (fetch->replica_id >= 0 && fetch->connection != NULL && !moves)
-        fetch_transfer_begin(fetch_connection_transfer(fetch->connection), request, fetch->replica_id,
-                             fetch_useful_bytes(fetch));
     if (fetch->session != NULL) {
         bool is_kept = keep_session(fetch);
         response.session_id = is_kept || fetch->incremental ? fetch->session->id : FETCH_SESSION_NONE;

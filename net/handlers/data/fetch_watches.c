@@ -6,7 +6,6 @@
 #include "net/conn/conn_watch.h"
 #include "net/handlers/authorize.h"
 #include "net/handlers/data/fetch.h"
-#include "net/handlers/data/fetch_transfer.h"
 
 struct fetch_connection {
     struct conn_watcher base;
@@ -14,7 +13,6 @@ struct fetch_connection {
     struct watch_set *watches; /* NULL: there was no memory or no budget for them */
     int64_t kept_bytes;        /* taken from the shard's kept_watch_bytes */
     struct fetch_affinity affinity;
-    struct fetch_transfer transfer;
     /* Of the last fetch: */
     uint64_t number;
     int64_t replica_epoch, image_offset;
@@ -43,7 +41,6 @@ static void fetch_connection_closed(struct conn_watcher *base)
 {
     struct fetch_connection *connection = CONTAINER_OF(base, struct fetch_connection, base);
     fetch_connection_drop_watches(connection);
-    fetch_transfer_close(&connection->transfer, connection->shard->io);
     MEM_DELETE(io_mem(connection->shard->io), connection);
 }
 
@@ -65,11 +62,6 @@ struct fetch_affinity *fetch_connection_affinity(struct fetch_connection *connec
     return &connection->affinity;
 }
 
-struct fetch_transfer *fetch_connection_transfer(struct fetch_connection *connection)
-{
-    return &connection->transfer;
-}
-
 static bool fetch_continues_session(const struct fetch *fetch, const struct fetch_connection *connection)
 {
     const struct fetch_request *message = &fetch->message;
@@ -89,7 +81,6 @@ static bool fetch_use_connection(struct fetch *fetch, size_t partition_count, bo
     struct fetch_connection *connection = fetch_connection_of(fetch->request);
     if (connection == NULL)
         return false;
-    fetch_transfer_end(&connection->transfer);
     if (connection->watches == NULL || watch_set_is_oversized(connection->watches, partition_count)) {
         fetch_connection_drop_watches(connection);
         connection->watches = read_watch_set_open(&shard->watch_sets);

@@ -486,15 +486,11 @@ static void produce_part_done(struct produce_part *part)
     produce_slice_release(part->slice);
 }
 
-/* Without memory for the timer the client waits for the flush. By the second look a stranded leader has a successor. */
+/* Without memory for the timer the client waits for the flush. Each look can find the leader fenced (lead.h). */
 static void produce_slice_wait(struct produce_slice *slice, const struct shard *shard)
 {
-    enum { LOOKS_IN_A_SESSION = 6 };
-    const struct broker_config *config = shard->image->config;
-    bool fences_early = config->ringmain_session_timeout_ms < config->broker_session_timeout_ms;
-    int64_t look_ms = config->ringmain_session_timeout_ms / (fences_early ? LOOKS_IN_A_SESSION : 2);
-    int64_t look_ns = io_now_ns(shard->io) + look_ms * 1000000;
-    (void)!io_timer_start(shard->io, &slice->timer, MIN(look_ns, slice->until_ns));
+    enum { LOOK_MS = 300 };
+    (void)!io_timer_start(shard->io, &slice->timer, MIN(io_now_ns(shard->io) + LOOK_MS * NS_PER_MS, slice->until_ns));
 }
 
 static void produce_slice_run(struct io_call *call)
@@ -652,16 +648,6 @@ static bool produce_throttle(struct produce *produce)
     return io_timer_start(request->io, &produce->throttle, until_ns) == ERR_OK;
 }
 
-static void produce_pause_for_followers(const struct produce *produce)
-{
-    int64_t until_ns = 0;
-    for (int32_t i = 0; i < produce->part_count; i++)
-        until_ns = MAX(until_ns, produce->parts[i].append.pause_until_ns);
-    int64_t pause_ms = (until_ns - io_recent_ns(produce->request->io)) / NS_PER_MS;
-    if (UNLIKELY(pause_ms > 0))
-        request_mute(produce->request, (int32_t)pause_ms);
-}
-
 static void produce_finish(struct io_scatter *scatter)
 {
     struct produce *produce = CONTAINER_OF(scatter, struct produce, scatter);
@@ -673,7 +659,6 @@ static void produce_finish(struct io_scatter *scatter)
                            "asks another broker");
             return;
         }
-    produce_pause_for_followers(produce);
     if (UNLIKELY(produce_throttle(produce)))
         return;
     produce_count(produce);

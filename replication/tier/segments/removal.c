@@ -212,7 +212,7 @@ static bool removal_isr_starts_at(const struct partition *partition, int64_t off
         return partition->replica_count == 1;
     for (int32_t i = 0; i < replicas->count; i++) {
         const struct replica *replica = &replicas->items[i];
-        if (replica->id != replicas->own_id && (replica->in_isr || replica->joins) && replica->start_offset < offset)
+        if (replica->id != replicas->own_id && replica_is_in_maximal_isr(replica) && replica->start_offset < offset)
             return false;
     }
     return true;

@@ -22,7 +22,11 @@ def wait_for_switches(cluster: Cluster, value: str) -> None:
     wait_until(lambda: all(switches_at(node) == [value] for node in cluster.brokers), f"every broker has the switches '{value}'")
 
 
-@scenario(Tier.PRODUCT, needs=[Need.KAFKA, Need.PREVIOUS_RELEASE], nodes="Rbc,Rb", prepare=programs.latest_release)
+def release_without_switches() -> str:
+    return programs.build_release("129ee32")  # 0.7
+
+
+@scenario(Tier.PRODUCT, needs=[Need.KAFKA, Need.PREVIOUS_RELEASE], nodes="Rbc,Rb", prepare=release_without_switches)
 def a_forwarded_switch_is_remembered_across_a_downgrade_until_it_is_removed(cluster: Cluster) -> list[str]:
     cluster.create("orders", *COPY, replicas=2)
     cluster.create("payments", *COPY, replicas=2)
@@ -34,7 +38,7 @@ def a_forwarded_switch_is_remembered_across_a_downgrade_until_it_is_removed(clus
     wait_for_switches(cluster, "site-a/failover/09a7c08a")
     require("mirror" not in must(cluster, "config", "describe", "topic", "orders", "--all"), "the topic has no setting of a mirror")
 
-    for binary in (programs.latest_release(), cluster.binary):
+    for binary in (release_without_switches(), cluster.binary):
         for node in reversed(cluster.nodes):
             require(node.stop(), f"node {node.id} stops")
         for node in cluster.nodes:

@@ -8,7 +8,7 @@ import time
 
 from tests.harness import frames
 from tests.harness.checks import difference, wait_until
-from tests.harness.nodes import LATE_FENCING, Cluster
+from tests.harness.nodes import Cluster
 from tests.harness.scenario import Tier, scenario
 from tests.harness.tls import Site
 
@@ -65,7 +65,7 @@ def requests_before_a_half_close_get_their_responses_on_epoll(cluster: Cluster) 
     return check(cluster)
 
 
-@scenario(Tier.CI, nodes="Rbc,Rb", settings=LATE_FENCING)
+@scenario(Tier.CI, nodes="Rbc,Rb")
 def a_commit_that_is_queued_when_its_client_closes_is_dropped(cluster: Cluster) -> list[str]:
     """Otherwise it would replace the offset that the client has committed on its next connection."""
     node, follower = cluster.nodes

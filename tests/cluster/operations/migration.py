@@ -15,7 +15,7 @@ from tests.harness import wire
 from tests.harness.checks import difference, must
 from tests.harness.load import Load
 from tests.harness.migration import switch
-from tests.harness.nodes import JAVA, LATE_FENCING, OLDEST_KAFKA, PREVIOUS_KAFKA, Cluster, Node, Plan, end_with_parent, wait_for
+from tests.harness.nodes import JAVA, OLDEST_KAFKA, PREVIOUS_KAFKA, Cluster, Node, Plan, end_with_parent, wait_for
 from tests.harness.ports import free_port
 from tests.harness.programs import compile_java
 from tests.harness.scenario import Need, Tier, scenario
@@ -219,7 +219,7 @@ def apache_3_describes_the_same_after_ringmain(cluster: Cluster) -> list[str]:
     return round_trip(cluster, "old")
 
 
-THREE_NODES = SETTINGS | {key: "3" for key in SETTINGS if key.endswith("replication.factor")} | LATE_FENCING | {
+THREE_NODES = SETTINGS | {key: "3" for key in SETTINGS if key.endswith("replication.factor")} | {
     "min.insync.replicas": "2",
     "delegation.token.secret.key": "secret",
     "initial.broker.registration.timeout.ms": "180000",

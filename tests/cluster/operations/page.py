@@ -8,7 +8,7 @@ import subprocess
 from collections.abc import Callable
 from typing import Any
 
-from tests.harness.nodes import LATE_FENCING, TOP, Cluster, wait_for
+from tests.harness.nodes import TOP, Cluster, wait_for
 from tests.harness.scenario import Tier, scenario
 
 
@@ -17,7 +17,7 @@ class Page:
         self.cluster, self.binary, self.folder, self.net = cluster, cluster.binary, cluster.folder, cluster.net
         self.hosts = ",".join(node.host for node in cluster.nodes[:3])
         self.problems: list[str] = []
-        cluster.settings = {"ringmain.shards": "1"} | LATE_FENCING
+        cluster.settings = {"ringmain.shards": "1"}
 
     def start(self, number: int, *options: str) -> None:
         self.cluster.node(number).use_options(*options)

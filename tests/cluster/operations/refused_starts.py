@@ -13,14 +13,14 @@ from tests.harness.advice import follow, wait_for_problem
 from tests.harness.certificates import issue
 from tests.harness.checks import must, require, require_equal, wait_until
 from tests.harness.drives import drives, fill_with_other_files
-from tests.harness.nodes import LATE_FENCING, Cluster, Node
+from tests.harness.nodes import Cluster, Node
 from tests.harness.ports import free_port
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.starts import expect_logged, expect_refusal, is_ready, launch, start
 from tests.harness.topics import records
 from tests.packaging.support import enter_private_mounts, mount, run
 
-SETTINGS = {"ringmain.shards": "1", "ringmain.metrics.enable": "false"} | LATE_FENCING
+SETTINGS = {"ringmain.shards": "1", "ringmain.metrics.enable": "false"}
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
 MAP = "listener.security.protocol.map"
 Settings = dict[str, str]  # an empty value removes the key

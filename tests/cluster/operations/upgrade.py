@@ -9,6 +9,7 @@ from tests.harness.checks import require
 from tests.harness.load import Load
 from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.stalls import logged_problem
 from tests.harness.topics import compare, wait_until_replicated
 from tests.harness.transactions import Transactions
 
@@ -94,9 +95,20 @@ def rolling_upgrade_and_downgrade_under_load(cluster: Cluster) -> list[str]:
     return upgrade_and_downgrade(cluster, programs.previous_release())
 
 
-@scenario(Tier.PRODUCT, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, seconds=900, prepare=programs.latest_release)
+@scenario(Tier.PRODUCT, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, seconds=900, prepare=programs.latest_release, timed=True)
 def latest_release_is_upgraded_and_downgraded_under_load(cluster: Cluster) -> list[str]:
-    return upgrade_and_downgrade(cluster, programs.latest_release())
+    """A controller of 0.8 fences a broker whose frequent heartbeats become rare."""
+    problems = upgrade_and_downgrade(cluster, programs.latest_release())
+    return problems + [logged_problem(node, line) for node in cluster.nodes for line in node.log().splitlines() if "fencing a broker" in line]
+
+
+def release_with_first_mirrors() -> str:
+    return programs.build_release("129ee32")  # 0.7
+
+
+@scenario(Tier.PRODUCT, needs=NEEDS, nodes="Rbc,Rbc,Rbc", start=False, seconds=900, prepare=release_with_first_mirrors)
+def release_with_first_mirrors_is_upgraded_and_downgraded_under_load(cluster: Cluster) -> list[str]:
+    return upgrade_and_downgrade(cluster, release_with_first_mirrors())
 
 
 def release_with_journals_per_shard() -> str:

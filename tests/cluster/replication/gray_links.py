@@ -1,4 +1,4 @@
-"""One link between two live brokers drops packets; and a healthy cluster under full load, in which nothing may change."""
+"""One link between two live brokers drops packets, with short timers; and a healthy cluster under full load, in which nothing may change."""
 
 from __future__ import annotations
 
@@ -7,10 +7,11 @@ import time
 
 from tests.harness.load import Load, longest_stalls
 from tests.harness.network import NET, NOBODY, ip
-from tests.harness.nodes import Cluster, Node, end_with_parent, wait_for
+from tests.harness.nodes import SHORT_TIMERS, Cluster, Node, end_with_parent, wait_for
 from tests.harness.scenario import Mode, Need, Tier, scenario
 from tests.harness.stalls import TimingProblem, logged_problem
 
+SHORT = SHORT_TIMERS | {"ringmain.session.timeout.ms": "1500"}
 WAIT_MAX_SECONDS = 3.0
 REPAIR_MAX_SECONDS = 2.0
 
@@ -57,7 +58,7 @@ def without_controller(cluster: Cluster) -> list[Node]:
     return [n for n in cluster.brokers if n is not controller][:2]
 
 
-@scenario(Tier.CI, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rbc,Rbc", namespaces=True, timed=True)
+@scenario(Tier.CI, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rbc,Rbc", settings=SHORT, namespaces=True, timed=True)
 def cut_link_between_brokers_costs_seconds(cluster: Cluster) -> list[str]:
     one, other = without_controller(cluster)
     began = time.time()
@@ -67,11 +68,10 @@ def cut_link_between_brokers_costs_seconds(cluster: Cluster) -> list[str]:
     return problems
 
 
-@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rbc,Rbc", namespaces=True, timed=True)
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA], nodes="Rbc,Rbc,Rbc", settings=SHORT, namespaces=True, timed=True)
 def cut_link_to_the_active_controller_costs_seconds(cluster: Cluster) -> list[str]:
     problems = []
     for name, both_ways, seconds in (("both-ways", True, 19), ("one-way", False, 8)):
-        time.sleep(2)  # The short session applies only after four heartbeats in a row, 200 ms apart.
         controller = cluster.active_controller()
         assert controller is not None
         problems += cut_link(cluster, name, controller, without_controller(cluster)[0], both_ways, seconds)

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from tests.harness.drives import blocked_open
 from tests.harness.load import Load
-from tests.harness.nodes import LATE_FENCING, Cluster, Node, wait_for
+from tests.harness.nodes import Cluster, Node, wait_for
 from tests.harness.programs import compiled
 from tests.harness.scenario import Skip, Tier, scenario
 from tests.harness.topics import compare, produce
@@ -82,7 +82,7 @@ def one_drive_hangs(cluster: Cluster, bad: Path, hang: Hang, settings: dict[str,
     return problems + [problem for load in loads for problem in load.stop() + compare(cluster, load.topic)]
 
 
-@scenario(Tier.CI, nodes="Rb,Rbc,Rb", settings=LATE_FENCING, start=False)
+@scenario(Tier.CI, nodes="Rb,Rbc,Rb", start=False)
 def blocked_appends_do_not_stop_the_other_drive(cluster: Cluster) -> list[str]:
     bad, switch = cluster.node(1).folder / "bad", cluster.folder / "block"
     cluster.node(1).environment = {
@@ -101,7 +101,7 @@ def blocked_appends_do_not_stop_the_other_drive(cluster: Cluster) -> list[str]:
     return one_drive_hangs(cluster, bad, hang, {"ringmain.dirty.bytes": "0"})
 
 
-@scenario(Tier.CI, nodes="Rb,Rbc", settings=LATE_FENCING, start=False)
+@scenario(Tier.CI, nodes="Rb,Rbc", start=False)
 def a_blocked_segment_roll_does_not_stop_the_other_drive(cluster: Cluster) -> list[str]:
     node = cluster.node(1)
     bad = node.folder / "bad"
@@ -122,7 +122,7 @@ def a_blocked_segment_roll_does_not_stop_the_other_drive(cluster: Cluster) -> li
     return compare(cluster, "followed")
 
 
-@scenario(Tier.CI, nodes="Rb,Rbc,Rb", settings=LATE_FENCING, start=False, timed=True)
+@scenario(Tier.CI, nodes="Rb,Rbc,Rb", start=False, timed=True)
 def a_shard_that_only_follows_and_blocks_in_a_segment_roll_gets_its_broker_fenced(cluster: Cluster) -> list[str]:
     """The broker has one log directory, so its calls have no time limit."""
     node = cluster.node(1)
@@ -164,7 +164,7 @@ def frozen(place: Path) -> Iterator[None]:
         subprocess.run(["fsfreeze", "--unfreeze", place], check=True)
 
 
-@scenario(Tier.PRODUCT, nodes="Rb,Rbc,Rb", settings=LATE_FENCING, start=False)
+@scenario(Tier.PRODUCT, nodes="Rb,Rbc,Rb", start=False)
 def a_frozen_file_system_does_not_stop_the_other_drive(cluster: Cluster) -> list[str]:
     place = cluster.node(1).folder / "bad"
     with mounted(cluster.folder / "image", "2G", place):
@@ -174,7 +174,7 @@ def a_frozen_file_system_does_not_stop_the_other_drive(cluster: Cluster) -> list
             cluster.node(1).kill()
 
 
-@scenario(Tier.PRODUCT, nodes="Rb,Rbc,Rb", settings=LATE_FENCING, start=False)
+@scenario(Tier.PRODUCT, nodes="Rb,Rbc,Rb", start=False)
 def a_hung_device_does_not_stop_the_other_drive(cluster: Cluster) -> list[str]:
     """The device is a file on a frozen file system. Without a journal, its fsyncs occupy all of the kernel's workers."""
     outer, place = cluster.folder / "outer", cluster.node(1).folder / "bad"

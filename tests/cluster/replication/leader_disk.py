@@ -61,7 +61,6 @@ def block_writes(cluster: Cluster, path: str) -> list[str]:
     load = Load(cluster, "orders", default_timeouts=True)
     if not load.makes_progress(20):
         return ["a healthy leader accepts no record"]
-    time.sleep(2)  # a broker gets the short session timeout only after several frequent heartbeats
     cluster.excluded = [blocked]
     switch.touch()
     stall = longest_stalls([load], 4)[0]

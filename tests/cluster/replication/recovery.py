@@ -8,7 +8,7 @@ import subprocess
 from typing import Any
 
 from tests.harness import programs
-from tests.harness.nodes import LATE_FENCING, MANY_SHARDS, Cluster, Node, Plan, wait_for
+from tests.harness.nodes import MANY_SHARDS, Cluster, Node, Plan, wait_for
 from tests.harness.numbered_topic import await_isr, create, numbers, write
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.topics import produce, records
@@ -159,7 +159,7 @@ def two_of_three_lead_after_a_power_failure(cluster: Cluster) -> list[str]:
     return expect_records(cluster, 100)
 
 
-@scenario(Tier.CI, nodes="Rc,Rb,Rb,Rb", settings=LATE_FENCING | {"replica.high.watermark.checkpoint.interval.ms": "100"})
+@scenario(Tier.CI, nodes="Rc,Rb,Rb,Rb", settings={"replica.high.watermark.checkpoint.interval.ms": "100"})
 def an_unclean_election_takes_the_longest_log_and_the_rest_is_set_aside(cluster: Cluster) -> list[str]:
     short, longer, whole = cluster.brokers
     create(cluster, short.id, longer.id, whole.id)
@@ -247,7 +247,7 @@ def check_cordons(cluster: Cluster) -> list[str]:
     return problems
 
 
-@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=LATE_FENCING, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", start=False)
 def cordoned_brokers_get_no_partitions(cluster: Cluster) -> list[str]:
     return check_cordons(cluster)
 

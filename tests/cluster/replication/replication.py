@@ -9,7 +9,7 @@ import time
 
 from tests.harness.checks import wait_until
 from tests.harness.load import Load
-from tests.harness.nodes import MANY_SHARDS, OLDEST_KAFKA, PREVIOUS_KAFKA, STABLE_LEADERS, Cluster, Plan, wait_for
+from tests.harness.nodes import MANY_SHARDS, OLDEST_KAFKA, PREVIOUS_KAFKA, SHORT_TIMERS, STABLE_LEADERS, Cluster, Plan, wait_for
 from tests.harness.scenario import Need, Skip, Tier, scenario
 from tests.harness.stalls import TimingProblem
 from tests.harness.topics import compare, produce, records, try_create
@@ -115,7 +115,7 @@ def leader_cut_off_from_the_controllers(cluster: Cluster) -> list[str]:
     return problems + compare(cluster, "cut")
 
 
-@scenario(Tier.CI, needs=[Need.LIBRDKAFKA], namespaces=True, timed=True)
+@scenario(Tier.CI, needs=[Need.LIBRDKAFKA], settings=SHORT_TIMERS, namespaces=True, timed=True)
 def isolated_leader_redirects_its_producers(cluster: Cluster) -> list[str]:
     """Clients still reach the old leader, which cannot hear that it is replaced. Apache's keeps them for their time-out."""
     problems: list[str] = []
@@ -127,7 +127,6 @@ def isolated_leader_redirects_its_producers(cluster: Cluster) -> list[str]:
         cluster.assign(topic, [node.id, *(n.id for n in cluster.brokers if n is not node)][:3])
         cluster.wait_for_isr(topic, 3)
         load = Load(cluster, topic)
-        time.sleep(2)  # only a broker with a second of punctual heartbeats is fenced early
         if not load.makes_progress(60):
             return [*problems, f"the producer of node {node.id} does not start"]
         began = time.time()
@@ -307,7 +306,6 @@ def leader_paused_under_load(cluster: Cluster) -> list[str]:
     cluster.assign("paused", [n.id for n in cluster.expendable()[:3]], "--config", "min.insync.replicas=2")
     load = Load(cluster, "paused")
     for _ in range(2):
-        time.sleep(2)  # The short session applies only after several punctual heartbeats.
         leader = cluster.wait_for_leader("paused")
         cluster.excluded = [leader]
         leader.pause()

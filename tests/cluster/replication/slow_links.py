@@ -58,16 +58,14 @@ def long_bulk_load_in_both_directions_changes_no_isr(cluster: Cluster) -> list[s
 
 
 @scenario(Tier.CI, nodes=NODES, namespaces=True, timed=True)
-def follower_joins_again_after_a_short_outage_during_a_bulk_load(cluster: Cluster) -> list[str]:
+def follower_stays_in_sync_through_a_short_outage_during_a_bulk_load(cluster: Cluster) -> list[str]:
     assert cluster.network
     cluster.network.limit(3, MEGABITS)
-    load = start_bulk_load(cluster, [1, 2, 3], 60)
-    time.sleep(6)  # The leader measures the link.
-    cluster.excluded = [cluster.node(3)]
+    load = start_bulk_load(cluster, [1, 2, 3], 10)
+    time.sleep(3)  # The link is full by then.
     cluster.isolate(cluster.node(3))
-    cluster.wait_for_isr("bulk-1", 2)
-    time.sleep(2)
+    time.sleep(4)
     cluster.heal(cluster.node(3))
-    for partition in range(PARTITIONS):
-        cluster.wait_for_isr("bulk-1", 3, partition, seconds=25)
-    return [] if load.poll() is None else ["the load has ended early"]
+    error = load.communicate(timeout=90)[1]
+    problems = [f"the load has failed: {error[-300:]}"] if load.returncode != 0 else []
+    return problems + [logged_problem(node, line) for node in cluster.nodes for line in node.log().splitlines() if " the ISR" in line][:5]

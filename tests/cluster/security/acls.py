@@ -8,7 +8,7 @@ import subprocess
 from typing import Any
 
 from tests.harness.monitoring import get, open_metrics_ports
-from tests.harness.nodes import LATE_FENCING, Cluster, wait_for
+from tests.harness.nodes import Cluster, wait_for
 from tests.harness.registry import avro_record, start_registries
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.secure import AUTHORIZER, MODULES, Security, secure
@@ -149,7 +149,7 @@ def the_console_of_a_fenced_broker_reads_nothing_from_other_brokers(cluster: Clu
     return []
 
 
-@scenario(Tier.CI, nodes="Rc,Rb,Rb", settings=LATE_FENCING, proxies=True, start=False)
+@scenario(Tier.CI, nodes="Rc,Rb,Rb", proxies=True, start=False)
 def the_registry_of_a_cut_off_broker_gives_a_deleted_user_nothing_new(cluster: Cluster) -> list[str]:
     """But it keeps working while the whole cluster has no controller, because nobody can be deleted then."""
     security = secure(cluster, brokers="SASL_PLAINTEXT/SCRAM-SHA-256", controllers="PLAINTEXT")

@@ -17,7 +17,7 @@ from tests.harness.advice import follow, wait_until_healthy
 from tests.harness.balancer import OFF, THROTTLE, fill, throttles, wait_for_cluster, wait_for_moves
 from tests.harness.checks import must, require, require_equal, wait_until
 from tests.harness.drives import drives, fill_with_other_files, use_of
-from tests.harness.nodes import LATE_FENCING, STABLE_LEADERS, Cluster
+from tests.harness.nodes import STABLE_LEADERS, Cluster
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.secure import AUTHORIZER
 from tests.harness.topics import records
@@ -366,7 +366,7 @@ def a_drain_outlasts_a_restart_of_its_bootstrap_broker_and_the_failure_of_anothe
     return []
 
 
-@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=OFF | LATE_FENCING)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb", settings=OFF)
 def a_drain_goes_on_without_its_bootstrap_broker(cluster: Cluster) -> list[str]:
     must(cluster, "cluster", "cordon", "3")
     cluster.excluded = cluster.nodes[:2]

@@ -11,7 +11,7 @@ import time
 from typing import Any
 
 from tests.harness.gateway import Gateway
-from tests.harness.nodes import LATE_FENCING, Cluster, Node, pause_process, wait_for
+from tests.harness.nodes import Cluster, Node, pause_process, wait_for
 from tests.harness.ports import free_port
 from tests.harness.scenario import Tier, scenario
 from tests.harness.stalls import TimingProblem
@@ -186,7 +186,7 @@ def tools_report_dropped_packets(cluster: Cluster) -> list[str]:
     return tools.problems
 
 
-@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL | LATE_FENCING, start=False)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL, start=False)
 def tools_notice_shared_addresses(cluster: Cluster) -> list[str]:
     tools = Tools(cluster)
     first, second = cluster.nodes
@@ -214,7 +214,7 @@ def demo_refuses_busy_ports(cluster: Cluster) -> list[str]:
     return [] if is_refused else [f"the demo did not refuse port {port}: {done}"]
 
 
-@scenario(Tier.CI, nodes="Rbc,Rb,Rb,Rb", settings=SMALL | LATE_FENCING)
+@scenario(Tier.CI, nodes="Rbc,Rb,Rb,Rb", settings=SMALL)
 def plans_avoid_cordoned_and_fenced_brokers(cluster: Cluster) -> list[str]:
     tools = Tools(cluster)
     first, _, third, fourth = cluster.nodes
@@ -241,7 +241,7 @@ def plans_avoid_cordoned_and_fenced_brokers(cluster: Cluster) -> list[str]:
     return tools.problems
 
 
-@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL | LATE_FENCING)
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL)
 def drain_throttles_and_waits_for_what_is_in_progress(cluster: Cluster) -> list[str]:
     tools = Tools(cluster)
     first, second = cluster.nodes
@@ -262,7 +262,7 @@ def drain_throttles_and_waits_for_what_is_in_progress(cluster: Cluster) -> list[
     return tools.problems
 
 
-@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL | LATE_FENCING | {"offsets.topic.replication.factor": "1"})
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=SMALL | {"offsets.topic.replication.factor": "1"})
 def describe_warns_of_an_unreplicated_offsets_topic(cluster: Cluster) -> list[str]:
     tools = Tools(cluster)
     cluster.create("orders", replicas=2)

@@ -189,7 +189,8 @@ static void batches_fail(struct client_producer *producer, const struct sent_bat
     if (is_out_of_order && batches_may_have_gap(producer, sent))
         producer->must_restart = true;
     else if ((is_behind_gap && producer->habits->later_response == LATER_IMPLIES_EARLIER) ||
-             (error == KAFKA_ERROR_UNKNOWN_PRODUCER_ID && queue->reuses_sequences))
+             (queue->reuses_sequences &&
+              (error == KAFKA_ERROR_UNKNOWN_PRODUCER_ID || (is_out_of_order && !is_behind_gap))))
         application_recover(producer);
     else if (is_behind_gap || kafka_error_retriable(error))
         batches_retry(producer, sent, response);

@@ -354,6 +354,7 @@ static void draw(struct cluster *cluster)
     cluster->has_txns = cluster_one_in(cluster, 2);
     cluster->has_share = cluster->has_txns && cluster->seed % 2 == 0;
     cluster->has_members = cluster->seed % 3 == 1;
+    cluster->short_timers_ms = cluster_one_in(cluster, 3) ? cluster_between(cluster, 600, 2000) : 0;
     cluster->may_lose = cluster_between(cluster, 0, 7) == 0;
     cluster->dirs = cluster->sick < 0 && cluster_one_in(cluster, 2) ? 2 : 1;
     if (cluster->sick < 0 && cluster->shape.is_large)
@@ -464,6 +465,8 @@ static void run_faults(struct cluster *cluster)
         jump_clocks_in_peace(cluster);
     if (!cluster->is_short && cluster_one_in(cluster, 6))
         cluster_fail_gray(cluster);
+    else if (!cluster->is_short && !cluster->shape.is_large && cluster_one_in(cluster, 5))
+        cluster_try_silence(cluster);
     else if (cluster->shape.is_large && cluster->dirs > 1 && cluster->tiered == NULL)
         cluster_hang_drive(cluster);
     if (!cluster->is_short && !cluster->has_registry && !cluster->shape.is_large)
@@ -510,6 +513,8 @@ static void run_faults_with_racks(struct cluster *cluster)
     enum { STORM_MIN_MS = 1000, STORM_MAX_MS = 10000 };
     storm(cluster, cluster_between(cluster, STORM_MIN_MS, STORM_MAX_MS));
     cluster_await_recovery(cluster);
+    if (cluster->short_timers_ms > 0) /* they remove a follower behind a full link */
+        return;
     cluster_load_in_bulk(cluster);
     cluster_await_recovery(cluster);
 }

@@ -243,34 +243,20 @@ static void bulk_await_removal(struct bulk *bulk)
             cluster_broke(bulk->cluster, "K49: a failed follower holds up partition %d for %d ms", i, limit_ms);
 }
 
-/* The load goes on at twice the speed of the link. */
-static void bulk_await_return(struct bulk *bulk)
-{
-    for (int32_t i = 0, ms = 0; i < bulk->partition_count; i++)
-        for (; bulk_topic(bulk->cluster)->partitions[i].isr_count <
-               bulk_topic(bulk->cluster)->partitions[i].replica_count;
-             ms += BULK_STEP_MS) {
-            if (ms > BULK_TIMEOUT_MS)
-                cluster_broke(bulk->cluster, "K49: after a short outage, partition %d stays under-replicated", i);
-            if (bulk->ready_bytes <= 0)
-                bulk->ready_bytes += 2 * bulk->link_bytes_per_second * BULK_STEP_MS / 1000;
-            bulk_step(bulk);
-        }
-}
-
+/* Kafka waits for the follower, and so does Ringmain. */
 static void bulk_cut_link(struct bulk *bulk)
 {
-    cluster_cut_rack(bulk->cluster, cluster_rack_of(BULK_FAR - 1), HOST_PORT);
-    bulk_await_removal(bulk);
-    if (bulk->producer_count == 2 && 2 * bulk->value_bytes >= bulk->link_bytes_per_second) {
-        cluster_say(bulk->cluster, "bulk: the leader has measured the link, and the producer writes as fast as it can");
-        bulk->ready_bytes = (int64_t)bulk->link_bytes_per_second * 2 * BULK_TIMEOUT_MS / 1000;
-        for (int ms = 0; ms < BULK_REMOVAL_MS; ms += BULK_STEP_MS)
-            bulk_step(bulk);
+    struct cluster *cluster = bulk->cluster;
+    int cut_ms = cluster_between(cluster, 1000, 5000);
+    cluster_cut_rack(cluster, cluster_rack_of(BULK_FAR - 1), HOST_PORT);
+    for (int ms = 0; ms < 2 * cut_ms; ms += BULK_STEP_MS) {
+        if (ms >= cut_ms && ms < cut_ms + BULK_STEP_MS)
+            cluster_cut_rack(cluster, cluster_rack_of(BULK_FAR - 1), SIM_NO_PORT);
+        bulk_step(bulk);
+        if (!cluster_has_full_isrs(cluster))
+            cluster_broke(cluster, "K49: a follower has left an ISR after a short outage of its link");
     }
-    cluster_cut_rack(bulk->cluster, cluster_rack_of(BULK_FAR - 1), SIM_NO_PORT);
-    if (bulk->producer_count == 2) /* with more, a fetch takes up much of replica.lag.time.max.ms */
-        bulk_await_return(bulk);
+    bulk_lose_leaders_rack(bulk);
 }
 
 /* A follower cannot be blamed before it has the records, so they arrive at once. */

@@ -1,11 +1,6 @@
-/* K12: a single gray failure in an otherwise healthy cluster costs acks=all at most 3 s, and the ISR is complete again
- * within 2 s of the repair. Slow disks on all nodes at once change no ISR.
- *
- * The producers behave like Java's: they wait 30 s for a response, and after a failure they back off for 100 ms and
- * take the metadata of the next broker. Each writes to its own partition, and each broker leads one partition. */
-#include "tests/sim/cluster/cluster_world.h"
-
-#include "core/meta/image.h"
+/* K12: a single bad disk in an otherwise healthy cluster costs acks=all at most 3 s, and so does a failed link with
+ * short timers. The ISR is complete again within 2 s of the repair. Slow disks on all nodes at once change no ISR. */
+#include "tests/sim/cluster/cluster_gray.h"
 
 #include <stdlib.h>
 
@@ -17,27 +12,9 @@ enum {
     GRAY_TIMEOUT_MS = 30000,
     GRAY_BACKOFF_MS = 100,
     GRAY_PACE_MS = 300,
-    GRAY_CONTROLLER_PORT = 9093,
-    GRAY_ALWAYS_PPM = 1000000,
 };
 
-struct gray_producer {
-    struct asker asker;
-    int32_t partition, leader;
-    int metadata_node;
-    int64_t since_ns; /* the first attempt for the current record; 0: there is none */
-    uint8_t bytes[BATCH_BYTES];
-    struct produce_request_partition_produce_data data;
-    struct produce_request_topic_produce_data topic;
-    struct produce_request request;
-};
-
-struct cluster_gray {
-    struct gray_producer producers[NODES_MAX];
-    bool is_producing;
-};
-
-static const struct image_topic *gray_topic(const struct cluster *cluster, int node)
+const struct image_topic *gray_topic(const struct cluster *cluster, int node)
 {
     const struct image *image = cluster_image_of(cluster, node);
     return image == NULL ? NULL : image_topic_by_name(image, SLICE_LITERAL(GRAY_TOPIC));
@@ -78,38 +55,39 @@ static void gray_produce_done(struct asker *asker)
     struct produce_response response;
     bool is_acknowledged = asker_read(asker, &response) &&
                            response.responses.items[0].partition_responses.items[0].error_code == KAFKA_ERROR_NONE;
-    int pause_ms = is_acknowledged ? cluster_between(cluster, 0, GRAY_PACE_MS) : GRAY_BACKOFF_MS;
+    int pause_ms = is_acknowledged ? cluster_between(cluster, 0, cluster->gray->pace_ms) : GRAY_BACKOFF_MS;
     asker->next_ns = sim_now_ns(cluster->sim) + pause_ms * MS;
+    producer->acknowledged_count += is_acknowledged;
+    producer->failure_count += !is_acknowledged;
     if (is_acknowledged)
         producer->since_ns = 0;
     else
         producer->leader = -1;
 }
 
-/* Lets time pass. With `is_timed`, no record may wait longer than the goal. */
-static void gray_wait_ms(struct cluster *cluster, int ms, bool is_timed)
+void gray_wait_ms(struct cluster *cluster, int ms, int limit_ms)
 {
     for (int64_t until_ns = sim_now_ns(cluster->sim) + ms * MS; sim_now_ns(cluster->sim) < until_ns;) {
         cluster_pass(cluster);
         for (int i = 0; i < cluster->count; i++) {
             struct gray_producer *producer = &cluster->gray->producers[i];
             asker_turn(&producer->asker);
-            if (is_timed && producer->since_ns > 0 &&
-                sim_now_ns(cluster->sim) - producer->since_ns > GRAY_WAIT_MAX_MS * MS)
-                cluster_broke(cluster, "K12: acks=all waits more than %d ms for partition %d at broker %d",
-                              GRAY_WAIT_MAX_MS, producer->partition, producer->leader);
+            if (limit_ms > 0 && producer->since_ns > 0 && sim_now_ns(cluster->sim) - producer->since_ns > limit_ms * MS)
+                cluster_broke(cluster, "K12: acks=all waits more than %d ms for partition %d at broker %d", limit_ms,
+                              producer->partition, producer->leader);
         }
     }
 }
 
-static void gray_create_topic(struct cluster *cluster)
+static void gray_create_topic(struct cluster *cluster, const char *durability)
 {
-    struct create_topics_request_creatable_topic_config config = {.name = SLICE_LITERAL("min.insync.replicas"),
-                                                                  .value = SLICE_LITERAL("2")};
+    struct create_topics_request_creatable_topic_config configs[] = {
+        {.name = SLICE_LITERAL("min.insync.replicas"), .value = SLICE_LITERAL("2")},
+        {.name = SLICE_LITERAL("ringmain.durability"), .value = slice_from_string(durability)}};
     struct create_topics_request_creatable_topic topic = {.name = SLICE_LITERAL(GRAY_TOPIC),
                                                           .num_partitions = cluster->count,
                                                           .replication_factor = REPLICAS,
-                                                          .configs = {&config, 1}};
+                                                          .configs = {configs, COUNT_OF(configs)}};
     struct create_topics_request request = {.topics = {&topic, 1}, .timeout_ms = CALL_MS};
     struct create_topics_response response;
     cluster->right_by_ns = sim_now_ns(cluster->sim) + CALM_MS * MS;
@@ -126,6 +104,7 @@ static void gray_open_producers(struct cluster *cluster)
 {
     cluster->gray = calloc(1, sizeof *cluster->gray);
     cluster->gray->is_producing = true;
+    cluster->gray->pace_ms = GRAY_PACE_MS;
     for (int i = 0; i < cluster->count; i++) {
         struct gray_producer *producer = &cluster->gray->producers[i];
         producer->data.index = producer->partition = i;
@@ -142,14 +121,30 @@ static void gray_open_producers(struct cluster *cluster)
     }
 }
 
+void gray_begin(struct cluster *cluster, const char *durability)
+{
+    enum { WARM_UP_MS = 700 };
+    gray_create_topic(cluster, durability);
+    gray_open_producers(cluster);
+    gray_wait_ms(cluster, WARM_UP_MS + cluster_between(cluster, 0, WARM_UP_MS), GRAY_WAIT_MAX_MS);
+}
+
+void gray_end(struct cluster *cluster, int limit_ms)
+{
+    cluster->gray->is_producing = false;
+    for (int i = 0; i < cluster->count; i++)
+        while (cluster->gray->producers[i].since_ns > 0)
+            gray_wait_ms(cluster, GRAY_STEP_MS, limit_ms);
+}
+
 /* ---- faults ------------------------------------------------------------------------------------------------------ */
 
-static struct sim_disk_faults *gray_disk(struct cluster *cluster, int node)
+struct sim_disk_faults *gray_disk(struct cluster *cluster, int node)
 {
     return sim_disk_faults(sim_node_disk(cluster->hosts[node].node));
 }
 
-static void gray_cut_link(struct cluster *cluster, int node, int ms)
+static void gray_cut_link(struct cluster *cluster, int node, int ms, int limit_ms)
 {
     static const int ports[] = {SIM_EVERY_PORT, SIM_EVERY_PORT, HOST_PORT, GRAY_CONTROLLER_PORT};
     int other = (node + cluster_between(cluster, 1, cluster->count - 1)) % cluster->count;
@@ -160,7 +155,7 @@ static void gray_cut_link(struct cluster *cluster, int node, int ms)
                 ms, port, is_both_ways ? ", both ways" : "");
     sim_block_port(cluster->sim, from, to, port);
     sim_block_port(cluster->sim, to, from, is_both_ways ? port : SIM_NO_PORT);
-    gray_wait_ms(cluster, ms, true);
+    gray_wait_ms(cluster, ms, limit_ms);
     sim_block_port(cluster->sim, from, to, SIM_NO_PORT);
     sim_block_port(cluster->sim, to, from, SIM_NO_PORT);
 }
@@ -171,7 +166,7 @@ static void gray_hang_disk(struct cluster *cluster, int node, int ms)
     cluster_say(cluster, "gray: the disk of node %d %s for %d ms", node + 1, is_frozen ? "is frozen" : "hangs", ms);
     gray_disk(cluster, node)->spares_buffered_writes = !is_frozen;
     gray_disk(cluster, node)->hangs_until_ns = sim_now_ns(cluster->sim) + ms * MS;
-    gray_wait_ms(cluster, ms, true);
+    gray_wait_ms(cluster, ms, GRAY_WAIT_MAX_MS);
 }
 
 static void gray_slow_disk(struct cluster *cluster, int node, int ms)
@@ -182,12 +177,12 @@ static void gray_slow_disk(struct cluster *cluster, int node, int ms)
     disk->slow_ppm = GRAY_ALWAYS_PPM;
     disk->slow_ns = slow_ms * MS;
     disk->spares_buffered_writes = true;
-    gray_wait_ms(cluster, ms, true);
+    gray_wait_ms(cluster, ms, GRAY_WAIT_MAX_MS);
     disk->slow_ppm = 0;
-    gray_wait_ms(cluster, slow_ms, true); /* operations that have begun stay slow */
+    gray_wait_ms(cluster, slow_ms, GRAY_WAIT_MAX_MS); /* operations that have begun stay slow */
 }
 
-static int64_t gray_sum_partition_epochs(const struct cluster *cluster)
+int64_t gray_sum_partition_epochs(const struct cluster *cluster)
 {
     const struct image_topic *topic = gray_topic(cluster, 0);
     int64_t sum = 0;
@@ -196,7 +191,7 @@ static int64_t gray_sum_partition_epochs(const struct cluster *cluster)
     return sum;
 }
 
-static bool gray_has_default_lag_time(const struct cluster *cluster)
+bool gray_has_default_lag_time(const struct cluster *cluster)
 {
     enum { DEFAULT_MS = 30000 };
     for (int i = 0; i < cluster->count; i++)
@@ -214,7 +209,7 @@ static void gray_hang_all_disks(struct cluster *cluster, int ms)
         gray_disk(cluster, i)->hangs_until_ns = sim_now_ns(cluster->sim) + (ms + cluster_between(cluster, 0, 100)) * MS;
         gray_disk(cluster, i)->spares_buffered_writes = true;
     }
-    gray_wait_ms(cluster, ms + GRAY_REPAIR_MAX_MS, false);
+    gray_wait_ms(cluster, ms + GRAY_REPAIR_MAX_MS, 0);
     if (gray_has_default_lag_time(cluster) && gray_sum_partition_epochs(cluster) != epochs)
         cluster_broke(cluster, "K12: a stall of all disks has changed a leader or an ISR");
 }
@@ -231,9 +226,9 @@ static void gray_fill_disk(struct cluster *cluster, int node, int ms)
 {
     cluster_say(cluster, "gray: the disk of node %d is full for %d ms", node + 1, ms);
     gray_set_full(cluster, node, true);
-    gray_wait_ms(cluster, ms, true);
+    gray_wait_ms(cluster, ms, GRAY_WAIT_MAX_MS);
     gray_set_full(cluster, node, false);
-    gray_wait_ms(cluster, GRAY_MEASURE_MS, true);
+    gray_wait_ms(cluster, GRAY_MEASURE_MS, GRAY_WAIT_MAX_MS);
 }
 
 /* No leader is better than another, so leadership must stop moving. Each broker tries at most four times in this time.
@@ -245,24 +240,23 @@ static void gray_fill_all_disks(struct cluster *cluster, int ms)
     cluster_say(cluster, "gray: all disks are full for %d ms", ms);
     for (int i = 0; i < cluster->count; i++)
         gray_set_full(cluster, i, true);
-    gray_wait_ms(cluster, ms, false);
+    gray_wait_ms(cluster, ms, 0);
     if (gray_topic(cluster, 0)->partitions[0].leader_epoch > epoch + ATTEMPTS * REPLICAS)
         cluster_broke(cluster, "K12: leadership keeps moving between full disks");
     for (int i = 0; i < cluster->count; i++)
         gray_set_full(cluster, i, false);
-    gray_wait_ms(cluster, RECOVERY_MS, false);
+    gray_wait_ms(cluster, RECOVERY_MS, 0);
 }
 
 /* ---- the episode ------------------------------------------------------------------------------------------------- */
 
 void cluster_fail_gray(struct cluster *cluster)
 {
-    enum { WARM_UP_MS = 700, STEP_MS = 20 };
     int node = cluster_between(cluster, 0, cluster->count - 1), ms = cluster_between(cluster, 3000, 19000);
     int kind = cluster_between(cluster, 0, 7);
-    gray_create_topic(cluster);
-    gray_open_producers(cluster);
-    gray_wait_ms(cluster, WARM_UP_MS + cluster_between(cluster, 0, WARM_UP_MS), true);
+    /* By default a failed link is waited out, as in Kafka. */
+    int wait_ms = GRAY_WAIT_MAX_MS + (kind > 4 && cluster->short_timers_ms == 0 ? ms : 0);
+    gray_begin(cluster, "flushed");
     if (kind == 0)
         gray_hang_all_disks(cluster, ms / 4);
     else if (kind == 1)
@@ -274,19 +268,16 @@ void cluster_fail_gray(struct cluster *cluster)
     else if (kind == 4)
         gray_fill_all_disks(cluster, ms);
     else
-        gray_cut_link(cluster, node, ms);
+        gray_cut_link(cluster, node, ms, wait_ms);
     cluster_say(cluster, "gray: repaired");
     /* A tiered replica that has fallen behind the leader's local start backs off between its downloads. */
     int limit_ms = cluster->tiered != NULL ? 3 * GRAY_REPAIR_MAX_MS : GRAY_REPAIR_MAX_MS;
-    for (int waited_ms = 0; !cluster_is_in_sync(cluster); waited_ms += STEP_MS) {
+    for (int waited_ms = 0; !cluster_is_in_sync(cluster); waited_ms += GRAY_STEP_MS) {
         if (waited_ms >= limit_ms)
             cluster_broke(cluster, "K12: partitions are under-replicated %d ms after the repair", waited_ms);
-        gray_wait_ms(cluster, STEP_MS, true);
+        gray_wait_ms(cluster, GRAY_STEP_MS, wait_ms);
     }
-    cluster->gray->is_producing = false;
-    for (int i = 0; i < cluster->count; i++)
-        while (cluster->gray->producers[i].since_ns > 0)
-            gray_wait_ms(cluster, STEP_MS, true);
+    gray_end(cluster, wait_ms);
 }
 
 void cluster_close_gray(struct cluster *cluster)

@@ -175,7 +175,7 @@ static void check_superset(const struct cluster *cluster, const struct partition
         return;
     for (int32_t i = 0; i < image->isr_count; i++) {
         const struct replica *replica = replicas_find(leader->replicas, image->isr[i]);
-        if (replica == NULL || !(replica->in_isr || replica->joins))
+        if (replica == NULL || !replica_is_in_maximal_isr(replica))
             cluster_broke(cluster, "K1: ReplicationQuorumSuperset: the leader of partition %d does not wait for %d",
                           leader->index, image->isr[i]);
     }

@@ -6,7 +6,7 @@
  * dropped packets are retransmitted with TCP's backoff.
  *
  * K15: a firewall in front of a broker's port fences nobody, whatever happens to the active controller. Without one,
- * the broker on the node of a killed active controller is fenced within 1.5 s. */
+ * the broker on the node of a killed active controller is fenced within 0.3 s. */
 #include "tests/sim/cluster/cluster_world.h"
 
 #include "io/sim/sim_routes.h"
@@ -15,7 +15,8 @@
 #include <stdio.h>
 
 enum {
-    NETWORK_FAIL_OVER_MS = 1500,
+    NETWORK_FAIL_OVER_MS = 300,
+    NETWORK_NAMES_MS = 1500,
     NETWORK_WATCH_MS = 4000,
     NETWORK_SETTLE_MS = 300,
     NETWORK_STEP_MS = 5,
@@ -168,7 +169,7 @@ static void network_expect_fail_over(struct cluster *cluster, int active)
 
 void cluster_try_firewall(struct cluster *cluster)
 {
-    cluster_wait_ms(cluster, NETWORK_SETTLE_MS + NETWORK_FAIL_OVER_MS * cluster->network.has_names);
+    cluster_wait_ms(cluster, NETWORK_SETTLE_MS + NETWORK_NAMES_MS * cluster->network.has_names);
     int active = network_active_controller(cluster);
     if (active < 0)
         cluster_broke(cluster, "K15: a healthy cluster has no active controller");

@@ -169,6 +169,10 @@ void cluster_open_node(struct cluster *cluster, int i)
     set(&settings, "ringmain.write.buffer.bytes=%d", 256 << cluster_between(cluster, 0, 4));
     set(&settings, "replica.lag.time.max.ms=%d",
         cluster->has_racks || cluster_one_in(cluster, 2) ? 30000 : cluster_between(cluster, 600, 5000));
+    if (cluster->short_timers_ms > 0) {
+        set(&settings, "ringmain.session.timeout.ms=%d", cluster->short_timers_ms);
+        set(&settings, "ringmain.replica.stall.time.max.ms=%d", cluster->short_timers_ms);
+    }
     set(&settings, "replica.fetch.backoff.ms=%d", cluster_between(cluster, 10, 1000));
     if (cluster->balancing == NULL) { /* they would take precedence over its throttle */
         set(&settings, "leader.replication.throttled.rate=%d", cluster_between(cluster, 2, 20) * 500000);

@@ -5,6 +5,7 @@
  *   cluster_nodes.c    settings; nodes that come and go
  *   cluster_faults.c   what goes wrong
  *   cluster_gray.c     one link or disk fails, and the time that this costs is limited
+ *   cluster_silence.c  outages that Kafka waits out; followers that return
  *   cluster_racks.c    racks fail, and the links between them are slow
  *   cluster_bulk.c     a load that exceeds such a link
  *   cluster_replaced.c paused coordinators and leaders; a crash after a disk replacement
@@ -246,6 +247,7 @@ struct cluster {
     int writer_count, think_ms;
     int64_t next_tick_ns, next_trouble_ns, right_by_ns;
     int trouble_every_ms;
+    int short_timers_ms; /* ringmain.session.timeout.ms and ringmain.replica.stall.time.max.ms; 0: the defaults */
     bool cuts, blocks, stalls, stops, clocks, moves, deletes, snapshots, compacts, makes_topics, replaces_disk;
     bool undeletes;
     bool scrubs; /* cluster_scrub.h */
@@ -293,7 +295,8 @@ void cluster_lose_ends(struct cluster *cluster, int i);
 
 /* ---- cluster_gray.c ---------------------------------------------------------------------------------------------- */
 
-void cluster_fail_gray(struct cluster *cluster); /* at most once in a seed, while the cluster is healthy */
+void cluster_fail_gray(struct cluster *cluster);   /* at most once in a seed, while the cluster is healthy */
+void cluster_try_silence(struct cluster *cluster); /* cluster_silence.c; instead of that */
 void cluster_close_gray(struct cluster *cluster);
 
 /* ---- cluster_identity.c: in a calm cluster; false: not possible in this seed ------------------------------------- */

@@ -23,7 +23,8 @@ WIRE_SCHEMA(broker_heartbeat_request, BrokerHeartbeatRequest, 63, 0, 2, 0)
     ONE(M, i16, error_code, 0, LAST, NEVER, UNTAGGED, 0)                                                               \
     ONE(M, bool, is_caught_up, 0, LAST, NEVER, UNTAGGED, 0)                                                            \
     ONE(M, bool, is_fenced, 0, LAST, NEVER, UNTAGGED, 1)                                                               \
-    ONE(M, bool, should_shut_down, 0, LAST, NEVER, UNTAGGED, 0)
+    ONE(M, bool, should_shut_down, 0, LAST, NEVER, UNTAGGED, 0)                                                        \
+    ONE(M, i32, ringmain_session_timeout_ms, 0, LAST, NEVER, 1000, 0) /* only to Ringmain's brokers */
 WIRE_STRUCT(broker_heartbeat_response, BROKER_HEARTBEAT_RESPONSE)
 
 WIRE_SCHEMA(broker_heartbeat_response, BrokerHeartbeatResponse, 63, 0, 2, 0)

@@ -44,7 +44,8 @@ WIRE_STRUCT(fetch_request_forgotten_topic, FETCH_REQUEST_FORGOTTEN_TOPIC)
     ONE(M, i32, session_epoch, 7, LAST, NEVER, UNTAGGED, -1)                                \
     MANY(M, fetch_request_fetch_topic, topics, 0, LAST, NEVER, UNTAGGED)                    \
     MANY(M, fetch_request_forgotten_topic, forgotten_topics_data, 7, LAST, NEVER, UNTAGGED) \
-    ONE(M, str, rack_id, 11, LAST, NEVER, UNTAGGED, 0)
+    ONE(M, str, rack_id, 11, LAST, NEVER, UNTAGGED, 0)                                      \
+    ONE(M, bool, ringmain_has_bad_disk, 15, LAST, NEVER, 1000, 0) /* not Kafka's */
 WIRE_STRUCT(fetch_request, FETCH_REQUEST)
 
 WIRE_SCHEMA(fetch_request, FetchRequest, 1, 4, 18, 12)

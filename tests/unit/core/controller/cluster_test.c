@@ -170,86 +170,36 @@ static void who_is_silent_is_fenced(void **state)
     assert_int_equal(first_partition(cluster, "t")->leader_epoch, 1);
 }
 
-/* As Ringmain's brokers do; Kafka's are given the time that Kafka gives them. */
-static void beat_steadily(struct cluster *cluster, int32_t id, int times)
-{
-    for (int i = 0; i < times; i++) {
-        cluster->now_ms += 200;
-        unfence(cluster, id);
-    }
-}
-
-static void who_is_heard_often_is_missed_early(void **state)
-{
-    struct cluster *cluster = *state;
-    beat_steadily(cluster, 2, 5);
-    assert_int_equal(sessions_next_deadline(&cluster->sessions, cluster->image), cluster->now_ms + 250);
-    assert_null(sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms + 249));
-    assert_int_equal(sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms + 250)->id, 2);
-    assert_null(
-        sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms + 251)); /* somebody asks it now */
-    assert_int_equal(sessions_next_deadline(&cluster->sessions, cluster->image), cluster->now_ms + 2000);
-    cluster->now_ms += 1999;
-    unfence(cluster, 2); /* late, but there: it gets the time of the others until it is steady again */
-    assert_int_equal(sessions_next_deadline(&cluster->sessions, cluster->image), 10000);
-    assert_true(sessions_is_alive(&cluster->sessions, 2, cluster->now_ms + 8999));
-}
-
-static void start_with_rapid_heartbeats(struct cluster *cluster, int32_t id)
-{
-    for (int i = 0; i < 8; i++) {
-        cluster->now_ms += 10;
-        fence(cluster, id);
-    }
-    unfence(cluster, id);
-}
-
-static void ringmain_has_the_short_session_as_soon_as_it_is_unfenced(void **state)
+static void a_late_heartbeat_starts_one_probe_and_does_not_shorten_the_session(void **state)
 {
     struct cluster *cluster = *state;
     cluster->memory_bytes = 1 << 30;
-    start_with_rapid_heartbeats(cluster, 2);
-    assert_int_equal(sessions_next_deadline(&cluster->sessions, cluster->image), cluster->now_ms + 250);
+    cluster->sessions.ringmain_timeout_ms = 9000;
+    assert_int_equal(cluster_heartbeat(cluster, 2, false, false).ringmain_session_timeout_ms, 9000);
+    int64_t late_ms = cluster->now_ms + SESSIONS_LATE_MS;
+    assert_int_equal(sessions_next_deadline(&cluster->sessions, cluster->image), late_ms);
+    assert_null(sessions_next_suspect(&cluster->sessions, cluster->image, late_ms - 1));
+    assert_int_equal(sessions_next_suspect(&cluster->sessions, cluster->image, late_ms)->id, 2);
+    assert_null(sessions_next_suspect(&cluster->sessions, cluster->image, late_ms + 1));
+    assert_true(sessions_is_alive(&cluster->sessions, 2, cluster->now_ms + 8999));
+    assert_false(sessions_is_alive(&cluster->sessions, 2, cluster->now_ms + 9000));
 }
 
-static void kafka_keeps_its_session_after_the_rapid_heartbeats_of_its_start(void **state)
+static void a_ringmain_broker_gets_the_short_session_and_is_told_so(void **state)
 {
     struct cluster *cluster = *state;
-    start_with_rapid_heartbeats(cluster, 2);
+    cluster->memory_bytes = 1 << 30;
+    assert_int_equal(cluster_heartbeat(cluster, 2, false, false).ringmain_session_timeout_ms, 2000);
+    assert_true(sessions_is_alive(&cluster->sessions, 2, cluster->now_ms + 1999));
+    assert_false(sessions_is_alive(&cluster->sessions, 2, cluster->now_ms + 2000));
+}
+
+static void a_kafka_broker_keeps_its_session_beside_a_short_one(void **state)
+{
+    struct cluster *cluster = *state;
+    assert_int_equal(cluster_heartbeat(cluster, 2, false, false).ringmain_session_timeout_ms, 0);
     assert_null(sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms + 2000));
     assert_true(sessions_is_alive(&cluster->sessions, 2, cluster->now_ms + 8999));
-}
-
-/* It is heard of again so long after it was missed. Then it has to send that many heartbeats before its silence tells:
- * `growth` times as many each time. */
-static void miss_thrice(struct cluster *cluster, int64_t silent_ms, int growth)
-{
-    bool fenced;
-    for (int32_t other = 1; other <= 4; other++)
-        if (other != 2)
-            fence(cluster, other);
-    for (int time = 0, needed = 4; time < 3; time++, needed *= growth) {
-        cluster->now_ms += silent_ms - 200;
-        beat_steadily(cluster, 2, needed); /* the first one opens the session, or comes late */
-        assert_null(sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms + 1000));
-        beat_steadily(cluster, 2, 1);
-        assert_non_null(sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms + 1000));
-        sessions_expire_early(&cluster->sessions, 2);
-        struct controller controller = cluster_controller(cluster);
-        assert_int_equal(controller_fence_expired(&controller, &cluster->sessions, cluster->now_ms, &fenced), ERR_OK);
-        cluster_commit(cluster, &controller.records);
-        assert_true(fenced && image_broker_by_id(cluster->image, 2)->fenced);
-    }
-}
-
-static void who_was_missed_and_was_only_slow_is_doubted_later(void **state)
-{
-    miss_thrice(*state, 1999, 4);
-}
-
-static void who_was_missed_and_had_hung_is_doubted_as_before(void **state)
-{
-    miss_thrice(*state, 2000, 1);
 }
 
 static void a_controller_that_has_hung_fences_nobody_for_it(void **state)
@@ -698,11 +648,9 @@ int main(void)
         CLUSTER_TEST(a_second_process_with_the_same_id_is_refused),
         CLUSTER_TEST(a_broker_that_was_stopped_while_it_started_registers_again_at_once),
         CLUSTER_TEST(who_is_silent_is_fenced),
-        CLUSTER_TEST(who_is_heard_often_is_missed_early),
-        CLUSTER_TEST(ringmain_has_the_short_session_as_soon_as_it_is_unfenced),
-        CLUSTER_TEST(kafka_keeps_its_session_after_the_rapid_heartbeats_of_its_start),
-        CLUSTER_TEST(who_was_missed_and_was_only_slow_is_doubted_later),
-        CLUSTER_TEST(who_was_missed_and_had_hung_is_doubted_as_before),
+        CLUSTER_TEST(a_late_heartbeat_starts_one_probe_and_does_not_shorten_the_session),
+        CLUSTER_TEST(a_ringmain_broker_gets_the_short_session_and_is_told_so),
+        CLUSTER_TEST(a_kafka_broker_keeps_its_session_beside_a_short_one),
         CLUSTER_TEST(a_controller_that_has_hung_fences_nobody_for_it),
         CLUSTER_TEST(a_broker_says_where_its_replicas_lie),
         CLUSTER_TEST(a_broker_stops_when_the_others_know_their_leaders),

@@ -610,14 +610,14 @@ static void a_failed_broker_is_fenced_when_another_member_is_known_to_live(void 
 {
     struct cluster *cluster = *state;
     cluster->now_ms += 100;
-    sessions_expire_early(&cluster->sessions, 1);
+    sessions_expire(&cluster->sessions, 1);
     assert_false(fence_expired(cluster));
     assert_int_equal(cluster_register(cluster, 1, 2, NO_MARKER), KAFKA_ERROR_NOT_CONTROLLER);
     for (int32_t id = 2; id <= 4; id++)
         assert_int_equal(sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms)->id, id);
     assert_null(sessions_next_suspect(&cluster->sessions, cluster->image, cluster->now_ms));
     assert_true(sessions_next_deadline(&cluster->sessions, cluster->image) > cluster->now_ms);
-    sessions_expire_early(&cluster->sessions, 2);
+    sessions_expire(&cluster->sessions, 2);
     sessions_confirm(&cluster->sessions, 4, cluster->now_ms);
     assert_false(fence_expired(cluster));
     sessions_confirm(&cluster->sessions, 3, cluster->now_ms);

@@ -4,6 +4,8 @@
 #include "core/partition/read_watch.h"
 #include "core/shard/internal.h"
 #include "io/reactor/backend.h"
+#include "io/base/duration.h"
+#include "tests/support/marks.h"
 #include "tests/unit/core/partition/replicated.h"
 
 static int16_t fetch_as(int32_t id, int64_t offset, struct partition_read *read)
@@ -329,18 +331,10 @@ static int64_t high_watermark_after_restart_of_follower(void)
 
 static void the_high_watermark_does_not_wait_for_the_backlog_of_a_restarted_follower(void **state)
 {
-    broker.ringmain_replica_stall_time_max_ms = 2000;
     assert_int_equal(high_watermark_after_restart_of_follower(), 2);
     assert_false(partition_isr_propose(first(), false));
     fetched(3, 2);
     assert_true(partition_isr_propose(first(), false));
-    broker.ringmain_replica_stall_time_max_ms = 0;
-}
-
-static void without_early_removal_the_high_watermark_waits_for_it_as_in_kafka(void **state)
-{
-    broker.ringmain_replica_stall_time_max_ms = 0;
-    assert_int_equal(high_watermark_after_restart_of_follower(), 0);
 }
 
 /* The controller may have let him in, and may elect him. */
@@ -574,6 +568,25 @@ static bool is_stalled_after(struct stalled_disk *disk, struct sent *sent, int64
     return disk->waited_ns > 0;
 }
 
+static void a_pause_of_the_process_does_not_make_its_disk_stalled(void **state)
+{
+    struct stalled_disk disk = {0};
+    struct sent sent;
+    broker.ringmain_replica_stall_time_max_ms = -1;
+    led_by(1, 5, 3, 3);
+    send_batch(&sent, -1, -1, -1, 2);
+    partition_append_queue(first());
+    stalled_disk_note_delay(&data->context, 100 * NS_PER_MS);
+    assert_true(is_stalled_after(&disk, &sent, 2000, 2));
+    marks_reset();
+    stalled_disk_note_delay(&data->context, 2000 * NS_PER_MS);
+    assert_false(is_stalled_after(&disk, &sent, 2000, 2));
+    assert_mark_reached(pause_does_not_count_as_stalled_disk);
+    broker.ringmain_replica_stall_time_max_ms = 0;
+    led_by(2, 6, 3, 3);
+    assert_int_equal(sent.answers, 1);
+}
+
 static void a_disk_is_stalled_only_when_enough_followers_are_much_faster(void **state)
 {
     struct stalled_disk disk = {0};
@@ -707,7 +720,6 @@ int main(void)
         ON_DISK(a_consumer_is_sent_to_the_replica_of_its_rack_that_has_most),
         ON_DISK(a_follower_that_waits_is_woken_by_an_append),
         ON_DISK(the_high_watermark_does_not_wait_for_the_backlog_of_a_restarted_follower),
-        ON_DISK(without_early_removal_the_high_watermark_waits_for_it_as_in_kafka),
         ON_DISK(who_is_asked_into_the_isr_counts_whatever_else_changes_in_the_topic),
         ON_DISK(a_roll_call_is_answered_by_fetches_that_were_sent_after_it),
         ON_DISK(a_roll_call_fails_with_too_few_in_sync_and_under_another_leader),
@@ -720,6 +732,7 @@ int main(void)
         ON_DISK(a_new_epoch_begins_after_the_batches_that_are_being_written),
         ON_DISK(a_former_leader_fetches_after_the_batches_that_it_was_writing),
         ON_DISK(a_leader_without_memory_for_its_replicas_acknowledges_nothing_alone),
+        ON_DISK(a_pause_of_the_process_does_not_make_its_disk_stalled),
         ON_DISK(a_disk_is_stalled_only_when_enough_followers_are_much_faster),
         ON_DISK(a_leader_that_has_stepped_down_stays_down_until_the_next_leader_epoch),
     };

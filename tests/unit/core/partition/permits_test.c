@@ -1,10 +1,10 @@
 /* Goal: the permits of a log follow the table, no waiter starves, and the manual has the same table. */
 #include "core/partition/permits.h"
 #include "io/base/prng.h"
+#include "tests/support/page_table.h"
 #include "tests/support/test.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #define ONE(name) PERMIT_BIT(PERMIT_##name)
 static const struct row {
@@ -211,26 +211,7 @@ static void print_table(FILE *out)
 
 static void the_table_in_the_manual_is_that_of_the_code(void **state)
 {
-    static char page[1 << 17], expected[1 << 17];
-    FILE *file = fopen("docs/ARCHITECTURE.md", "r");
-    assert_non_null(file);
-    assert_true(fread(page, 1, sizeof(page) - 1, file) < sizeof(page) - 1);
-    fclose(file);
-    const char *table = strstr(page, "| activity |");
-    assert_non_null(table);
-    FILE *out = fmemopen(expected, sizeof(expected), "w");
-    fwrite(page, 1, (size_t)(table - page), out);
-    print_table(out);
-    fputs(strstr(table, "\n\n") + 1, out);
-    fclose(out);
-    if (getenv("RINGMAIN_WRITE_DOCS") == NULL) {
-        assert_string_equal(page, expected); /* stale: make docs */
-        return;
-    }
-    file = fopen("docs/ARCHITECTURE.md", "w");
-    assert_non_null(file);
-    fputs(expected, file);
-    fclose(file);
+    assert_table_in_page("docs/ARCHITECTURE.md", "| activity |", print_table);
 }
 
 int main(void)

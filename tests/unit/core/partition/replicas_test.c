@@ -1,7 +1,11 @@
 /* Goal: a leader's rules of Kafka 4.3.1 for high watermark and ISR, each by hand. Replicas are 1 (the leader), 2 and 3;
  * times are in milliseconds, replica.lag.time.max.ms is 30000. */
 #include "core/partition/leader/replicas.h"
+#include "tests/support/marks.h"
+#include "tests/support/page_table.h"
 #include "tests/support/test.h"
+
+#include <stdio.h>
 
 static const int32_t ids[] = {1, 2, 3, 4};
 static struct {
@@ -18,7 +22,7 @@ static int set_up(void **state)
     leader = (struct replicas_leader){.end_offset = 100, .counted_offset = 100, .lag_ns = 30000, .min_in_sync = 1};
     replicas_lead(replicas, 1, ids, 3, ids, 2, 50, 40, 0); /* 1 and 2 are in sync */
     for (int i = 0; i < 3; i++)
-        replicas->items[i].may_join = true;
+        replica_set_eligible(&replicas->items[i], true);
     return 0;
 }
 
@@ -26,6 +30,7 @@ static int64_t fetched(int32_t id, int64_t offset, int64_t now)
 {
     leader.now_ns = now;
     replicas_fetched(replicas, replicas_find(replicas, id), offset, 0, 7, &leader);
+    replicas_check(replicas);
     return replicas_high_watermark(replicas, &leader);
 }
 
@@ -60,8 +65,8 @@ static void who_is_about_to_join_is_waited_for(void **state)
 {
     assert_int_equal(fetched(3, 100, 1), 40);
     written(120);
-    assert_int_equal(fetched(2, 120, 2), 100);    /* 3 is caught up by time */
-    replicas_find(replicas, 3)->may_join = false; /* fenced */
+    assert_int_equal(fetched(2, 120, 2), 100);               /* 3 is caught up by time */
+    replica_set_eligible(replicas_find(replicas, 3), false); /* fenced */
     assert_int_equal(replicas_high_watermark(replicas, &leader), 120);
 }
 
@@ -117,7 +122,7 @@ static void who_lags_too_long_leaves(void **state)
     assert_int_equal(replicas_high_watermark(replicas, &leader), 40);
     assert_false(replicas_open_change(replicas, &leader, true)); /* one at a time */
     replicas_take_isr(replicas, ids, 1);
-    replicas_find(replicas, 2)->may_join = false;
+    replica_set_eligible(replicas_find(replicas, 2), false);
     assert_int_equal(replicas_high_watermark(replicas, &leader), 100);
 }
 
@@ -137,9 +142,9 @@ static void who_caught_up_joins(void **state)
     fetched(3, 59, 2);
     assert_false(replicas_open_change(replicas, &leader, false));
     fetched(3, 60, 3);
-    replicas_find(replicas, 3)->may_join = false;
+    replica_set_eligible(replicas_find(replicas, 3), false);
     assert_false(replicas_open_change(replicas, &leader, false));
-    replicas_find(replicas, 3)->may_join = true;
+    replica_set_eligible(replicas_find(replicas, 3), true);
     assert_true(replicas_open_change(replicas, &leader, false));
     assert_int_equal(replicas_maximal_count(replicas), 3);
     assert_int_equal(replicas_committed_count(replicas), 2);
@@ -201,11 +206,119 @@ static void deleted_records_are_gone_when_all_have_moved_their_start(void **stat
     assert_int_equal(replicas_lowest_start(replicas, 30), -1);
     replicas_fetched(replicas, replicas_find(replicas, 3), 100, 20, 7, &leader);
     assert_int_equal(replicas_lowest_start(replicas, 30), 20);
-    replicas_find(replicas, 3)->may_join = false;
+    replica_set_eligible(replicas_find(replicas, 3), false);
     assert_int_equal(replicas_lowest_start(replicas, 30), 30);
     replicas_fetched(replicas, replicas_find(replicas, 2), 100, 10, 7, &leader);
-    replicas_find(replicas, 2)->may_join = false; /* it is in sync all the same */
+    replica_set_eligible(replicas_find(replicas, 2), false); /* it is in sync all the same */
     assert_int_equal(replicas_lowest_start(replicas, 30), 10);
+}
+
+static void a_returning_follower_holds_the_watermark_only_after_it_has_caught_up_once(void **state)
+{
+    replicas_take_isr(replicas, ids, 3);
+    fetched(3, 100, 1);
+    replicas_take_isr(replicas, ids, 2);
+    written(5000);
+    assert_int_equal(fetched(2, 5000, 1000), 5000);
+    fetched(3, 100, 2000); /* the end at its previous fetch, which was before it left */
+    written(5100);
+    fetched(3, 4000, 2300);
+    assert_int_equal(fetched(2, 5100, 2300), 5100);
+    written(5200);
+    fetched(2, 5200, 2500);
+    fetched(3, 5100, 2600);
+    written(5300);
+    assert_int_equal(fetched(2, 5300, 2700), 5200); /* however long its round trip is */
+    fetched(3, 5200, 9000);
+    assert_true(replicas_open_change(replicas, &leader, false));
+}
+
+static void a_follower_that_restarts_outside_the_isr_has_to_catch_up_again(void **state)
+{
+    fetched(3, 100, 1);
+    written(5000);
+    replicas_fetched(replicas, replicas_find(replicas, 3), 100, 0, 8, &leader);
+    assert_int_equal(fetched(2, 5000, 2), 5000);
+}
+
+static void a_proposal_names_the_process_that_has_caught_up(void **state)
+{
+    struct replica *follower = replicas_find(replicas, 3);
+    marks_reset();
+    fetched(2, 100, 1);
+    fetched(3, 100, 1);
+    assert_true(replicas_open_change(replicas, &leader, false));
+    replicas_fetched(replicas, follower, 10, 0, 8, &leader);
+    assert_int_equal(replica_proposed_epoch(follower), 7);
+    assert_mark_reached(follower_restarts_while_it_joins);
+    replicas_drop_change(replicas);
+    replicas_fetched(replicas, follower, 100, 0, 8, &leader);
+    assert_true(replicas_open_change(replicas, &leader, false));
+    assert_int_equal(replica_proposed_epoch(follower), 8);
+}
+
+static void a_follower_that_stays_a_few_fetches_behind_does_not_lag_and_one_that_falls_back_does(void **state)
+{
+    int64_t now = 0;
+    written(1000);
+    for (; now < 3 * leader.lag_ns; now += 250) {
+        written(leader.end_offset + 100);
+        fetched(2, leader.end_offset - 1000, now);
+        assert_false(replicas_open_change(replicas, &leader, true));
+    }
+    for (; now < 4 * leader.lag_ns; now += 250)
+        fetched(2, replicas_find(replicas, 2)->end_offset + 1, now);
+    assert_true(replicas_open_change(replicas, &leader, true));
+}
+
+static void a_silent_follower_of_a_quiet_log_leaves_if_a_leadership_check_waits_for_it(void **state)
+{
+    fetched(2, 100, 1);
+    replicas->last_check++;
+    leader.now_ns = 30001;
+    assert_false(replicas_open_change(replicas, &leader, true));
+    leader.now_ns = 30002;
+    assert_true(replicas_open_change(replicas, &leader, true));
+}
+
+static void print_states(FILE *out)
+{
+    static const char *const names[] = {
+#define STATE(name, what) #name,
+#define EVENT(name, what)
+#define MOVE(from, event, to)
+#include "core/partition/leader/replica_states.def"
+#undef STATE
+    };
+    static const char *const meanings[] = {
+#define STATE(name, what) what,
+#include "core/partition/leader/replica_states.def"
+#undef STATE
+#undef EVENT
+    };
+    static const char *const events[] = {
+#define STATE(name, what)
+#define EVENT(name, what) what,
+#include "core/partition/leader/replica_states.def"
+    };
+    fputs("| state | meaning | next state |\n|---|---|---|\n", out);
+    for (enum replica_state state = 0; state < REPLICA_STATE_COUNT; state++) {
+        const char *separator = "";
+        fprintf(out, "| %s | %s | ", names[state], meanings[state]);
+        for (enum replica_event event = 0; event < REPLICA_EVENT_COUNT; event++) {
+            struct replica replica = {.state = state};
+            if (!replica_move(&replica, event))
+                continue;
+            fprintf(out, "%s%s if %s.", separator, names[replica.state], events[event]);
+            separator = "<br>";
+        }
+        fputs(" |\n", out);
+    }
+}
+
+static void the_table_in_the_manual_is_that_of_the_code(void **state)
+{
+    assert_table_in_page("docs/decisions/followers.md", "| state |", print_states);
 }
 
 #define RULE(test) cmocka_unit_test_setup(test, set_up)
@@ -225,6 +338,12 @@ int main(void)
         RULE(who_has_all_of_a_quiet_log_stays),
         RULE(who_caught_up_joins),
         RULE(below_the_minimum_a_follower_joins_only_with_the_records_above_the_high_watermark),
+        RULE(a_returning_follower_holds_the_watermark_only_after_it_has_caught_up_once),
+        RULE(a_follower_that_restarts_outside_the_isr_has_to_catch_up_again),
+        RULE(a_proposal_names_the_process_that_has_caught_up),
+        RULE(a_follower_that_stays_a_few_fetches_behind_does_not_lag_and_one_that_falls_back_does),
+        RULE(a_silent_follower_of_a_quiet_log_leaves_if_a_leadership_check_waits_for_it),
+        RULE(the_table_in_the_manual_is_that_of_the_code),
         RULE(a_new_epoch_forgets_positions),
         RULE(other_replicas_leave_positions_as_they_are),
         RULE(deleted_records_are_gone_when_all_have_moved_their_start),

@@ -59,9 +59,10 @@ static void compare_damaged(bool (*decodes)(int16_t, struct slice), int16_t vers
     }
 }
 
-/* No tagged fields in its partitions. */
+/* No tagged fields in its partitions, and no report of a disk. */
 static void make_request_usual(struct fetch_request *message)
 {
+    message->ringmain_has_bad_disk = false;
     for (int32_t i = 0; i < message->topics.count; i++)
         for (int32_t k = 0; k < message->topics.items[i].partitions.count; k++) {
             message->topics.items[i].partitions.items[k].replica_directory_id = UUID_ZERO;

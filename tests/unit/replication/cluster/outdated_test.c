@@ -7,11 +7,12 @@
 #include "tests/support/share_test.h"
 #include "tests/support/sim_far.h"
 
-enum { OWN = 1, FAR = 2, MS = 1000000 };
+enum { OWN = 1, FAR = 2, ABSENT = 3, MS = 1000000 };
 
 static struct sim_far far;
 static struct topic topic;
 static int memory_warnings, leadership_lines;
+static int32_t replica_count; /* no follower ever fetches */
 
 static struct control *control(void)
 {
@@ -49,11 +50,11 @@ static void register_far(void)
     client_pause(&handler.client, 500); /* heartbeats begin */
 }
 
-/* Partition 0 gets both brokers as in-sync replicas. */
+/* Partition 0 gets replica_count in-sync replicas. */
 static void replicate_in(const char *name, int32_t leader, struct uuid own_directory)
 {
-    int32_t replicas[] = {OWN, FAR};
-    struct uuid directories[] = {own_directory, {{0}}};
+    int32_t replicas[] = {OWN, FAR, ABSENT};
+    struct uuid directories[] = {own_directory, {{0}}, {{0}}};
     struct meta_record record;
     meta_record_init(&record, META_PARTITION_CHANGE);
     record.partition_change.topic_id = image_topic_by_name(image(), slice_from_string(name))->id;
@@ -61,8 +62,8 @@ static void replicate_in(const char *name, int32_t leader, struct uuid own_direc
     record.partition_change.leader = leader;
     record.partition_change.replicas.items = record.partition_change.isr.items = replicas;
     record.partition_change.directories.items = directories;
-    record.partition_change.replicas.count = record.partition_change.isr.count = COUNT_OF(replicas);
-    record.partition_change.directories.count = COUNT_OF(replicas);
+    record.partition_change.replicas.count = record.partition_change.isr.count = replica_count;
+    record.partition_change.directories.count = replica_count;
     handler_commit(&record);
 }
 
@@ -71,11 +72,15 @@ static void replicate(const char *name, int32_t leader)
     replicate_in(name, leader, log_dirs_id(handler.host.broker->dirs, 0));
 }
 
-static int open_all(void **state)
+static int open_with(const char *session_setting)
 {
-    const char *const settings[] = {"share.coordinator.state.topic.num.partitions=1", "offsets.topic.num.partitions=1",
-                                    "broker.session.timeout.ms=600000", "ringmain.replica.stall.time.max.ms=0",
-                                    "metadata.max.idle.interval.ms=0"};
+    const char *const settings[] = {"share.coordinator.state.topic.num.partitions=1",
+                                    "offsets.topic.num.partitions=1",
+                                    "broker.session.timeout.ms=600000",
+                                    "ringmain.replica.stall.time.max.ms=0",
+                                    "metadata.max.idle.interval.ms=0",
+                                    session_setting};
+    replica_count = 3;
     memory_warnings = leadership_lines = 0;
     sim_broker_print = read_line;
     sim_broker_open(&handler.host, 1, settings, (int)COUNT_OF(settings));
@@ -86,6 +91,16 @@ static int open_all(void **state)
     topic = handler_topic("t", 1, NULL);
     share_test_produce(&topic, 0, 2, NULL);
     return 0;
+}
+
+static int open_all(void **state)
+{
+    return open_with("ringmain.session.timeout.ms=-1");
+}
+
+static int open_with_short_session(void **state)
+{
+    return open_with("ringmain.session.timeout.ms=2000");
 }
 
 static int close_all(void **state)
@@ -120,6 +135,19 @@ static void only_a_confirmed_leader_says_that_an_offset_is_beyond_the_log(void *
     replicate("t", OWN);
     assert_int_equal(handler_fetch(&topic, 0, 3, 0)->error_code, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
     assert_int_equal(handler_fetch(&topic, 0, 0, 0)->error_code, KAFKA_ERROR_NONE);
+}
+
+/* Kafka responds at once, and the follower stays in the ISR for many seconds. */
+static void a_silent_follower_delays_a_leadership_check_only_briefly_unless_the_leader_was_paused(void **state)
+{
+    replica_count = 2;
+    register_far();
+    replicate("t", OWN);
+    int64_t begin_ns = sim_now_ns(handler.host.sim);
+    assert_int_equal(handler_fetch(&topic, 0, 3, 0)->error_code, KAFKA_ERROR_OFFSET_OUT_OF_RANGE);
+    assert_in_range((sim_now_ns(handler.host.sim) - begin_ns) / MS, 500, 700);
+    sim_node_stall(handler.host.node, 1000 * (int64_t)MS);
+    assert_int_equal(handler_fetch(&topic, 0, 3, 0)->error_code, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
 }
 
 static void a_follower_says_so_only_to_a_consumer_that_knows_the_leader_epoch(void **state)
@@ -176,16 +204,24 @@ static void acks_1_waits_for_the_followers_only_after_a_pause(void **state)
     assert_in_range(produce_ms(), 0, 40);
 }
 
+static void without_a_short_session_acks_1_does_not_wait_after_a_pause(void **state)
+{
+    register_far();
+    replicate("t", OWN);
+    sim_node_stall(handler.host.node, 1000 * (int64_t)MS);
+    assert_in_range(produce_ms(), 1000, 1040);
+}
+
 static void a_gap_holds_acks_1_only_while_kafka_would_not_have_fenced_the_broker(void **state)
 {
     const struct liveness *liveness = &control()->member.liveness;
-    struct broker_config config = {.ringmain_session_timeout_ms = 2000, .broker_session_timeout_ms = 9000};
+    struct broker_config config = {.broker_session_timeout_ms = 9000};
     register_far();
     int64_t now_ns = io_now_ns(control()->shard->io);
     assert_true(liveness_may_be_fenced_early(liveness, &config, now_ns + 9000 * (int64_t)MS));
     assert_false(liveness_may_be_fenced_early(liveness, &config, now_ns + 10000 * (int64_t)MS));
-    config.ringmain_session_timeout_ms = 9000;
-    assert_false(liveness_may_be_fenced_early(liveness, &config, now_ns + 9000 * (int64_t)MS));
+    config.broker_session_timeout_ms = 2000;
+    assert_false(liveness_may_be_fenced_early(liveness, &config, now_ns + 1000 * (int64_t)MS));
 }
 
 static void after_a_pause_a_leader_acquires_no_records_until_it_is_confirmed(void **state)
@@ -296,14 +332,17 @@ static void a_failed_controller_registration_is_repeated_without_a_metadata_chan
 
 int main(void)
 {
-#define TEST(test) cmocka_unit_test_setup_teardown(test, open_all, close_all)
+#define TEST(test)       cmocka_unit_test_setup_teardown(test, open_all, close_all)
+#define SHORT_TEST(test) cmocka_unit_test_setup_teardown(test, open_with_short_session, close_all)
     const struct CMUnitTest tests[] = {
         TEST(an_unconfirmed_coordinator_does_not_blame_memory),
         TEST(only_a_confirmed_leader_says_that_an_offset_is_beyond_the_log),
         TEST(a_follower_says_so_only_to_a_consumer_that_knows_the_leader_epoch),
         TEST(the_end_offset_waits_for_the_followers_only_after_a_pause),
-        TEST(acks_1_waits_for_the_followers_only_after_a_pause),
-        TEST(a_gap_holds_acks_1_only_while_kafka_would_not_have_fenced_the_broker),
+        TEST(a_silent_follower_delays_a_leadership_check_only_briefly_unless_the_leader_was_paused),
+        TEST(without_a_short_session_acks_1_does_not_wait_after_a_pause),
+        SHORT_TEST(acks_1_waits_for_the_followers_only_after_a_pause),
+        SHORT_TEST(a_gap_holds_acks_1_only_while_kafka_would_not_have_fenced_the_broker),
         TEST(after_a_pause_a_leader_acquires_no_records_until_it_is_confirmed),
         TEST(only_a_confirmed_share_coordinator_says_that_a_partition_is_not_initialized),
         TEST(a_refused_directory_assignment_is_repeated_without_a_metadata_change),

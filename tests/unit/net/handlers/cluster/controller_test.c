@@ -117,6 +117,7 @@ static struct broker_heartbeat_response beat(int32_t id, int64_t epoch, bool wan
     request.broker_id = id;
     request.broker_epoch = epoch;
     request.current_metadata_offset = image_now()->offset;
+    request.ringmain_memory_bytes = 1 << 30;
     request.want_shut_down = wants_to_stop;
     ask(API_BROKER_HEARTBEAT, &request, &response);
     return response;
@@ -162,7 +163,6 @@ static void far_closes_its_port(void)
     wait_ms(1);
 }
 
-/* Often enough for the short session. */
 static void beat_steadily(int64_t epoch)
 {
     for (int i = 0; i < 6; i++) {
@@ -216,18 +216,39 @@ static void the_end_of_a_replaced_connection_does_not_fence_a_broker(void **stat
 }
 
 /* Its kernel takes connections, its process does not answer. */
-static void a_broker_that_hangs_is_fenced_within_a_second(void **state)
+static void a_broker_that_hangs_keeps_its_whole_session(void **state)
 {
     memset(&far, 0, sizeof far);
     sim_far_open(&far, sim_broker_other_io(&host), BROKERS_PORT);
     int64_t epoch = enter(2, 5).broker_epoch;
     beat_steadily(epoch);
     far.holds = true;
-    wait_ms(200);
+    sim_node_wake(host.other);
+    sim_run_for(host.sim, 8900 * (int64_t)1000000);
     assert_false(image_broker_by_id(image_now(), 2)->fenced);
-    wait_ms(SECOND_MS - 250);
+    wait_ms(200);
     assert_true(image_broker_by_id(image_now(), 2)->fenced);
     assert_false(beat(2, epoch, false).is_fenced);
+    far_closes_its_port();
+    sim_far_close(&far);
+}
+
+/* As after a power cut, which closes no connection. The probe times out, as if the successor had another address. */
+static void a_successor_ends_the_session_of_a_silent_broker_but_not_of_one_that_sends_heartbeats(void **state)
+{
+    memset(&far, 0, sizeof far);
+    sim_far_open(&far, sim_broker_other_io(&host), BROKERS_PORT);
+    int64_t epoch = enter(2, 5).broker_epoch;
+    beat_steadily(epoch);
+    far.holds = true;
+    for (int i = 0; i < 4; i++) {
+        assert_int_equal(enter(2, 6).error_code, KAFKA_ERROR_DUPLICATE_BROKER_REGISTRATION);
+        beat_steadily(epoch);
+    }
+    assert_false(image_broker_by_id(image_now(), 2)->fenced);
+    assert_int_equal(enter(2, 6).error_code, KAFKA_ERROR_DUPLICATE_BROKER_REGISTRATION);
+    wait_ms(2 * SECOND_MS + 200);
+    assert_int_equal(enter(2, 6).error_code, KAFKA_ERROR_NONE);
     far_closes_its_port();
     sim_far_close(&far);
 }
@@ -238,7 +259,7 @@ static void the_session_decides_for_a_broker_that_was_never_reachable(void **sta
     beat_steadily(enter(2, 5).broker_epoch);
     node_link_aim(&link, SLICE_LITERAL("10.0.0.1"), BROKERS_PORT); /* ends the connection */
     sim_node_wake(host.other);
-    sim_run_for(host.sim, 1900 * (int64_t)1000000);
+    sim_run_for(host.sim, 8900 * (int64_t)1000000);
     assert_false(image_broker_by_id(image_now(), 2)->fenced);
     wait_ms(200);
     assert_true(image_broker_by_id(image_now(), 2)->fenced);
@@ -420,7 +441,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_broker_registers_is_let_in_and_leaves),
         TEST(a_silent_broker_is_fenced_in_time),
-        TEST(a_broker_that_hangs_is_fenced_within_a_second),
+        TEST(a_broker_that_hangs_keeps_its_whole_session),
+        TEST(a_successor_ends_the_session_of_a_silent_broker_but_not_of_one_that_sends_heartbeats),
         TEST(the_session_decides_for_a_broker_that_was_never_reachable),
         TEST(a_broker_whose_process_has_ended_is_fenced_at_once),
         TEST(the_end_of_a_replaced_connection_does_not_fence_a_broker),

@@ -363,8 +363,9 @@ static void a_leadership_check_is_not_confirmed_by_the_fetch_that_it_wakes(void 
     pass(5);
     handler_fetch_request(&topic, 3, 1000, 0, &beyond); /* only a confirmed leader returns OFFSET_OUT_OF_RANGE */
     assert_int_equal(client_know(&handler.client, 1, SLICE_LITERAL("10.0.0.1"), 9092), ERR_OK);
+    int64_t begin_ns = sim_now_ns(handler.host.sim);
     assert_int_equal(client_call(&handler.client, 1, API_FETCH, &beyond, &response, &handler.arena), ERR_OK);
-    assert_int_equal(response.responses.items[0].partitions.items[0].error_code, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    assert_true(sim_now_ns(handler.host.sim) - begin_ns >= 500000000); /* until it gives up on the follower */
 }
 
 static void a_session_that_was_not_used_for_minutes_has_expired(void **state)
