@@ -77,7 +77,10 @@ static bool conn_clients_has_id(const struct conn_client *client, struct slice i
 
 void conn_clients_count_request(struct conn *conn, struct request *request)
 {
+    enum { FIRST_WITH_LEADER_HINT = 10 };
     struct conn_client *client = &conn->client;
+    client->lacks_leader_hint |=
+        request->header.api_key == API_PRODUCE && request->header.version < FIRST_WITH_LEADER_HINT;
     if (!RINGMAIN_CLIENTS)
         return;
     bool is_known = client->is_counted && conn_clients_has_id(client, request->header.client_id);
@@ -187,6 +190,13 @@ bool conn_clients_are_connected(struct conn_server *server)
             return true;
     }
     return false;
+}
+
+void conn_clients_close_old_producers(struct conn_server *server)
+{
+    LIST_EACH_ENTRY (struct conn, conn, &server->_conns, link)
+        if (conn->client.lacks_leader_hint && conn->request_count == 0 && !conn->closing)
+            conn_close(conn);
 }
 
 static bool conn_clients_id_matches(const char *id, struct slice wanted)

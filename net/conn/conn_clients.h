@@ -18,6 +18,7 @@ struct conn_client {
     uint32_t id_length;         /* of the client id that it was found for, before the truncation */
     bool is_counted;            /* as a new connection */
     bool has_produced;
+    bool lacks_leader_hint;   /* it has used a version of Produce whose response cannot name the new leader */
     int64_t producer_id;      /* of the last batch that began a sequence */
     uint64_t unused_id_count; /* InitProducerId requests that no such batch has followed */
     struct client_software software;
@@ -35,6 +36,9 @@ void conn_clients_note_first_batch(const struct request *request, int64_t produc
 void conn_clients_collect(struct conn_server *server, struct client_summary *summary);
 /* Whether a broker listener has a connection that is not another node's. */
 bool conn_clients_are_connected(struct conn_server *server);
+/* After a handover: closes the idle connections of producers that get no leader hint (KIP-951). librdkafka then asks
+ * for metadata at once, but only 250 ms after an error. */
+void conn_clients_close_old_producers(struct conn_server *server);
 
 /* A connection must match each part that is not empty. A client id that ends with * is a prefix. */
 struct conn_selection {

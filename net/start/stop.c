@@ -302,6 +302,10 @@ static void boot_hand_over(struct boot *boot)
 static void stop_check_clients_here(struct io_call *call)
 {
     struct shard_call *shard_call = CONTAINER_OF(call, struct shard_call, client_check);
+    const struct image *image = shard_call->shard->image;
+    const struct image_broker *own = image_broker_by_id(image, image->node_id);
+    if (own != NULL && own->in_controlled_shutdown)
+        conn_clients_close_old_producers(&shard_call->shard->server);
     shard_call->has_clients = conn_clients_are_connected(&shard_call->shard->server);
     io_call_release(call);
 }
