@@ -2,7 +2,8 @@
  *
  * A shard that is blocked in a system call cannot close its connections, and the kernel goes on accepting new ones for
  * it. Its clients would wait for their request timeout. During a cutoff, a thread that never touches a disk shuts down
- * the client connections of all shards and closes new ones. A shard that runs again sees them as closed by the peer.
+ * the client connections of all shards, and their listeners, so that new ones are refused. That is also the evidence by
+ * which a controller fences the node. A shard that runs again sees its connections as closed by the peer.
  *
  * A controller listener is not part of a cutoff, because a controller may keep working on its other shards. Instead its
  * connections on a blocked shard are closed after a quarter of blocked_write_ms, so that the other nodes reconnect to a

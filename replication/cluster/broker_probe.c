@@ -36,8 +36,7 @@ struct probe {
     bool was_refused;         /* the last attempt; a broker opens its listener only after it is unfenced */
     struct probe_suspicion {
         bool is_open;
-        bool has_disconnected; /* the connection of its heartbeats has closed */
-        bool has_successor;    /* another process has registered with its endpoint or one of its log directories */
+        bool has_successor; /* another process has registered with its endpoint or one of its log directories */
         int64_t begun_ms, counts_from_ms;
         int attempt_count;
     } suspicion;
@@ -119,21 +118,13 @@ static void probe_suspect(struct probe *probe, int64_t grace_ms)
         peer_close(&probe->peer); /* its response may predate the failure; probe_closed starts the next attempt */
 }
 
-/* A timeout or a missing route is only silence. A broker whose disk blocks all its shards closes new connections
- * (io/reactor/cutoff.h). So does a proxy that has lost its way to the broker, but that one closes the connection of the
- * heartbeats too. */
+/* A timeout, a missing route or a connection that a proxy closes is only silence. */
 static bool probe_failure_counts(const struct probe *probe, enum err why)
 {
     const struct probe_suspicion *suspicion = &probe->suspicion;
     if (probe->has_response || why == ERR_CANCELED || probe_now_ms(probe) < suspicion->counts_from_ms)
         return false;
-    if (suspicion->has_successor)
-        return true;
-    if (why == ERR_CLOSED || why == ERR_RESET)
-        return probe->is_reachable && probe->is_ringmain && !suspicion->has_disconnected &&
-               probe_now_ms(probe) - sessions_contact_ms(&probe->all->_active->_sessions, probe->broker_id) >=
-                   SESSIONS_LATE_MS;
-    return why == ERR_REFUSED && (probe->is_reachable || probe_is_of_own_node(probe));
+    return suspicion->has_successor || (why == ERR_REFUSED && (probe->is_reachable || probe_is_of_own_node(probe)));
 }
 
 static void probe_end_session(struct probe *probe, enum err why)
@@ -304,10 +295,8 @@ void broker_probes_suspect(struct broker_probes *probes, int32_t broker_id)
 void broker_probes_note_disconnect(struct broker_probes *probes, int32_t broker_id)
 {
     struct probe *probe = broker_probes_find(probes, broker_id);
-    if (probe == NULL)
-        return;
-    probe_suspect(probe, 0);
-    probe->suspicion.has_disconnected = true;
+    if (probe != NULL)
+        probe_suspect(probe, 0);
 }
 
 /* A broker that is no voter may need seconds to find this controller, so it begins with a full session. */

@@ -38,14 +38,18 @@ static bool disk_report_is_due(const struct cluster_node *node)
         if (atomic_load_explicit(&shard_data_context(node->shards[i])->progress.has_stalled_follower,
                                  memory_order_relaxed))
             return true;
-    return log_dirs_stalled(node->dirs) != 0; /* a replica that cannot be created or opened runs no append */
+    for (int dir = 0; dir < log_dirs_count(node->dirs); dir++) /* a replica that cannot be created runs no append */
+        if ((log_dirs_is_stalled(node->dirs, dir) || log_dirs_is_exhausted(node->dirs, dir)) &&
+            !log_dirs_is_offline(node->dirs, dir))
+            return true;
+    return false;
 }
 
 void disk_report_sample(struct disk_report *report, const struct watchdog *watchdog, int64_t broker_epoch)
 {
     const struct cluster_node *node = report->_node;
     const struct image *image = metadata_latest(node->metadata);
-    if (LIKELY(!watchdog->has_blocked_shard && !disk_report_is_due(node)))
+    if (LIKELY(!watchdog->is_behind && !disk_report_is_due(node)))
         return;
     report->_request.replica_state.replica_epoch = broker_epoch;
     for (const struct image_broker *broker = image->brokers; broker < image->brokers + image->broker_count; broker++) {

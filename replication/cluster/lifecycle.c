@@ -284,10 +284,20 @@ static void lifecycle_note_stale(struct lifecycle *lifecycle)
         lifecycle_enter_state(lifecycle, LIFECYCLE_REPLACED);
 }
 
+/* A controller of 0.8 or earlier does not state it, and has a short one by default. */
+static int32_t lifecycle_session_ms(const struct lifecycle *lifecycle, const struct broker_heartbeat_response *response)
+{
+    enum { EARLIER_DEFAULT_MS = 2000 };
+    if (response->ringmain_session_timeout_ms > 0 || lifecycle_config(lifecycle)->ringmain_session_timeout_ms > 0 ||
+        !node_link_is_verified(&lifecycle->channel->queues[CHANNEL_LIFECYCLE].link))
+        return response->ringmain_session_timeout_ms;
+    return EARLIER_DEFAULT_MS;
+}
+
 /* Updates the state, and returns the time until the next heartbeat. */
 static int64_t lifecycle_take_response(struct lifecycle *lifecycle, const struct broker_heartbeat_response *response)
 {
-    liveness_note_heartbeat(lifecycle->liveness, response->ringmain_session_timeout_ms);
+    liveness_note_heartbeat(lifecycle->liveness, lifecycle_session_ms(lifecycle, response));
     int64_t interval_ms = liveness_heartbeat_interval_ms(lifecycle->liveness);
     lifecycle->_response_ms = lifecycle_now_ms(lifecycle);
     /* A registration of the previous process may have arrived after ours. */

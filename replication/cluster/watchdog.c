@@ -24,14 +24,16 @@ static const char *watchdog_find_stall(struct watchdog *watchdog, const struct c
     bool is_due = quorum_end_offset(quorum) > committed + 1 || quorum_lacks_space(quorum);
     if (watchdog_note(&watchdog->_metadata, committed, is_due, interval_ms) >= config->broker_session_timeout_ms)
         reason = "the metadata log is not being written to disk";
-    watchdog->has_blocked_shard = false;
+    int64_t applied = metadata_applied_offset(node->metadata); /* it also waits for the creation of replicas */
+    watchdog->is_behind = watchdog_note(&watchdog->_applied, applied, quorum_end_offset(quorum) > applied + 1,
+                                        interval_ms) >= STALLED_DISK_LIMIT_MS / 2;
     ASSERT(node->shard_count <= WATCHDOG_SHARDS_MAX);
     for (int i = 0; i < node->shard_count; i++) {
         struct partition_context *context = shard_data_context(node->shards[i]);
         uint32_t writes = atomic_load_explicit(&context->progress.writes, memory_order_relaxed);
         uint32_t polls = atomic_load_explicit(&context->progress.polls, memory_order_relaxed);
         int64_t silent_ms = watchdog_note(&watchdog->_timers[i], polls, polls != 0, interval_ms);
-        watchdog->has_blocked_shard |= silent_ms >= STALLED_DISK_IDLE_POLL_MS + STALLED_DISK_QUIET_POLL_MS;
+        watchdog->is_behind |= silent_ms >= STALLED_DISK_IDLE_POLL_MS + STALLED_DISK_QUIET_POLL_MS;
         if (silent_ms >= config->broker_session_timeout_ms)
             reason = "the event loop of a data shard is blocked";
         if (watchdog_note(&watchdog->_writes[i], writes, writes % 2 == 1, interval_ms) >=

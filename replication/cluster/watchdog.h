@@ -12,7 +12,7 @@
  * half of the brokers remain unfenced, and it stops asking as soon as the stall ends.
  *
  * While it is fenced at its own request, its clients are disconnected (io/reactor/cutoff.h). The same happens if the
- * control shard is blocked in a write too; then the heartbeats stop, and the controller finds its probes closed.
+ * control shard is blocked in a write too; then the heartbeats stop, and the controller finds its probes refused.
  *
  * Core: control shard; it reads two atomics of each data shard. Memory: none.
  */
@@ -30,8 +30,8 @@ struct watchdog_signal {
 
 struct watchdog { /* starts zeroed */
     bool wants_fence;
-    bool has_blocked_shard; /* for longer than the longest interval of its polls; for disk_report.h */
-    struct watchdog_signal _writes[WATCHDOG_SHARDS_MAX], _timers[WATCHDOG_SHARDS_MAX], _metadata;
+    bool is_behind; /* for disk_report.h: a shard has missed its poll, or metadata waits to be stored or applied */
+    struct watchdog_signal _writes[WATCHDOG_SHARDS_MAX], _timers[WATCHDOG_SHARDS_MAX], _metadata, _applied;
 };
 
 /* After a heartbeat of a broker that serves clients. True: send the next heartbeat at once. */

@@ -37,7 +37,12 @@ UNSEEDED = random.SystemRandom()  # for addresses and ids, which two runs of one
 START_SECONDS = 180
 QUERY_SECONDS = 3
 # Those of docs/clusters.md, with which a silent node is replaced sooner than in Kafka.
-SHORT_TIMERS = {"ringmain.session.timeout.ms": "2000", "ringmain.replica.stall.time.max.ms": "2000", "controller.quorum.fetch.timeout.ms": "1000"}
+SHORT_TIMERS = {
+    "ringmain.session.timeout.ms": "2000",
+    "ringmain.replica.stall.time.max.ms": "2000",
+    "controller.quorum.fetch.timeout.ms": "1000",
+    "controller.quorum.request.timeout.ms": "1000",
+}
 # With these, not even the active controller is replaced after a stall of many seconds. They also delay changes of voters.
 STABLE_LEADERS = {
     "broker.session.timeout.ms": "30000",

@@ -27,7 +27,7 @@ static const char *isr_log_reason(const struct partition *partition)
     if (!partition->replicas->removes_stalled)
         return "it has not caught up for replica.lag.time.max.ms";
     return partition->_context->config->ringmain_replica_stall_time_max_ms < 0
-               ? "it held up acks=all, and reports that a disk is hung or full"
+               ? "it held up acks=all, and reports that it cannot store records; check its disks"
                : "it held up acks=all for ringmain.replica.stall.time.max.ms; check its disk and its link to this "
                  "broker";
 }

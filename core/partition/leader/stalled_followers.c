@@ -8,8 +8,8 @@
 #include "io/base/duration.h"
 
 enum {
-    STALL_CHECKS = 16,          /* in the stall time */
-    STALL_REPORTED_CHECKS = 10, /* the follower has needed the rest of that time to notice and report its disk */
+    STALL_CHECK_MS = 125,
+    STALL_REPORTED_CHECKS = 10, /* the follower has needed the rest of 2 s to notice and report its disk */
     STALL_BLOCKED_CHECKS = 3,   /* it has not fetched for that time already, as when another partition holds it up */
     STALL_REPORT_VALID_MS = 500,
 };
@@ -27,11 +27,9 @@ void stalled_followers_watch(struct partition *partition)
     struct partition_context *context = partition->_context;
     if (list_empty(&partition->replicas->stall.link))
         list_push_back(&context->stalls.watched, &partition->replicas->stall.link);
-    if (io_timer_running(&context->stalls.timer))
-        return;
-    int64_t limit_ms = stalled_disk_limit_ms(context->config);
-    int64_t interval_ns = (limit_ms > 0 ? limit_ms : STALLED_DISK_LIMIT_MS) * NS_PER_MS / STALL_CHECKS;
-    if (io_timer_start(context->io, &context->stalls.timer, io_now_ns(context->io) + interval_ns) != ERR_OK)
+    if (!io_timer_running(&context->stalls.timer) &&
+        io_timer_start(context->io, &context->stalls.timer, io_now_ns(context->io) + STALL_CHECK_MS * NS_PER_MS) !=
+            ERR_OK)
         MAYBE(false); /* the next request that waits starts it */
 }
 
@@ -60,9 +58,10 @@ static int32_t stalled_followers_limit(const struct partition_context *context, 
     int32_t configured_ms = config->ringmain_replica_stall_time_max_ms;
     if (configured_ms == 0 || (configured_ms < 0 && !is_reported))
         return 0;
+    int32_t limit = configured_ms < 0 ? STALL_REPORTED_CHECKS : 1 + (configured_ms - 1) / STALL_CHECK_MS;
     if (replica->progress_ns < now_ns - (stalled_disk_limit_ms(config) + config->replica_fetch_wait_max_ms) * NS_PER_MS)
         return STALL_BLOCKED_CHECKS;
-    return configured_ms < 0 ? STALL_REPORTED_CHECKS : STALL_CHECKS;
+    return MAX(limit, STALL_BLOCKED_CHECKS);
 }
 
 /* ---- checks ------------------------------------------------------------------------------------------------------ */

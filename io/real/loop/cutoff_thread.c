@@ -102,6 +102,15 @@ bool cutoff_adopt(struct io *io, int from_shard, io_socket socket)
     return is_admitted;
 }
 
+bool cutoff_is_active(struct io *io)
+{
+    struct cutoff_table *table = &loop_of(io)->cutoff_table;
+    pthread_mutex_lock(&table->mutex);
+    bool is_cut_off = table->is_cut_off;
+    pthread_mutex_unlock(&table->mutex);
+    return is_cut_off;
+}
+
 void cutoff_forget(struct io *io, io_socket socket)
 {
     struct cutoff_table *table = &loop_of(io)->cutoff_table;
@@ -135,7 +144,10 @@ static int64_t cutoff_apply(struct cutoff_table *table, bool clients, bool contr
     table->is_cut_off = clients;
     for (size_t socket = 0; (clients || controllers) && socket < table->size; socket++) {
         int kind = table->kinds[socket];
-        if ((clients && kind == CUTOFF_LISTENER) || (controllers && kind == CUTOFF_CONTROLLER_LISTENER)) {
+        if (clients && kind == CUTOFF_LISTENER) {
+            int result = shutdown((int)socket, SHUT_RD);
+            MAYBE(result != 0); /* ENOTCONN: it refuses connections already */
+        } else if (controllers && kind == CUTOFF_CONTROLLER_LISTENER) {
             cutoff_drain_backlog((int)socket);
         } else if ((clients && kind == CUTOFF_CONNECTION) || (controllers && kind == CUTOFF_CONTROLLER_CONNECTION)) {
             count += shutdown((int)socket, SHUT_RDWR) == 0;

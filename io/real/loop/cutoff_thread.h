@@ -22,6 +22,7 @@ struct cutoff_table {
     uint8_t *kinds;        /* enum cutoff_kind, by descriptor */
     size_t size;
     bool is_cut_off;
+    int listen_backlog; /* for a listener that listens again; it belongs to the shard */
     _Atomic(int) client_listener_count;
     _Atomic(uint32_t) writes; /* odd while the shard is in an inline write */
     uint32_t seen_writes;     /* this and the next belong to the thread */
@@ -49,6 +50,9 @@ void cutoff_stop(struct io *io); /* joins the thread, if this shard has it; befo
 void cutoff_close(struct io *io);
 /* False: the caller must close the new connection, because of a cutoff or for lack of memory. */
 bool cutoff_admit(struct io *io, io_socket listener, io_socket socket) MUST_CHECK;
+/* A cutoff shuts the clients' listeners down, and accept() then fails with EINVAL. Their shard listens again
+ * afterwards. */
+bool cutoff_is_active(struct io *io);
 void cutoff_forget(struct io *io, io_socket socket); /* before any socket that may be in the table is closed */
 
 /* The entries of struct io_backend. */

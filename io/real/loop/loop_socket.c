@@ -198,6 +198,7 @@ enum err loop_listen(struct io *io, struct io_listener *listener, const struct i
         close(fd);
         return err;
     }
+    loop_of(io)->cutoff_table.listen_backlog = options->backlog;
     listener->socket = fd;
     listener->_retry = (struct io_timer){.fire = accept_again};
     listener->_op._private[0] = (uint64_t)fd;
@@ -275,6 +276,19 @@ static bool accept_later(struct io_listener *listener, int error)
     return io_timer_start(io, &listener->_retry, io->now_ns + delay_ms * NS_PER_MS) == ERR_OK;
 }
 
+/* After a cutoff. Linux has released the port if it had chosen it; otherwise bind() fails, because it is still bound.
+ * */
+static bool listen_again(const struct io_listener *listener)
+{
+    struct sockaddr_in6 name; /* the port has the same place for IPv4 */
+    socklen_t length = sizeof name;
+    if (getsockname(listener->socket, (struct sockaddr *)&name, &length) != 0)
+        return false;
+    name.sin6_port = htons(listener->port);
+    return (bind(listener->socket, (struct sockaddr *)&name, length) == 0 || errno == EINVAL) &&
+           listen(listener->socket, loop_of(listener->_io)->cutoff_table.listen_backlog) == 0;
+}
+
 static bool accept_goes_on(struct io_listener *listener, int result)
 {
     int error = result < 0 ? -result : 0;
@@ -287,8 +301,15 @@ static bool accept_goes_on(struct io_listener *listener, int result)
         if (accept_later(listener, error))
             return true;
         break; /* no memory for a timer: at once, then */
-    case EBADF:
     case EINVAL:
+        if (cutoff_is_active(listener->_io) &&
+            io_timer_start(listener->_io, &listener->_retry, listener->_io->now_ns + ACCEPT_RETRY_MS * NS_PER_MS) ==
+                ERR_OK)
+            return true;
+        if (listen_again(listener))
+            break;
+        __attribute__((fallthrough));
+    case EBADF:
     case ENOTSOCK:
         DIAG(listener->_io, DIAG_ERROR, "a listener has failed and accepts no more connections",
              "port=%u reason=\"%s\"", (unsigned)listener->port, strerror(error));

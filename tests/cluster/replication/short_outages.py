@@ -53,7 +53,7 @@ def a_follower_with_a_full_disk_reports_it_and_leaves_the_isr(cluster: Cluster) 
     full.start()
     cluster.assign("orders", [leader.id, other.id, full.id], *MIN_ISR)
     require(produce(cluster, "orders", "first\n", seconds=15), "acks=all does not wait for the full disk")
-    problems = [] if "reports that a disk is hung or full" in leader.log() else ["the leader does not log the report"]
+    problems = [] if "reports that it cannot store records" in leader.log() else ["the leader does not log the report"]
     full.stop()
     del full.settings["ringmain.disk.reserve.bytes"]
     full.start()
