@@ -123,7 +123,6 @@ void boot_bind(struct boot *boot);    /* conn_server_bind on every shard */
 
 /* ---- stop.c ---- */
 
-void boot_linger(struct boot *boot);                               /* then the quorum's handover, and boot_stop */
 void boot_stop(struct boot *boot);                                 /* connections, logs, metadata, loops */
 void boot_end(struct boot *boot);                                  /* the loops alone */
 void boot_fail(struct boot *boot, const char *what, enum err err); /* ERR_OK: `what` is the whole message */
@@ -147,7 +146,6 @@ const struct quorum_options *join_options(struct boot *boot);
 void join_bind(struct boot *boot);
 void join_start_quorum(struct boot *boot);
 void join_register(struct boot *boot);
-bool join_leave(struct boot *boot); /* false: no controlled shutdown; else boot_linger follows */
 /* Another broker is serving, and a controller runs that can make it the leader. */
 bool join_has_successor(struct boot *boot);
 

@@ -303,18 +303,6 @@ static void join_moved(struct lifecycle *lifecycle)
 
 /* ---- leave ------------------------------------------------------------------------------------------------------- */
 
-static void join_left(struct lifecycle *lifecycle)
-{
-    struct boot *boot = CONTAINER_OF(lifecycle, struct boot, control.member.lifecycle);
-    if (lifecycle->state == LIFECYCLE_LEFT && boot->stage == BOOT_LEAVING)
-        boot_linger(boot);
-}
-
-bool join_leave(struct boot *boot)
-{
-    return lifecycle_leave(&boot->control.member.lifecycle, join_left);
-}
-
 bool join_has_successor(struct boot *boot)
 {
     const struct image *image = metadata_latest(boot->control.metadata);

@@ -330,36 +330,46 @@ static void stop_check_clients(struct boot *boot)
     io_scatter_end(&boot->linger.checks, io);
 }
 
+/* The time of the clients runs from the handover. */
+static bool stop_lingers(struct boot *boot, bool is_handed_over)
+{
+    int64_t now_ns = io_now_ns(boot_io(boot));
+    if (!is_handed_over)
+        boot->linger.until_ns = now_ns + STOP_LINGER_MS * NS_PER_MS;
+    if (now_ns < boot->linger.until_ns)
+        return boot->linger.has_clients && join_has_successor(boot);
+    COVERAGE_MARK(stop_has_lingered_for_clients);
+    return false;
+}
+
 static void stop_poll_clients(struct io_timer *timer)
 {
     struct boot *boot = CONTAINER_OF(timer, struct boot, poll_timer);
+    struct lifecycle *lifecycle = &boot->control.member.lifecycle;
     struct io *io = boot_io(boot);
-    bool is_over = io_now_ns(io) >= boot->linger.until_ns;
-    if (is_over)
-        COVERAGE_MARK(stop_has_lingered_for_clients);
-    if (is_over || !boot->linger.has_clients || !join_has_successor(boot) ||
-        io_timer_start(io, timer, io_now_ns(io) + STOP_LINGER_POLL_NS) != ERR_OK)
+    bool has_left = lifecycle->state == LIFECYCLE_LEFT;
+    bool lingers = stop_lingers(boot, has_left || lifecycle->is_leave_accepted);
+    if (!lingers)
+        lifecycle_end_linger(lifecycle);
+    if ((has_left && !lingers) || io_timer_start(io, timer, io_now_ns(io) + STOP_LINGER_POLL_NS) != ERR_OK)
         boot_hand_over(boot);
-    else if (!boot->linger.is_checking)
+    else if (lingers && !boot->linger.is_checking)
         stop_check_clients(boot);
 }
 
 /* Clients find the new leaders through the errors and the metadata that this broker returns. Some do not recover if
- * their connection is closed at the same time (docs/clusters.md). */
-void boot_linger(struct boot *boot)
-{
-    boot->linger =
-        (struct boot_linger){.until_ns = io_now_ns(boot_io(boot)) + STOP_LINGER_MS * NS_PER_MS, .has_clients = true};
-    boot->poll_timer.fire = stop_poll_clients;
-    stop_poll_clients(&boot->poll_timer);
-}
-
+ * their connection is closed at the same time, or if Metadata omits this broker when they retry (docs/clusters.md). */
 static void leave(struct boot *boot)
 {
-    bool leads_partitions = boot->is_joining && join_leave(boot);
+    bool leads_partitions = boot->is_joining && lifecycle_leave(&boot->control.member.lifecycle, NULL);
     boot->stage = BOOT_LEAVING;
-    if (!leads_partitions)
+    if (!leads_partitions) {
         boot_hand_over(boot);
+        return;
+    }
+    boot->linger = (struct boot_linger){.has_clients = true};
+    boot->poll_timer.fire = stop_poll_clients;
+    stop_poll_clients(&boot->poll_timer);
 }
 
 static void last_backup_done(struct bucket_leave *last_backup)

@@ -124,9 +124,17 @@ bool lifecycle_leave(struct lifecycle *lifecycle, void (*moved)(struct lifecycle
         return false;
     lifecycle->moved = moved;
     lifecycle->state = LIFECYCLE_LEAVING;
+    lifecycle->_lingers = true;
     lifecycle->_begun_ms = lifecycle->_response_ms = lifecycle_now_ms(lifecycle);
     lifecycle_send_in(lifecycle, 0);
     return true;
+}
+
+void lifecycle_end_linger(struct lifecycle *lifecycle)
+{
+    if (lifecycle->_lingers && lifecycle->state == LIFECYCLE_LEAVING && lifecycle->is_leave_accepted)
+        lifecycle_send_in(lifecycle, 0);
+    lifecycle->_lingers = false;
 }
 
 /* A cluster of one becomes one of several when another broker registers. */
@@ -328,6 +336,11 @@ static int64_t lifecycle_take_response(struct lifecycle *lifecycle, const struct
             liveness_stop(lifecycle->liveness); /* no heartbeats follow, and no broker lists this one any more */
             lifecycle_enter_state(lifecycle, LIFECYCLE_LEFT);
         }
+        lifecycle->is_leave_accepted = lifecycle->_beat.want_shut_down;
+        /* A controller that states no session may be of release 0.8, which takes a pause for a failure. */
+        if (lifecycle->_lingers && response->ringmain_session_timeout_ms > 0)
+            return MIN(response->ringmain_session_timeout_ms / 2,
+                       lifecycle_config(lifecycle)->broker_heartbeat_interval_ms);
         return LIFECYCLE_UNFENCE_MS;
     default:
         return interval_ms;

@@ -47,7 +47,9 @@ struct lifecycle {
     char why[WHY_SIZE];
     bool is_unreachable; /* set by net/http/status/in_sync.c, for the heartbeats */
     struct disk_report disk_report;
+    bool is_leave_accepted; /* the controller has begun to move this broker's partitions */
 
+    bool _lingers;
     const struct broker_registration_request *_registration;
     struct broker_heartbeat_request _beat;
     struct uuid _offline[LOG_DIRS_MAX], _cordoned[LOG_DIRS_MAX];
@@ -73,6 +75,9 @@ bool lifecycle_is_fenced(const struct lifecycle *lifecycle);
 void lifecycle_serve(struct lifecycle *lifecycle); /* the logs are open */
 /* False: no controlled shutdown is needed or possible. Otherwise the state becomes LEFT later. */
 bool lifecycle_leave(struct lifecycle *lifecycle, void (*moved)(struct lifecycle *lifecycle));
+/* The heartbeat that follows the handover gets the broker fenced, and Metadata then omits it. As in Kafka, that
+ * heartbeat waits for broker.heartbeat.interval.ms, unless this is called. */
+void lifecycle_end_linger(struct lifecycle *lifecycle);
 void lifecycle_apply(struct lifecycle *lifecycle, const struct image *image); /* every shard has applied it */
 void lifecycle_stop(struct lifecycle *lifecycle);                             /* sends no further request */
 

@@ -14,7 +14,7 @@ from tests.histories.history import History, now
 from tests.histories.sessions import Ended, Program, Session, install_platformatic
 from tests.histories.workers import poll
 
-TOPIC, PARTITIONS = "orders", 3
+TOPIC, PARTITIONS = "orders", 12
 RETRY_SECONDS = 5  # The client gives up after three retries, one each second.
 PATIENCE_SECONDS = 60
 
@@ -27,9 +27,9 @@ def feed(cluster: Cluster, is_over: threading.Event) -> None:
                 frames.produce(connection, TOPIC, list(range(PARTITIONS)), frames.batch(b"x"), 1)
 
 
-def has_one_partition_on_each_broker(cluster: Cluster) -> bool:
+def has_leaders_on_every_broker(cluster: Cluster) -> bool:
     cluster.run("cluster", "elect")
-    return len({cluster.wait_for_leader(TOPIC, number).id for number in range(PARTITIONS)}) == PARTITIONS
+    return len({cluster.wait_for_leader(TOPIC, number).id for number in range(PARTITIONS)}) == len(cluster.brokers)
 
 
 def read_every_partition(session: Session) -> None:
@@ -60,7 +60,7 @@ def restart_under(session: Session, node: Node) -> list[str]:
 
 @scenario(Tier.PRODUCT, needs=[Need.NPM], settings={"offsets.topic.num.partitions": "3"}, prepare=install_platformatic, timed=True)
 def a_default_node_consumer_lives_through_a_rolling_restart(cluster: Cluster) -> list[str]:
-    """Each broker leads one partition. With more, the stream can still end (docs/histories.md)."""
+    """A broker's partitions go to several others, so the client retries its Fetch at the broker that is stopping."""
     cluster.create(TOPIC, partitions=PARTITIONS)
     history, is_over = History(cluster.folder / "history.jsonl"), threading.Event()
     problems: list[str] = []
@@ -75,7 +75,7 @@ def a_default_node_consumer_lives_through_a_rolling_restart(cluster: Cluster) ->
         if not wait_for(is_listening, PATIENCE_SECONDS):
             return [f"the client does not start: {program.log.read_text()}"]
         for node in cluster.brokers:
-            if not wait_for(lambda: has_one_partition_on_each_broker(cluster), PATIENCE_SECONDS, 0.5):
+            if not wait_for(lambda: has_leaders_on_every_broker(cluster), PATIENCE_SECONDS, 0.5):
                 return [*problems, "the preferred leaders are not elected"]
             session = Session(f"consumer.{node.id}", program, history, lambda start, seconds: now() > start + seconds)
             problems += restart_under(session, node)

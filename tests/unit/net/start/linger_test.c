@@ -30,6 +30,7 @@ static void expect_other_leaders_in_metadata(void)
     struct metadata_request request = {.topics.count = -1};
     struct metadata_response response;
     assert_int_equal(client_call(&client, CLIENT_ANY_BROKER, API_METADATA, &request, &response, &arena), ERR_OK);
+    assert_int_equal(response.brokers.count, NODES_MAX); /* a retry at this broker still finds its address */
     assert_int_equal(response.topics.count, 2);
     for (int32_t t = 0; t < response.topics.count; t++)
         for (int32_t p = 0; p < response.topics.items[t].partitions.count; p++) {
@@ -42,7 +43,7 @@ static void a_client_gets_responses_for_two_seconds_after_the_handover(void **st
 {
     marks_reset();
     int64_t begun_ms = begin_stop_of_a_leader();
-    while (now_ms() < begun_ms + LINGER_MS - HANDOVER_MS) {
+    while (now_ms() < begun_ms + LINGER_MS - 2 * HANDOVER_MS) {
         wait_ms(HANDOVER_MS);
         expect_other_leaders_in_metadata();
     }
