@@ -158,9 +158,10 @@ static void saturation_judge_leaving(struct journal_saturation *saturation)
         saturation_return(saturation, true);
 }
 
+/* A drive with idle time is not what limits the rate. That may be another replica, whose trial has not begun. */
 static void saturation_judge_trial(struct journal_saturation *saturation)
 {
-    if (!saturation_pays(saturation, SAME_RATE_PERCENT))
+    if (!saturation_pays(saturation, window_was_idle(&saturation->_window) ? OTHER_LOAD_PERCENT : SAME_RATE_PERCENT))
         saturation_return(saturation, true);
     else if (++saturation->_streak == VERDICTS)
         saturation_enter(saturation, SATURATION_KEPT);

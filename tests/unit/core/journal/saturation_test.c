@@ -188,6 +188,18 @@ static void a_fixed_rate_just_above_the_limit_switches_for_the_shorter_wait(void
     assert_int_equal(model.saturation.state, SATURATION_KEPT);
 }
 
+/* The producers wait for a replica whose trial has not begun. */
+static void a_trial_survives_while_another_replica_is_still_saturated(void **state)
+{
+    model_open(550, 900);
+    while (!model_bypasses())
+        model_run(2000, 1);
+    model.cpu_rate = 450;
+    model_run(2000, 3);
+    assert_int_equal(model.saturation.state, SATURATION_KEPT);
+    assert_int_equal(model.switch_count, 1);
+}
+
 static void failed_trials_do_not_delay_the_switch_at_a_much_lower_rate(void **state)
 {
     model_open(550, 300);
@@ -295,6 +307,7 @@ int main(void)
         cmocka_unit_test(a_noisy_drive_that_loses_a_little_stays_in_the_journal),
         cmocka_unit_test(a_noisy_drive_that_gains_stays_out_of_the_journal),
         cmocka_unit_test(a_fixed_rate_just_above_the_limit_switches_for_the_shorter_wait),
+        cmocka_unit_test(a_trial_survives_while_another_replica_is_still_saturated),
         cmocka_unit_test(failed_trials_do_not_delay_the_switch_at_a_much_lower_rate),
         cmocka_unit_test(the_journal_is_used_again_when_the_load_falls),
         cmocka_unit_test(the_journal_is_used_again_after_another_program_has_slowed_the_drive),
