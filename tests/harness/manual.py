@@ -11,6 +11,12 @@ def code_blocks(page: str, language: str) -> list[str]:
     return re.findall(rf"^```{language}\n(.*?)^```", (TOP / page).read_text(), re.M | re.S)
 
 
+def code_block_with(page: str, language: str, text: str) -> str:
+    """The only block that contains the text."""
+    (block,) = (block for block in code_blocks(page, language) if text in block)
+    return block
+
+
 def printed(page: str, pattern: str) -> str:
     """The only match, or its group."""
     (found,) = re.findall(pattern, (TOP / page).read_text(), re.M)

@@ -9,7 +9,7 @@ import time
 
 from tests.harness import programs
 from tests.harness.checks import require
-from tests.harness.manual import code_blocks
+from tests.harness.manual import code_block_with
 from tests.harness.nodes import TOP, Cluster, Node, Plan, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.starts import SECONDS, expect_logged, expect_refusal, is_ready, launch, start
@@ -138,7 +138,7 @@ def identity_single_voter_grows_by_two_as_the_manual_says(cluster: Cluster) -> l
     start([first])
     fill(cluster, [1])
     first.stop()
-    printed = code_blocks("docs/clusters.md", "properties")[1]
+    printed = code_block_with("docs/clusters.md", "properties", "wait.for.all.voters")
     for node in cluster.nodes:
         printed = printed.replace(f"kafka{node.id}:9093", f"{node.host}:{node.controller_port}")
     for node in cluster.nodes:

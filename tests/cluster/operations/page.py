@@ -8,7 +8,8 @@ import subprocess
 from collections.abc import Callable
 from typing import Any
 
-from tests.harness.nodes import TOP, Cluster, wait_for
+from tests.harness.manual import code_block_with
+from tests.harness.nodes import Cluster, wait_for
 from tests.harness.scenario import Tier, scenario
 
 
@@ -128,7 +129,7 @@ def add_and_remove_a_controller(page: Page) -> None:
     page.refuses("add-voter 5 nowhere", "HOST:PORT")
     page.refuses("remove-voter 5", "not a voter")
     path = page.folder / "controller.properties"
-    written = (TOP / "docs/clusters.md").read_text().split("```properties\n")[1].split("```")[0]
+    written = code_block_with("docs/clusters.md", "properties", "process.roles=controller")
     path.write_text(written.replace("kafka", f"{page.net}.").replace("/srv/ringmain-data", str(page.cluster.node(5).data)))
     words = ["format", "-t", page.state()["cluster_id"], "-c", str(path), "--no-initial-controllers"]
     subprocess.run([page.binary, *words], check=True, stdout=subprocess.DEVNULL)

@@ -23,7 +23,7 @@ from tests.cluster.year.traffic import PARTITIONS, Traffic, recent_librdkafka
 from tests.harness import balancer
 from tests.harness.checks import PATIENCE, must, require, require_equal
 from tests.harness.drives import drives
-from tests.harness.manual import code_blocks
+from tests.harness.manual import code_block_with
 from tests.harness.minio import Minio
 from tests.harness.nodes import STABLE_LEADERS, Cluster, Node
 from tests.harness.programs import build_release
@@ -296,7 +296,7 @@ def add_a_controller(site: Deployment) -> None:
     site.follow_locally("security", SECURE, ("kafka3:9095", "kafka3:9095 --brokers kafka5:9095"))
     for_brokers = r"(?m)^(advertised\.listeners|listener\.name\.client\.|ringmain\.http\.|ringmain\.metrics\.host).*\n"
     site.file_of(node).write_text(re.sub(for_brokers, "", site.file_of(node).read_text()))
-    example = site.with_addresses(code_blocks("docs/clusters.md", "properties")[0])
+    example = site.with_addresses(code_block_with("docs/clusters.md", "properties", "process.roles=controller"))
     settings = dict(line.split("=") for line in example.replace("CONTROLLER", "CONTROLLER_SSL").replace(":9093", ":9096").splitlines())
     settings["log.dirs"] = node.settings["log.dirs"]
     site.append_settings(node, settings | RETENTION | site.store.settings() | TIER_SETTINGS)
