@@ -222,6 +222,13 @@ static bool partition_refuse_missing(struct partition_read *read)
     return true;
 }
 
+/* The records left the local log during the read. The next read finds them in remote storage, or that they are gone. */
+static void partition_repeat_read(struct partition_read *read)
+{
+    read->is_pending = true;
+    wait_queue_move(&read->partition->waits);
+}
+
 static void take_over(struct partition_read *read)
 {
     const struct log_read *found = &read->_log_read;
@@ -252,9 +259,8 @@ static void take_over(struct partition_read *read)
     partition_release_read(read); /* without that list no record may be returned */
     read->length = read->first_batch_bytes = 0;
     read->lacks_memory = err == ERR_NO_MEMORY;
-    read->is_pending = err == ERR_AGAIN; /* the next read finds the records in remote storage, or that they are gone */
-    if (read->is_pending)
-        wait_queue_move(&read->partition->waits);
+    if (err == ERR_AGAIN)
+        partition_repeat_read(read);
     else
         partition_refuse_read(read, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
 }
@@ -282,6 +288,10 @@ static bool answer_read(struct partition_read *read)
 static void read_done(struct log_read *found)
 {
     struct partition_read *read = CONTAINER_OF(found, struct partition_read, _log_read);
+    const struct log *log = read->partition->log;
+    if (found->err == ERR_OK && found->ref == NULL && log != NULL &&
+        (found->offset < log_local_start_offset(log) || found->offset > log_end_offset(log)))
+        partition_repeat_read(read);
     if (answer_read(read))
         read->done(read);
 }

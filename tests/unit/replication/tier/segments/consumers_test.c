@@ -1,6 +1,7 @@
 /* Goal:   the remote fetch quota delays only remote records, and the metrics count them for every kind of consumer.
  *         Remote records that are not available yet never look like a gap.
  * Method: a simulated broker and store; see fixture.h. */
+#include "io/base/duration.h"
 #include "tests/support/marks.h"
 #include "tests/support/share_test.h"
 #include "tests/unit/replication/tier/segments/fixture.h"
@@ -12,13 +13,18 @@ static int64_t now_ms(void)
     return io_now_ns(handler.client.io) / 1000000;
 }
 
+static void produce_segment(void)
+{
+    struct slice value = slice_of(arena_alloc(&handler.arena, RECORD_BYTES), RECORD_BYTES);
+    assert_int_equal(handler_produce(&topic, 0, handler_batch(SLICE_NULL, value, NULL), -1)->error_code, 0);
+}
+
 /* Each record has a segment of its own. Only the last one is local. */
 static void create_with_remote_records(void)
 {
-    struct slice value = slice_of(arena_alloc(&handler.arena, RECORD_BYTES), RECORD_BYTES);
     create(SETTINGS(TIERED, "internal.segment.bytes=60000", "local.retention.bytes=1"));
     for (int i = 0; i <= LOCAL_OFFSET; i++)
-        assert_int_equal(handler_produce(&topic, 0, handler_batch(SLICE_NULL, value, NULL), -1)->error_code, 0);
+        produce_segment();
     pass(SETTLE_MS);
     assert_int_equal(status().local_start_offset, LOCAL_OFFSET);
 }
@@ -117,6 +123,27 @@ static void the_wait_for_the_store_does_not_hold_up_the_next_request(void **stat
     set_store_down(false);
 }
 
+static void a_slow_read_whose_local_segment_is_deleted_does_not_look_like_a_gap(void **state)
+{
+    enum { READ_MS = SETTLE_MS + WAIT_MS };
+    struct fetch_request request;
+    struct fetch_response response;
+    struct sim_disk_faults *faults = sim_disk_faults(sim_node_disk(handler.host.node));
+    create_with_remote_records();
+    produce_segment();
+    *faults = (struct sim_disk_faults){.cold_ppm = 1000000, .slow_ppm = 1000000, .slow_ns = READ_MS * NS_PER_MS};
+    handler_fetch_request(&topic, 0, LOCAL_OFFSET, 0, &request);
+    assert_int_equal(client_send(&handler.client, CLIENT_ANY_BROKER, API_FETCH, &request), ERR_OK);
+    pass(1);
+    *faults = (struct sim_disk_faults){0};
+    pass(READ_MS);
+    assert_int_equal(client_receive(&handler.client, CLIENT_ANY_BROKER, &response, &handler.arena), ERR_OK);
+    const fetched *partition = response.responses.items[0].partitions.items;
+    assert_int_equal(status().local_start_offset, LOCAL_OFFSET + 1);
+    assert_true(partition->records.data.length > 0 || partition->error_code == KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    expect_readable(LOCAL_OFFSET, LOCAL_OFFSET + 1);
+}
+
 static void expect_remote_fetch_bytes(uint64_t bytes)
 {
     assert_int_equal(total_of(METRIC_REMOTE_FETCH_BYTES), bytes);
@@ -147,6 +174,7 @@ int main(void)
         TIERING_TEST(an_exhausted_fetch_quota_delays_neither_local_fetches_nor_producers),
         TIERING_TEST(a_store_that_fails_or_hangs_gives_a_retriable_error_instead_of_an_empty_response),
         TIERING_TEST(the_wait_for_the_store_does_not_hold_up_the_next_request),
+        TIERING_TEST(a_slow_read_whose_local_segment_is_deleted_does_not_look_like_a_gap),
         TIERING_TEST(the_remote_bytes_of_share_consumers_are_counted_for_each_delivery),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
