@@ -119,7 +119,12 @@ def clients_wait_for_the_start_and_for_a_free_connection(cluster: Cluster) -> li
         node.format()
     broker.launch()
     wait_until(lambda: registry.attempt("GET", "/schemas/ids/1").status != 0, "the port is open")
-    early = [registry.attempt("GET", "/schemas/ids/1").code, registry.attempt("POST", VERSIONS, b" " * BODY_MAX).code]
+
+    def early_codes() -> list[int]:
+        return [registry.attempt("GET", "/schemas/ids/1").code, registry.attempt("POST", VERSIONS, b" " * BODY_MAX).code]
+
+    if 0 in (early := early_codes()):  # Open connections are closed once, when the control shard takes the port over.
+        early = early_codes()
     controller.launch()
     registry.must("POST", VERSIONS, BODY)
     connections = [registry.connect() for _ in range(5)]

@@ -59,7 +59,10 @@ def scrub_repairs_a_flipped_bit_in_every_replica(cluster: Cluster) -> list[str]:
     for node in cluster.brokers:
         flip(node, flipped[node.id])
     require_equal("the changed records that kcat gets", changed_records(cluster), [flipped[cluster.wait_for_leader("t").id]])
-    require_equal("what is found", scrub(cluster, "--topic", "t"), {1: 1, 2: 1, 3: 1})
+    found = scrub(cluster, "--topic", "t")
+    for node in cluster.brokers:  # A broker that takes over can find its flip in a follower's fetch before its own pass does.
+        has_refused_fetch = any("api=Fetch" in line and "error=CORRUPT_MESSAGE" in line for line in node.log().splitlines())
+        require(found[node.id] == 1 or (found[node.id] == 0 and has_refused_fetch), f"what is found: {found}")
     cluster.wait_for_isr("t", 3)
     require_equal("the changed records afterwards", changed_records(cluster), [])
     require_equal("what is found afterwards", scrub(cluster), {1: 0, 2: 0, 3: 0})
