@@ -115,6 +115,18 @@ static bool batches_may_be_resigning(const struct cluster *cluster, int32_t node
            (hung_until_ns > 0 && sim_now_ns(cluster->sim) < hung_until_ns + LATE_MS * MS);
 }
 
+/* A broker that was cut off can learn that from another broker before its own metadata shows it. */
+static bool batches_is_replaced(const struct cluster *cluster, struct proven_leader leader, int topic)
+{
+    for (int32_t node = 1; node <= cluster->count; node++) {
+        struct proven_leader seen = batches_leader_at(cluster, node, topic);
+        if (uuid_equal(seen.topic_id, leader.topic_id) && seen.partition_epoch > leader.partition_epoch &&
+            seen.node != leader.node)
+            return true;
+    }
+    return false;
+}
+
 /* K41. Returns the id of the topic that has handled the batch, or zero if it was replaced meanwhile. */
 static struct uuid batches_check_leader(const struct produce_exchange *produce, const struct sent_batch *sent,
                                         int16_t error)
@@ -125,7 +137,8 @@ static struct uuid batches_check_leader(const struct produce_exchange *produce, 
     if (has_led && error == KAFKA_ERROR_NONE)
         clients->proven_leaders[sent->topic] = now;
     if (has_led && sent->had_proven_leader && error == KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER &&
-        !batches_may_be_resigning(clients->cluster, produce->node))
+        !batches_may_be_resigning(clients->cluster, produce->node) &&
+        !batches_is_replaced(clients->cluster, now, sent->topic))
         cluster_broke(clients->cluster, "K41: node %d leads, and returns NOT_LEADER_OR_FOLLOWER for batch %d",
                       produce->node, sent->number);
     return sent->leader.node == 0 || uuid_equal(now.topic_id, sent->leader.topic_id) ? now.topic_id : UUID_ZERO;

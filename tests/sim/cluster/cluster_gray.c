@@ -79,15 +79,16 @@ void gray_wait_ms(struct cluster *cluster, int ms, int limit_ms)
     }
 }
 
-static void gray_create_topic(struct cluster *cluster, const char *durability)
+void gray_create_topic(struct cluster *cluster, const char *durability, bool rolls)
 {
     struct create_topics_request_creatable_topic_config configs[] = {
         {.name = SLICE_LITERAL("min.insync.replicas"), .value = SLICE_LITERAL("2")},
-        {.name = SLICE_LITERAL("ringmain.durability"), .value = slice_from_string(durability)}};
+        {.name = SLICE_LITERAL("ringmain.durability"), .value = slice_from_string(durability)},
+        {.name = SLICE_LITERAL("segment.ms"), .value = SLICE_LITERAL("3600000")}};
     struct create_topics_request_creatable_topic topic = {.name = SLICE_LITERAL(GRAY_TOPIC),
                                                           .num_partitions = cluster->count,
                                                           .replication_factor = REPLICAS,
-                                                          .configs = {configs, COUNT_OF(configs)}};
+                                                          .configs = {configs, (int32_t)COUNT_OF(configs) - rolls}};
     struct create_topics_request request = {.topics = {&topic, 1}, .timeout_ms = CALL_MS};
     struct create_topics_response response;
     cluster->right_by_ns = sim_now_ns(cluster->sim) + CALM_MS * MS;
@@ -124,7 +125,7 @@ static void gray_open_producers(struct cluster *cluster)
 void gray_begin(struct cluster *cluster, const char *durability)
 {
     enum { WARM_UP_MS = 700 };
-    gray_create_topic(cluster, durability);
+    gray_create_topic(cluster, durability, true);
     gray_open_producers(cluster);
     gray_wait_ms(cluster, WARM_UP_MS + cluster_between(cluster, 0, WARM_UP_MS), GRAY_WAIT_MAX_MS);
 }

@@ -154,6 +154,7 @@ static void silence_restart_follower(struct cluster *cluster, int node)
 static void silence_return_slowly(struct cluster *cluster, int node)
 {
     int slow_ms = cluster_between(cluster, 100, 350);
+    gray_create_topic(cluster, "flushed", false); /* that disk could not keep up with a roll every second */
     gray_begin(cluster, "flushed");
     cluster->gray->pace_ms = SILENCE_FAST_PACE_MS;
     silence_restart_follower(cluster, node);
