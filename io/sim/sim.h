@@ -136,6 +136,7 @@ struct sim_disk_faults {                              /* chances per million cal
     int64_t slow_ns;
     int64_t hangs_until_ns; /* none of them that begins before this time ends before it */
     bool spares_buffered_writes; /* from both: the page cache takes them, as it does those of an event loop */
+    bool spares_other_jobs;      /* with that: also jobs that flush no log, since all kinds share the workers here */
     int64_t bytes_per_second, operations_per_second; /* of the device (sim_limit.h); the first is 0 without limits */
     uint32_t writeback_ppm; /* a write sends some unsynced sectors of its file to the device */
     const char *denied_path; /* this file, or any in this directory, is not opened or created: ERR_ACCESS; NULL: none */

@@ -247,7 +247,9 @@ static void start_jobs(struct sim_node *node)
         work->job = CONTAINER_OF(list_pop_front(&node->jobs), struct io_job, _link);
         work->event = (struct sim_event){.node = node, .run = run_job, .drop = drop_job};
         node->busy_workers++;
-        int64_t time_ns = sim_disk_delay(node->disk, sim, false) + prng_between(&sim->machine, JOB_MIN_NS, JOB_MAX_NS);
+        bool flushes = work->job->kind == IO_JOB_FSYNC || work->job->kind == IO_JOB_BACKGROUND;
+        int64_t time_ns = sim_disk_delay(node->disk, sim, node->disk->faults.spares_other_jobs && !flushes);
+        time_ns += prng_between(&sim->machine, JOB_MIN_NS, JOB_MAX_NS);
         sim_event_at(sim, &work->event, MAX(time_ns, node->stalled_until_ns));
     }
 }

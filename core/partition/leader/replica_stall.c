@@ -52,6 +52,6 @@ void replica_stall_check(struct replicas *replicas, struct replica *replica, con
     if (stall->advance_count >= STALL_WORKING_ADVANCES || replica->state == REPLICA_RETURNING ||
         stall_has_reached(replica, &replicas->stall.target) || !stall_others_are_ahead(replicas, leader))
         stall_restart_count(replica);
-    else if (limit > 0 && ++stall->check_count >= limit)
+    else if (++stall->check_count >= limit && limit > 0)
         replica_move(replica, REPLICA_STALLS);
 }

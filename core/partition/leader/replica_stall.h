@@ -20,9 +20,8 @@
  * have reached it, even if its request has timed out. False: nothing waits, so no further check is needed. */
 bool replica_stall_begin_check(struct replicas *replicas, struct replica_target oldest) MUST_CHECK;
 
-/* For each follower after that. With a `limit` of 0 the check does not count. It may change the follower's
- * state, so the caller then advances the high watermark, and proposes a change of the ISR if the follower is STALLED.
- * */
+/* For each follower after that. With a `limit` of 0 the check only counts. Otherwise it may change the follower's
+ * state, so the caller then advances the high watermark, and proposes a change of the ISR if it is STALLED. */
 void replica_stall_check(struct replicas *replicas, struct replica *replica, const struct replicas_leader *leader,
                          int32_t limit);
 

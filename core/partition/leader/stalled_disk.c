@@ -6,7 +6,7 @@
 #include "io/base/coverage_mark.h"
 #include "io/base/duration.h"
 
-enum { SLOWER_BY = 4, FSYNC_LIMITS = 5, FOLLOWER_SHARE = 4 /* of the limit */ };
+enum { SLOWER_BY = 4, FSYNC_LIMITS = 5, FOLLOWER_SHARE = 2 /* of the limit */ };
 
 int64_t stalled_disk_limit_ms(const struct broker_config *config)
 {

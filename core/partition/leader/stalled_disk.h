@@ -12,7 +12,7 @@
  * With several log directories it is also stalled if a write has been blocked for T, or if it has not responded for T
  * and an append could therefore not begin its write.
  *
- * A follower has nothing to compare with. It only reports an append that has run for T/4 or was refused, and its
+ * A follower has nothing to compare with. It only reports an append that has run for T/2 or was refused, and its
  * leaders make the comparison (stalled_followers.h).
  *
  * Core: the partitions' shard. Memory: none. The caller polls, and an append only ends its idle interval.

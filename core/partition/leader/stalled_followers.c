@@ -9,8 +9,7 @@
 
 enum {
     STALL_CHECK_MS = 125,
-    STALL_REPORTED_CHECKS = 10, /* the follower has needed the rest of 2 s to notice and report its disk */
-    STALL_BLOCKED_CHECKS = 3,   /* it has not fetched for that time already, as when another partition holds it up */
+    STALL_BLOCKED_CHECKS = 3, /* it has not fetched for the limit already, as when another partition holds it up */
     STALL_REPORT_VALID_MS = 500,
 };
 
@@ -48,7 +47,7 @@ void stalled_followers_note_report(struct node_limits *limits, int32_t broker_id
     atomic_store(&slot->until_ns, now_ns + STALL_REPORT_VALID_MS * NS_PER_MS);
 }
 
-/* How many checks make that follower stalled. 0: this check does not count. */
+/* How many checks make that follower stalled. 0: none, it gets replica.lag.time.max.ms. */
 static int32_t stalled_followers_limit(const struct partition_context *context, const struct replica *replica,
                                        int64_t now_ns)
 {
@@ -58,10 +57,10 @@ static int32_t stalled_followers_limit(const struct partition_context *context, 
     int32_t configured_ms = config->ringmain_replica_stall_time_max_ms;
     if (configured_ms == 0 || (configured_ms < 0 && !is_reported))
         return 0;
-    int32_t limit = configured_ms < 0 ? STALL_REPORTED_CHECKS : 1 + (configured_ms - 1) / STALL_CHECK_MS;
-    if (replica->progress_ns < now_ns - (stalled_disk_limit_ms(config) + config->replica_fetch_wait_max_ms) * NS_PER_MS)
+    int64_t limit_ms = stalled_disk_limit_ms(config);
+    if (replica->progress_ns < now_ns - (limit_ms + config->replica_fetch_wait_max_ms) * NS_PER_MS)
         return STALL_BLOCKED_CHECKS;
-    return MAX(limit, STALL_BLOCKED_CHECKS);
+    return (int32_t)MAX(1 + (limit_ms - 1) / STALL_CHECK_MS, STALL_BLOCKED_CHECKS);
 }
 
 /* ---- checks ------------------------------------------------------------------------------------------------------ */

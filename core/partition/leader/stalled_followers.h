@@ -1,8 +1,8 @@
 /* core/partition/leader/stalled_followers.h -- runs the checks of replica_stall.h for the partitions of one shard.
  *
  * A partition is in the shard's list from the time when a request waits for its followers until a check finds nothing
- * waiting. One timer serves the list, and it does not run while the list is empty. By default a check counts only while
- * the follower reports a bad disk (replication/cluster/disk_report.h).
+ * waiting. One timer serves the list, and it does not run while the list is empty. By default a follower is stalled
+ * only while it reports a bad disk (replication/cluster/disk_report.h).
  *
  * Core: the partition's shard, unless a function says otherwise. Memory: none; without memory for the timer, the next
  * waiting request starts it.

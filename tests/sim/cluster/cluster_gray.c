@@ -79,16 +79,17 @@ void gray_wait_ms(struct cluster *cluster, int ms, int limit_ms)
     }
 }
 
-void gray_create_topic(struct cluster *cluster, const char *durability, bool rolls)
+void gray_create_topic(struct cluster *cluster, const char *durability, const char *segment_ms)
 {
     struct create_topics_request_creatable_topic_config configs[] = {
         {.name = SLICE_LITERAL("min.insync.replicas"), .value = SLICE_LITERAL("2")},
         {.name = SLICE_LITERAL("ringmain.durability"), .value = slice_from_string(durability)},
-        {.name = SLICE_LITERAL("segment.ms"), .value = SLICE_LITERAL("3600000")}};
+        {.name = SLICE_LITERAL("segment.ms"), .value = slice_from_string(segment_ms)}};
+    int32_t config_count = (int32_t)COUNT_OF(configs) - (*segment_ms == '\0');
     struct create_topics_request_creatable_topic topic = {.name = SLICE_LITERAL(GRAY_TOPIC),
                                                           .num_partitions = cluster->count,
                                                           .replication_factor = REPLICAS,
-                                                          .configs = {configs, (int32_t)COUNT_OF(configs) - rolls}};
+                                                          .configs = {configs, config_count}};
     struct create_topics_request request = {.topics = {&topic, 1}, .timeout_ms = CALL_MS};
     struct create_topics_response response;
     cluster->right_by_ns = sim_now_ns(cluster->sim) + CALM_MS * MS;
@@ -125,7 +126,7 @@ static void gray_open_producers(struct cluster *cluster)
 void gray_begin(struct cluster *cluster, const char *durability)
 {
     enum { WARM_UP_MS = 700 };
-    gray_create_topic(cluster, durability, true);
+    gray_create_topic(cluster, durability, "");
     gray_open_producers(cluster);
     gray_wait_ms(cluster, WARM_UP_MS + cluster_between(cluster, 0, WARM_UP_MS), GRAY_WAIT_MAX_MS);
 }

@@ -28,8 +28,8 @@ struct cluster_gray {
     bool is_producing;
 };
 
-/* Unless it exists. With `rolls`, it keeps the seed's short log.roll.ms. */
-void gray_create_topic(struct cluster *cluster, const char *durability, bool rolls);
+/* Unless it exists. With an empty `segment_ms`, it keeps the seed's short log.roll.ms. */
+void gray_create_topic(struct cluster *cluster, const char *durability, const char *segment_ms);
 /* At most once in a seed. The producers use acks=all, and have written for a while when it returns. */
 void gray_begin(struct cluster *cluster, const char *durability);
 /* Lets time pass. Unless limit_ms is 0, no record may wait longer than that. */

@@ -1,7 +1,7 @@
 /* What silence may cost in an otherwise healthy cluster.
  *
  * K54: an outage that Apache Kafka would wait out moves no leader, and no record is refused, lost or stored twice.
- * K55: a follower that is quick enough to stay in the ISR returns to it while the load goes on.
+ * K55: a follower that is quick enough to stay in the ISR returns to it while the load goes on, and stays.
  * K56: a follower that loses records while its AlterPartition request is delayed does not join the ISR without them. */
 #include "tests/sim/cluster/cluster_gray.h"
 
@@ -12,6 +12,7 @@ enum {
     SILENCE_SESSION_MS = 7000, /* Kafka's session, less the interval of its heartbeats */
     SILENCE_LAG_MS = 25000,    /* less than replica.lag.time.max.ms and the producers' timeout */
     SILENCE_AFTER_MS = 4000,
+    SILENCE_STAY_MS = 6000,
     SILENCE_FAST_PACE_MS = 20,
     SILENCE_FETCH_BYTES = 64 << 10,
 };
@@ -151,10 +152,29 @@ static void silence_restart_follower(struct cluster *cluster, int node)
     }
 }
 
+/* A follower is quick enough if two appends fit into the seed's timers, also if they roll a segment. */
+static int silence_draw_slow_ms(struct cluster *cluster)
+{
+    enum { OPERATIONS = 2 * 4 };
+    int64_t timer_ms = cluster->short_timers_ms > 0 ? cluster->short_timers_ms : INT32_MAX;
+    for (int i = 0; i < cluster->count; i++)
+        timer_ms = MIN(timer_ms, cluster->hosts[i].config->replica_lag_time_max_ms);
+    int slow_ms = cluster_between(cluster, 100, 350);
+    return (int)MIN(slow_ms, timer_ms / OPERATIONS);
+}
+
+static void silence_check_stay(struct cluster *cluster, int node)
+{
+    int64_t partition_epochs = gray_sum_partition_epochs(cluster);
+    gray_wait_ms(cluster, SILENCE_STAY_MS, 0);
+    if (gray_sum_partition_epochs(cluster) != partition_epochs)
+        cluster_broke(cluster, "K55: node %d does not stay in the ISR", node + 1);
+}
+
 static void silence_return_slowly(struct cluster *cluster, int node)
 {
-    int slow_ms = cluster_between(cluster, 100, 350);
-    gray_create_topic(cluster, "flushed", false); /* that disk could not keep up with a roll every second */
+    int slow_ms = silence_draw_slow_ms(cluster);
+    gray_create_topic(cluster, "flushed", "3000"); /* a fetch ends at the end of a segment, so rolls limit its gain */
     gray_begin(cluster, "flushed");
     cluster->gray->pace_ms = SILENCE_FAST_PACE_MS;
     silence_restart_follower(cluster, node);
@@ -162,16 +182,20 @@ static void silence_return_slowly(struct cluster *cluster, int node)
     struct sim_disk_faults *disk = gray_disk(cluster, node);
     disk->slow_ppm = GRAY_ALWAYS_PPM;
     disk->slow_ns = slow_ms * MS;
-    disk->spares_buffered_writes = true;
+    disk->spares_buffered_writes = disk->spares_other_jobs = true;
     silence_block_from(cluster, node, SIM_NO_PORT);
     cluster->right_by_ns = sim_now_ns(cluster->sim) + CALM_MS * MS;
     for (int32_t i = 0; i < cluster->count; i++)
-        while (gray_topic(cluster, node)->partitions[i].isr_count < REPLICAS) {
+        while (gray_topic(cluster, node)->partitions[i].isr_count < REPLICAS ||
+               gray_topic(cluster, 0)->partitions[i].isr_count < REPLICAS) {
             if (cluster_is_late(cluster))
                 cluster_broke(cluster, "K55: node %d does not return to the ISR of partition %d", node + 1, i);
             gray_wait_ms(cluster, GRAY_STEP_MS, 0);
         }
+    if (cluster->short_timers_ms == 0 && gray_has_default_lag_time(cluster))
+        silence_check_stay(cluster, node);
     disk->slow_ppm = 0;
+    disk->spares_other_jobs = false;
     gray_end(cluster, CALM_MS);
 }
 

@@ -80,11 +80,11 @@ static void a_stalled_follower_leaves_and_the_watermark_stops_waiting_for_it(voi
     assert_int_equal(replicas_high_watermark(replicas, &leader), 1000);
 }
 
-static void a_silence_without_a_report_does_not_count(void **state)
+static void a_silent_follower_stays_until_it_reports_its_disk(void **state)
 {
     fetch(2, 1000);
     assert_int_equal(checks_until_stall(0), NEVER);
-    assert_int_equal(checks_until_stall(LIMIT), LIMIT);
+    assert_int_equal(checks_until_stall(LIMIT), 1);
 }
 
 static void the_isr_never_shrinks_below_min_insync_replicas(void **state)
@@ -194,7 +194,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         RULE(a_stalled_follower_leaves_and_the_watermark_stops_waiting_for_it),
-        RULE(a_silence_without_a_report_does_not_count),
+        RULE(a_silent_follower_stays_until_it_reports_its_disk),
         RULE(the_isr_never_shrinks_below_min_insync_replicas),
         RULE(a_stalled_follower_stays_if_min_insync_replicas_is_raised_before_the_proposal),
         RULE(a_stalled_follower_that_recovers_before_the_proposal_stays),

@@ -485,28 +485,59 @@ static void a_fenced_broker_whose_metadata_log_is_stalled_disconnects_a_waiting_
     assert_mark_reached(fenced_broker_counts_as_isolated);
 }
 
-/* It never fetches that partition, so it has no append that could hang. */
-static void a_follower_whose_hung_disk_blocks_a_new_replica_leaves_the_isr_within_three_seconds(void **state)
+static void create_on_all_nodes(void)
 {
-    enum { HANG_MS = 8000 };
-    int hung = metadata_is_active(broker_control(nodes[1].broker)->control->metadata) ? 2 : 1;
     int32_t replicas[] = {1, 2, 3};
     struct create_topics_request_creatable_replica_assignment assignment = {.broker_ids = {replicas, 3}};
     struct create_topics_request_creatable_topic topic = {
         .name = SLICE_LITERAL("t"), .num_partitions = -1, .replication_factor = -1, .assignments = {&assignment, 1}};
     struct create_topics_request request = {.topics = {&topic, 1}, .timeout_ms = ANSWER_MS};
     struct create_topics_response response;
+    assert_int_equal(client_call(&client, 1, API_CREATE_TOPICS, &request, &response, &arena), ERR_OK);
+}
+
+/* It never fetches that partition, so it has no append that could hang. */
+static void a_follower_whose_hung_disk_blocks_a_new_replica_leaves_the_isr_within_three_seconds(void **state)
+{
+    enum { HANG_MS = 8000 };
+    int hung = metadata_is_active(broker_control(nodes[1].broker)->control->metadata) ? 2 : 1;
     struct metadata_response brokers;
     struct sim_disk_faults *faults = sim_disk_faults(sim_node_disk(nodes[hung].sim));
     int16_t error = KAFKA_ERROR_NONE;
     assert_int_equal(client_metadata(&client, NULL, 0, false, &brokers, &arena), ERR_OK);
     faults->spares_buffered_writes = true;
     faults->hangs_until_ns = sim_now_ns(sim) + HANG_MS * NS_PER_MS;
-    assert_int_equal(client_call(&client, 1, API_CREATE_TOPICS, &request, &response, &arena), ERR_OK);
+    create_on_all_nodes();
     wait_ms(100);
     assert_int_equal(try_acks_all(0, "t", 0, 3 * SECOND_MS, &error), ERR_OK);
     wait_ms(HANG_MS); /* so that it can stop */
     assert_int_equal(error, KAFKA_ERROR_NONE);
+}
+
+/* An append takes two operations, so the follower reports its disk. But no request waits for two seconds. */
+static void a_follower_with_slow_fsyncs_stays_in_the_isr(void **state)
+{
+    enum { OPERATION_MS = 850, WRITES = 8, ALWAYS_PPM = 1000000 };
+    int slow = metadata_is_active(broker_control(nodes[1].broker)->control->metadata) ? 2 : 1;
+    struct sim_disk_faults *faults = sim_disk_faults(sim_node_disk(nodes[slow].sim));
+    struct metadata_response brokers;
+    assert_int_equal(client_metadata(&client, NULL, 0, false, &brokers, &arena), ERR_OK);
+    create_on_all_nodes();
+    wait_ms(SECOND_MS);
+    write_with_acks_all("t", 0); /* the first append needs more operations */
+    int32_t partition_epoch = partition_at(0)->partition_epoch;
+    faults->slow_ppm = ALWAYS_PPM;
+    faults->slow_ns = OPERATION_MS * NS_PER_MS;
+    faults->spares_buffered_writes = faults->spares_other_jobs = true;
+    int64_t begin_ns = sim_now_ns(sim);
+    for (int i = 0; i < WRITES; i++) {
+        int16_t error = KAFKA_ERROR_NONE;
+        assert_int_equal(try_acks_all(0, "t", 0, 3 * SECOND_MS, &error), ERR_OK);
+        assert_int_equal(error, KAFKA_ERROR_NONE);
+    }
+    faults->slow_ppm = 0;
+    assert_int_equal(partition_at(0)->partition_epoch, partition_epoch);
+    assert_true(sim_now_ns(sim) - begin_ns >= WRITES * faults->slow_ns);
 }
 
 static void restart(struct node *node)
@@ -572,6 +603,7 @@ int main(void)
         TEST(a_client_that_waits_gets_its_topic_after_the_repair),
         TEST(a_paused_node_drops_what_arrived_on_a_closed_connection),
         TEST_ON(a_follower_whose_hung_disk_blocks_a_new_replica_leaves_the_isr_within_three_seconds, open_three_voters),
+        TEST_ON(a_follower_with_slow_fsyncs_stays_in_the_isr, open_three_voters),
         TEST_ON(a_fenced_broker_whose_metadata_log_is_stalled_disconnects_a_waiting_producer, open_three_voters),
         TEST_ON(a_replica_that_was_reported_missing_without_a_leader_rejoins_once_there_is_one, open_three_brokers),
     };
