@@ -136,6 +136,16 @@ static void cutoff_drain_backlog(int listener)
     }
 }
 
+/* On a socket that no longer listens, shutdown() fails, but still marks it (inet_shutdown). The mark would outlast the
+ * next listen(), and each accepted connection would inherit it and read an end of file. */
+static void cutoff_stop_listening(int listener)
+{
+    int is_listening = 0;
+    socklen_t length = sizeof is_listening;
+    if (getsockopt(listener, SOL_SOCKET, SO_ACCEPTCONN, &is_listening, &length) == 0 && is_listening)
+        (void)shutdown(listener, SHUT_RD);
+}
+
 /* Returns the number of connections that it has shut down. */
 static int64_t cutoff_apply(struct cutoff_table *table, bool clients, bool controllers)
 {
@@ -145,8 +155,7 @@ static int64_t cutoff_apply(struct cutoff_table *table, bool clients, bool contr
     for (size_t socket = 0; (clients || controllers) && socket < table->size; socket++) {
         int kind = table->kinds[socket];
         if (clients && kind == CUTOFF_LISTENER) {
-            int result = shutdown((int)socket, SHUT_RD);
-            MAYBE(result != 0); /* ENOTCONN: it refuses connections already */
+            cutoff_stop_listening((int)socket);
         } else if (controllers && kind == CUTOFF_CONTROLLER_LISTENER) {
             cutoff_drain_backlog((int)socket);
         } else if ((clients && kind == CUTOFF_CONNECTION) || (controllers && kind == CUTOFF_CONTROLLER_CONNECTION)) {
