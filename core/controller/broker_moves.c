@@ -49,15 +49,33 @@ static bool is_concerned(const struct broker_move *move, const struct image_part
 /* What the topic says, else the cluster's setting or this controller's own. The list of remote segments is the only
  * reference to records that no replica has, so only an operator's explicit election may truncate it. The same goes
  * for the schema registry, which would assign lost ids again, and for a topic that is being undeleted. */
-bool controller_allows_unclean(const struct controller *controller, const struct image_topic *topic)
+static bool allows_unclean(const struct image *image, const struct image_topic *topic)
 {
-    if (strcmp(topic->name, CATALOG_TOPIC) == 0 || registry_topic_is_protected(controller->image, topic))
+    if (strcmp(topic->name, CATALOG_TOPIC) == 0 || registry_topic_is_protected(image, topic))
         return false;
-    bool allows = controller->image->config->unclean_leader_election_enable;
+    bool allows = image->config->unclean_leader_election_enable;
     for (int32_t i = 0; i < topic->override_count; i++)
         if (strcmp(topic->overrides[i].name, "unclean.leader.election.enable") == 0)
             allows = words_equal(slice_trim(slice_from_string(topic->overrides[i].value)), "true");
-    return allows && !controller_is_undeleting(controller->image, topic);
+    return allows && !controller_is_undeleting(image, topic);
+}
+
+bool controller_allows_unclean(const struct controller *controller, const struct image_topic *topic)
+{
+    return allows_unclean(controller->image, topic);
+}
+
+bool controller_fencing_risks_unclean_election(const struct image *image, int32_t broker_id)
+{
+    for (int32_t t = 0; t < image->topic_count; t++) {
+        const struct image_topic *topic = image->topics[t];
+        const struct image_partition *end = topic->partitions + topic->partition_count;
+        for (const struct image_partition *at = topic->partitions; at < end; at++)
+            if (at->isr_count < at->replica_count && ids_contain(at->isr, at->isr_count, broker_id) &&
+                (at->isr_count == 1 || allows_unclean(image, topic)))
+                return true;
+    }
+    return false;
 }
 
 static enum err move_partitions(struct controller *controller, const struct broker_move *move)

@@ -59,6 +59,9 @@ bool controller_was_in_sync(const struct image_partition *partition, int32_t id)
 /* Whether a reassignment adds the replica, and it has not caught up. Only an operator may elect it. */
 bool controller_is_being_filled(const struct image_partition *partition, int32_t id);
 bool controller_allows_unclean(const struct controller *controller, const struct image_topic *topic);
+/* Is that broker in the ISR of an under-replicated partition that allows unclean elections? The last member of an ISR
+ * always counts, because a broker does not know the setting in the controller's file. */
+bool controller_fencing_risks_unclean_election(const struct image *image, int32_t broker_id);
 /* The directory of a new replica on this broker. */
 struct uuid controller_new_directory(const struct image *image, int32_t id);
 bool id_list_has(const struct id_list *list, int32_t id);

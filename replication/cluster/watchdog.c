@@ -1,5 +1,6 @@
 #include "replication/cluster/watchdog.h"
 
+#include "core/controller/partition_change.h"
 #include "core/partition/context.h"
 #include "core/partition/leader/stalled_disk.h"
 #include "core/shard/shard_data.h"
@@ -14,11 +15,24 @@ static int64_t watchdog_note(struct watchdog_signal *signal, int64_t value, bool
     return signal->unchanged_ms;
 }
 
+/* For how long a write may be blocked. 0: for ever. */
+static int64_t watchdog_write_limit_ms(struct watchdog *watchdog, const struct image *image)
+{
+    int64_t limit_ms = stalled_disk_limit_ms(image->config);
+    if (image->offset != watchdog->_image_offset)
+        watchdog->_risks_unclean_election = controller_fencing_risks_unclean_election(image, image->node_id);
+    watchdog->_image_offset = image->offset;
+    if (limit_ms > 0 && watchdog->_risks_unclean_election)
+        return MAX(limit_ms, image->config->broker_session_timeout_ms);
+    return limit_ms;
+}
+
 /* NULL: nothing is stalled. */
 static const char *watchdog_find_stall(struct watchdog *watchdog, const struct cluster_node *node, int64_t interval_ms)
 {
     const struct broker_config *config = metadata_latest(node->metadata)->config;
     const struct quorum *quorum = metadata_quorum(node->metadata);
+    int64_t write_limit_ms = watchdog_write_limit_ms(watchdog, metadata_latest(node->metadata));
     const char *reason = NULL;
     int64_t committed = quorum_committed_offset(quorum);
     bool is_due = quorum_end_offset(quorum) > committed + 1 || quorum_lacks_space(quorum);
@@ -36,11 +50,10 @@ static const char *watchdog_find_stall(struct watchdog *watchdog, const struct c
         watchdog->is_behind |= silent_ms >= STALLED_DISK_IDLE_POLL_MS + STALLED_DISK_QUIET_POLL_MS;
         if (silent_ms >= config->broker_session_timeout_ms)
             reason = "the event loop of a data shard is blocked";
-        if (watchdog_note(&watchdog->_writes[i], writes, writes % 2 == 1, interval_ms) >=
-            stalled_disk_limit_ms(config) - interval_ms)
+        if (watchdog_note(&watchdog->_writes[i], writes, writes % 2 == 1, interval_ms) >= write_limit_ms - interval_ms)
             reason = watchdog->_writes[i].unchanged_ms > 0 ? "a write to a log directory does not return" : reason;
     }
-    return stalled_disk_limit_ms(config) > 0 ? reason : NULL;
+    return write_limit_ms > 0 ? reason : NULL;
 }
 
 static bool watchdog_most_remain(const struct image *image)
@@ -52,10 +65,10 @@ static bool watchdog_most_remain(const struct image *image)
 }
 
 /* Clients are disconnected only after the fencing, so that the metadata they fetch next names the new leaders. */
-static void watchdog_update_cutoff(const struct watchdog *watchdog, const struct cluster_node *node, bool is_fenced)
+static void watchdog_update_cutoff(struct watchdog *watchdog, const struct cluster_node *node, bool is_fenced)
 {
     const struct image *image = metadata_latest(node->metadata);
-    int64_t limit_ms = watchdog_most_remain(image) ? stalled_disk_limit_ms(image->config) : 0;
+    int64_t limit_ms = watchdog_most_remain(image) ? watchdog_write_limit_ms(watchdog, image) : 0;
     io_cutoff_set_policy(node->io, (struct io_cutoff_policy){.is_forced = watchdog->wants_fence && is_fenced,
                                                              .blocked_write_ms = limit_ms});
     int64_t count = io_cutoff_take_count(node->io);

@@ -3,7 +3,8 @@
  * A data shard that is blocked in a system call cannot resign (handover.h), and a controller whose metadata log hangs
  * does not learn which partitions it has been given. Heartbeats go on in both cases. So the broker asks to be fenced if
  *
- *   1. one write of a data shard has been blocked for stalled_disk_limit_ms();
+ *   1. one write of a data shard has been blocked for stalled_disk_limit_ms(), or for broker.session.timeout.ms if an
+ *      unclean election could follow;
  *   2. a data shard with a replicated partition has not run its timers for broker.session.timeout.ms; or
  *   3. no metadata record that this node has fetched was applied for broker.session.timeout.ms.
  *
@@ -32,6 +33,8 @@ struct watchdog { /* starts zeroed */
     bool wants_fence;
     bool is_behind; /* for disk_report.h: a shard has missed its poll, or metadata waits to be stored or applied */
     struct watchdog_signal _writes[WATCHDOG_SHARDS_MAX], _timers[WATCHDOG_SHARDS_MAX], _metadata, _applied;
+    int64_t _image_offset;
+    bool _risks_unclean_election; /* in that image */
 };
 
 /* After a heartbeat of a broker that serves clients. True: send the next heartbeat at once. */

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import socket
 import time
+from pathlib import Path
 
 from tests.harness.load import Load, longest_stalls
 from tests.harness.nodes import Cluster, Node, wait_for
@@ -46,8 +47,8 @@ def closes_new_connections(node: Node) -> bool:
     return True
 
 
-def block_writes(cluster: Cluster, path: str) -> list[str]:
-    """Node 1 leads a partition under load while its writes to the files that match `path` block."""
+def start_with_switch(cluster: Cluster, path: str) -> Path:
+    """While the file that is returned exists, the writes of node 1 to the files that match `path` block."""
     blocked, switch = cluster.node(1), cluster.folder / "block"
     blocked.settings["ringmain.shards"] = "2"
     blocked.environment = {
@@ -57,6 +58,12 @@ def block_writes(cluster: Cluster, path: str) -> list[str]:
         "BLOCKED_WRITE_SWITCH": str(switch),
     }
     cluster.start()
+    return switch
+
+
+def block_writes(cluster: Cluster, path: str) -> list[str]:
+    """Node 1 leads a partition under load while its writes block, and leads it again afterwards."""
+    blocked, switch = cluster.node(1), start_with_switch(cluster, path)
     cluster.assign("orders", [1, 2, 3], *MIN_ISR)
     load = Load(cluster, "orders", default_timeouts=True)
     if not load.makes_progress(20):
@@ -72,7 +79,9 @@ def block_writes(cluster: Cluster, path: str) -> list[str]:
     problems = [] if wait_for(lambda: closes_new_connections(blocked), 10) else ["new connections to the blocked broker hang"]
     switch.unlink()
     cluster.wait_for_isr("orders", 3)
-    if not wait_for(lambda: all(blocked.responds() for _ in range(8)), 10):
+    if not wait_for(lambda: cluster.run("cluster", "elect").returncode == 0 and cluster.leader("orders") is blocked, 20, 0.2):
+        problems.append("the broker does not lead again after its disk has recovered")
+    if not load.makes_progress(WAIT_MAX_SECONDS):
         problems.append("the broker serves no clients after its disk has recovered")
     if "connections were closed because this broker was stalled" not in blocked.log():
         problems.append("the closed connections are not logged")
@@ -91,3 +100,21 @@ def a_leader_blocked_in_a_write_is_fenced(cluster: Cluster) -> list[str]:
 def a_leader_on_a_frozen_file_system_disconnects_clients(cluster: Cluster) -> list[str]:
     """The metadata log is on the same file system, so the control shard blocks too."""
     return block_writes(cluster, f"{cluster.node(1).data}/")
+
+
+@scenario(Tier.CI, nodes="Rbc,Rbc,Rbc,Rb", start=False)
+def a_blocked_leader_causes_no_unclean_election(cluster: Cluster) -> list[str]:
+    """The only other replica is out of sync. Kafka waits for a frozen file system, and keeps the records."""
+    blocked, follower = cluster.node(1), cluster.node(4)
+    switch = start_with_switch(cluster, "/orders-0/")
+    cluster.assign("orders", [1, 4], "--config", "unclean.leader.election.enable=true", "--config", "min.insync.replicas=1")
+    follower.stop()
+    cluster.wait_for_isr("orders", 1)
+    load = Load(cluster, "orders", default_timeouts=True)
+    if not load.makes_progress(20):
+        return ["a healthy leader accepts no record"]
+    cluster.excluded = [blocked, follower]
+    switch.touch()
+    is_replaced = wait_for(lambda: cluster.leader("orders") is not blocked, 4, 0.2)
+    switch.unlink()
+    return (["the last in-sync replica was fenced after less than a session"] if is_replaced else []) + load.stop()
