@@ -92,6 +92,7 @@ struct fetch {
     int64_t wait_ns; /* when the last wait began */
     int64_t waiting_bytes; /* what the present wait counts against the broker's waiting_fetch_bytes */
     bool timed_out;
+    bool is_throttled;   /* the response has no partitions, whatever the quotas say */
     bool awaits_pending; /* that wait is over, and the fetch waits for records below the end that it would report */
     int64_t pending_since_ns, pending_until_ns;
 };

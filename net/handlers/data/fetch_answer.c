@@ -285,6 +285,10 @@ void fetch_answer(struct fetch *fetch)
     struct fetch_response response = {.error_code = fetch->error};
     bool is_throttled =
         quotas_are_set(request) && fetch->replica_id < 0 && fetch_is_throttled(fetch, &response.throttle_time_ms);
+    if (UNLIKELY(fetch->is_throttled)) {
+        is_throttled = true;
+        response.throttle_time_ms = MAX(response.throttle_time_ms, 1);
+    }
     if (fetch->error == KAFKA_ERROR_NONE && fetch->creates_session && !is_throttled)
         create_session(fetch);
     /* Somebody used the session while this request waited: its picture of what was sent is not ours any more. */

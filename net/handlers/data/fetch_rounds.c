@@ -209,12 +209,18 @@ static int64_t fetch_extend_for_pending(struct fetch *fetch)
     return now_ns < deadline_ns ? deadline_ns : 0;
 }
 
-/* A partition whose records are still not available gets the error that every client retries. */
+/* A partition whose records are still not available gets an error that clients retry. Some give up after a few errors,
+ * so a client that knows fetch sessions, and thus responses without partitions, is throttled instead. */
 static void fetch_respond(struct fetch *fetch)
 {
     for (int32_t i = 0; i < fetch->count && fetch->total_bytes == 0; i++) {
         if (LIKELY(!fetch_part_looks_compacted(fetch, &fetch->parts[i])))
             continue;
+        if ((fetch->creates_session || fetch->incremental) && !fetch_is_urgent(fetch)) {
+            COVERAGE_MARK(fetch_is_throttled_for_unavailable_records);
+            fetch->is_throttled = true;
+            break;
+        }
         COVERAGE_MARK(fetch_reports_unavailable_records);
         partition_refuse_read(&fetch->parts[i].read, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
     }

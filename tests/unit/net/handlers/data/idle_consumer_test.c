@@ -10,7 +10,7 @@ enum { SHARDS = 16, PARTITIONS = 16, PRODUCER = 1, ADMIN = 2, LONG_WAIT_MS = 500
 static struct topic topic;
 
 static struct consumer {
-    bool has_session;
+    bool has_session, is_throttled;
     int32_t session_id, session_epoch, min_bytes, max_bytes;
     int32_t count; /* it fetches the first so many partitions */
     int64_t offsets[PARTITIONS], named[PARTITIONS], watermarks[PARTITIONS], starts[PARTITIONS];
@@ -67,6 +67,7 @@ static int64_t receive_fetch(void)
     assert_int_equal(client_receive(&handler.client, CLIENT_ANY_BROKER, &response, &handler.arena), ERR_OK);
     assert_int_equal(response.error_code, KAFKA_ERROR_NONE);
     consumer.session_id = response.session_id;
+    consumer.is_throttled = response.throttle_time_ms > 0 && response.responses.count == 0;
     for (int32_t t = 0; t < response.responses.count; t++)
         for (int32_t i = 0; i < response.responses.items[t].partitions.count; i++) {
             const fetched *part = &response.responses.items[t].partitions.items[i];
@@ -180,6 +181,13 @@ static void a_record_that_is_not_durable_is_reported_and_does_not_delay_other_pa
     assert_int_equal(consumer.offsets[0], 2);
 }
 
+/* In the last response. */
+static void expect_no_apparent_gap(void)
+{
+    assert_int_equal(consumer.is_throttled, consumer.has_session);
+    assert_int_equal(consumer.errors[0], consumer.has_session ? KAFKA_ERROR_NONE : KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+}
+
 static void a_hung_drive_gives_a_retriable_error_instead_of_an_empty_response(void **state)
 {
     produce_on_hung_drive(state, 12000);
@@ -187,7 +195,7 @@ static void a_hung_drive_gives_a_retriable_error_instead_of_an_empty_response(vo
     send_fetch(100);
     pass(9000);
     assert_int_equal(receive_fetch(), 0);
-    assert_int_equal(consumer.errors[0], KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+    expect_no_apparent_gap();
     assert_int_equal(consumer.errors[1], KAFKA_ERROR_NONE);
     assert_int_equal(fetch(0), 1);
 }
@@ -233,7 +241,7 @@ static void the_wait_for_a_hung_drive_does_not_hold_up_the_next_request(void **s
         assert_int_equal(receive_fetch(), 0);
         await_api_versions();
         assert_in_range(now_ms() - start_ms, after_ms, MAX(after_ms, WAIT_MS + 100) + 10);
-        assert_int_equal(consumer.errors[0], KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+        expect_no_apparent_gap();
         assert_mark_reached(pending_fetch_gives_way);
     }
     pass(8000);

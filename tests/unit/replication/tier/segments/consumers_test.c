@@ -103,6 +103,43 @@ static void a_store_that_fails_or_hangs_gives_a_retriable_error_instead_of_an_em
     expect_readable(0, LOCAL_OFFSET + 1);
 }
 
+static void expect_throttled_response(const struct fetch_request *request)
+{
+    struct fetch_response response;
+    marks_reset();
+    handler_ask(API_FETCH, request, &response);
+    assert_int_equal(response.error_code, KAFKA_ERROR_NONE);
+    assert_int_equal(response.responses.count, 0);
+    assert_true(response.throttle_time_ms > 0);
+    assert_mark_reached(fetch_is_throttled_for_unavailable_records);
+}
+
+static void a_client_with_a_fetch_session_gets_no_error_while_the_store_is_down(void **state)
+{
+    struct fetch_request request;
+    struct fetch_response response;
+    create_with_remote_records();
+    set_store_down(true);
+    handler_fetch_request(&topic, 0, 0, WAIT_MS, &request);
+    request.session_epoch = 0;
+    expect_throttled_response(&request);
+
+    request.topics.items->partitions.items->fetch_offset = LOCAL_OFFSET;
+    handler_ask(API_FETCH, &request, &response);
+    request.topics.items->partitions.items->fetch_offset = 0;
+    request.session_id = response.session_id;
+    request.session_epoch++;
+    expect_throttled_response(&request);
+
+    set_store_down(false);
+    request.topics.count = 0;
+    do {
+        assert_in_range(request.session_epoch++, 1, 100);
+        handler_ask(API_FETCH, &request, &response);
+    } while (response.responses.count == 0);
+    assert_true(response.responses.items[0].partitions.items->records.data.length > RECORD_BYTES);
+}
+
 static void the_wait_for_the_store_does_not_hold_up_the_next_request(void **state)
 {
     struct fetch_request remote, local;
@@ -173,6 +210,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TIERING_TEST(an_exhausted_fetch_quota_delays_neither_local_fetches_nor_producers),
         TIERING_TEST(a_store_that_fails_or_hangs_gives_a_retriable_error_instead_of_an_empty_response),
+        TIERING_TEST(a_client_with_a_fetch_session_gets_no_error_while_the_store_is_down),
         TIERING_TEST(the_wait_for_the_store_does_not_hold_up_the_next_request),
         TIERING_TEST(a_slow_read_whose_local_segment_is_deleted_does_not_look_like_a_gap),
         TIERING_TEST(the_remote_bytes_of_share_consumers_are_counted_for_each_delivery),
