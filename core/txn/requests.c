@@ -70,7 +70,9 @@ static void begin_producer(struct txn_machine *machine, struct txn *txn, const s
 {
     bool expects = producer->producer_id != TXN_NO_ID;
     bool rotates = is_exhausted(txn->now.epoch) && (!expects || producer->epoch == txn->now.epoch);
-    if (!txn_begin_step(machine, txn, TXN_EMPTY, false)) {
+    /* A delayed repetition keeps the result of a later transaction, whose EndTxn may be retried. */
+    bool is_repeated = expects && producer->epoch == txn->now.last_epoch && txn->now.client_version < 2;
+    if (!txn_begin_step(machine, txn, is_repeated ? txn->now.state : TXN_EMPTY, false)) {
         txn_answer(machine, call, KAFKA_ERROR_COORDINATOR_NOT_AVAILABLE);
         return;
     }
@@ -259,8 +261,7 @@ void txn_add_partitions(struct txn_machine *machine, const struct txn_producer *
         txn_answer(machine, call, error);
         return;
     }
-    if (client_version < 2)
-        txn_note_connection(txn, producer);
+    txn_note_connection(txn, producer);
     call->_producer = *producer;
     call->_topics = topics;
     call->_topic_count = topic_count;

@@ -84,6 +84,35 @@ static void an_end_from_a_replaced_connection_ends_nothing(void **state)
     end(true, 0);
 }
 
+/* @platformatic/kafka adds partitions with a version of the request that is meant for brokers. */
+static void a_late_end_is_recognized_whatever_version_has_added_the_partitions(void **state)
+{
+    int64_t id = init();
+    world.connection = 2;
+    add("a", 0, 2);
+    end(false, 0);
+    add("a", 0, 2);
+    world.connection = 1;
+    ask_end(&asked, id, the()->now.epoch, false, 0);
+    run();
+    assert_int_equal(asked.call.error, KAFKA_ERROR_NETWORK_EXCEPTION);
+    assert_int_equal(the()->now.state, TXN_ONGOING);
+}
+
+static void a_commit_can_be_repeated_after_a_late_init_producer_id(void **state)
+{
+    int64_t id = init();
+    ask_init(&asked, id, 0);
+    run();
+    add("a", 0, 0);
+    end(true, 0);
+    ask_init(&asked, id, 0);
+    run();
+    assert_int_equal(asked.call.error, N);
+    assert_int_equal(asked.call.epoch, 1);
+    end(true, 0);
+}
+
 static void use_version(int16_t version)
 {
     struct txn_settings old = settings;
@@ -377,6 +406,8 @@ int main(void)
         CLEAN(a_transaction_is_as_old_as_its_first_partition),
         CLEAN(the_clients_version_is_kept),
         CLEAN(an_end_from_a_replaced_connection_ends_nothing),
+        CLEAN(a_late_end_is_recognized_whatever_version_has_added_the_partitions),
+        CLEAN(a_commit_can_be_repeated_after_a_late_init_producer_id),
         CLEAN(without_version_2_a_timeout_fences_by_an_epoch_of_its_own),
         CLEAN(the_finalized_version_chooses_the_records),
         CLEAN(only_the_epoch_before_is_a_repetition),
