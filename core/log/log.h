@@ -218,7 +218,7 @@ void log_flush_unjournaled(struct log *log);  /* unless it is flushed, or the jo
 bool log_is_journaled(const struct log *log); /* all of it is flushed or in the journal, if only on its way */
 /* Without another call: a flush or a write of the journal is under way. */
 bool log_becomes_durable(const struct log *log, int64_t offset);
-/* Its directory is about to be renamed: no flush and no saving of indexes begins any more. Those under way know files
+/* Its directory is about to be renamed: it opens no file any more, and begins no flush. Jobs under way know files
  * by their names; the listener's moved() comes when they are over. */
 void log_retire(struct log *log);
 bool log_writes_by_name(const struct log *log); /* or the journal has yet to invalidate its entries */

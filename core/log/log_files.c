@@ -40,7 +40,7 @@ static void clamp_to_file_size(struct log *log, struct segment *segment)
 
 enum err log_open_file(struct log *log, const char *path, int flags, io_file *file)
 {
-    if (log_is_stalled(log))
+    if (log_is_stalled(log) || log->retired) /* a new topic may have the path of a retired log by now */
         return ERR_AGAIN;
     enum err err =
         log->drive != NULL ? fs_open(log_fs(log), path, flags, file) : io_open_now(log->io, path, flags, file);

@@ -67,6 +67,35 @@ static void a_deletion_spares_a_new_topic_of_the_same_name(void **state)
     assert_true(late_first_segment_has(".txnindex"));
 }
 
+static void late_write_done(struct log_write *write)
+{
+    assert_true(write->appended < write->count);
+}
+
+/* The batches fill more than a segment, so the write rolls after its first part. */
+static void a_write_adds_no_segment_to_a_new_topic_of_the_same_name(void **state)
+{
+    enum { COUNT = 24 };
+    static uint8_t bytes[COUNT][512];
+    struct batch_header headers[COUNT];
+    struct log_piece pieces[COUNT];
+    for (int i = 0; i < COUNT; i++) {
+        struct slice batch = room_batch(bytes[i], log_end_offset(tested) + i, 0, 1);
+        assert_int_equal(batch_read_header(batch.data, batch.length, &headers[i]), ERR_OK);
+        pieces[i] = (struct log_piece){.data = bytes[i], .header = &headers[i]};
+    }
+    struct log_write write = {.done = late_write_done, .pieces = pieces, .count = COUNT};
+    log_write(tested, &write);
+    log_retire(tested);
+    assert_int_equal(fs_rename(io_fs(io), "/log", "/log-delete"), ERR_OK);
+    open_on(node, 0, NULL);
+    while (log_is_writing(tested))
+        step(node);
+    char path[SEGMENT_PATH_MAX];
+    assert_true(segment_path("/log", log_active(tested)->base_offset, ".log", path));
+    assert_int_equal(fs_info(io_fs(io), path, &(struct fs_info){0}), ERR_NOT_FOUND);
+}
+
 static void a_deletion_spares_a_new_segment_of_the_same_offset(void **state)
 {
     struct log_truncation restart = {.done = cut_done};
@@ -142,6 +171,7 @@ int main(void)
 #define LATE_TEST(name) cmocka_unit_test_setup_teardown(name, late_set_up, late_tear_down)
     const struct CMUnitTest tests[] = {
         LATE_TEST(a_deletion_spares_a_new_topic_of_the_same_name),
+        LATE_TEST(a_write_adds_no_segment_to_a_new_topic_of_the_same_name),
         LATE_TEST(a_deletion_spares_a_new_segment_of_the_same_offset),
         LATE_TEST(a_deletion_includes_files_that_were_written_after_the_rename),
         LATE_TEST(a_deleted_log_is_renamed_after_its_transaction_index_is_saved),

@@ -112,6 +112,7 @@ static void an_unknown_recovery_point_is_not_checkpointed_as_0(void **state)
         machine_turn(machine, true);
     assert_int_equal(run_there("grep -q '^orders 0 ' replication-offset-checkpoint"), 0);
     assert_int_not_equal(run_there("grep -q '^orders 0 0' recovery-point-offset-checkpoint"), 0);
+    expected_stop_err = ERR_AGAIN; /* a retired log opens no file for its fsync */
 }
 
 static void compacted_batches_show_that_a_recovery_point_is_too_low(void **state)
