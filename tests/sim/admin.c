@@ -417,6 +417,20 @@ static void change_extra(struct admin *admin)
     delete_extra(admin, name);
 }
 
+static void unclean_elected(struct admin_call *call, struct slice body, struct arena *arena)
+{
+    struct elect_leaders_response response;
+    decode(call, body, arena, &response);
+    check(call, "ElectLeaders", response.error_code);
+}
+
+static void elect_unclean(struct admin *admin)
+{
+    struct elect_leaders_request request = {
+        .election_type = 1, .topic_partitions.count = -1, .timeout_ms = PATIENCE_MS};
+    call(admin, (struct admin_call){.take = unclean_elected}, API_ELECT_LEADERS, 2, &request);
+}
+
 bool client_admin_is_connected(const struct admin *admin)
 {
     return admin->link.state == PEER_UP;
@@ -444,6 +458,8 @@ static void do_something(struct admin *admin)
         create_extra(admin, admin->ordered_topic, admin->ordered_partition_count);
     if (admin->order == ADMIN_DELETE)
         delete_extra(admin, admin->ordered_topic);
+    if (admin->order == ADMIN_ELECT_UNCLEAN)
+        elect_unclean(admin);
     if (admin->order != ADMIN_FREE || !world->limits.admin_busy || world->quiet || !prng_chance(world->prng, world->dirs > 1 ? 200000 : 50000))
         return;
     switch (prng_below(world->prng, world->dirs > 1 ? 6 : 3)) {

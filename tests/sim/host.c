@@ -1,5 +1,6 @@
 #include "tests/sim/host.h"
 
+#include "core/dirs/log_dirs.h"
 #include "io/real/mem_real.h"
 
 #include <stdio.h>
@@ -10,6 +11,8 @@ static void on_ready(struct broker_events *events, struct broker *broker)
 {
     struct host *host = CONTAINER_OF(events, struct host, events);
     host->state = HOST_READY;
+    for (int dir = 0; dir < log_dirs_count(broker->dirs); dir++)
+        host->has_started_degraded |= log_dirs_is_offline(broker->dirs, dir);
 }
 
 static void on_failed(struct broker_events *events, const char *why)

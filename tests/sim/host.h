@@ -22,6 +22,7 @@ struct host {
     struct config_settings settings;
     const struct broker_config *config;
     int64_t kernel_dirty_bytes; /* 0: the broker does not know the limit */
+    bool has_started_degraded;  /* at some start, a log directory was offline */
     char why[WHY_SIZE];
 };
 

@@ -5,6 +5,7 @@
 
 #include "core/dirs/log_dirs.h"
 #include "core/wire/error.h"
+#include "net/broker/control.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -319,9 +320,34 @@ void world_audit(struct world *world)
         model_check_outputs(world);
 }
 
+/* A start with an offline log directory cannot tell a log that was never created from one that is lost, so the operator
+ * has to accept its loss. The audit still requires every acknowledged record. */
+static void accept_uncreated_logs(struct world *world)
+{
+    enum { OPERATOR_MS = 1000 };
+    for (int ms = 0; ms < HEALS_WITHIN_MS && world->host.state != HOST_READY; ms += TICK_MS)
+        world_run_ms(world, TICK_MS);
+    if (!world->host.has_started_degraded || world->host.state != HOST_READY)
+        return;
+    const struct image *image = metadata_latest(broker_control(world->host.broker)->control->metadata);
+    bool lacks_log = false;
+    for (int32_t t = 0; t < image->topic_count; t++)
+        for (int32_t p = 0; p < image->topics[t]->partition_count; p++)
+            lacks_log |= image->topics[t]->partitions[p].leader < 0 &&
+                         !log_dirs_has(world->host.broker->dirs, slice_from_string(image->topics[t]->name), p,
+                                       image->topics[t]->id);
+    if (!lacks_log)
+        return;
+    world_say(world, "the operator accepts the loss of logs that do not exist");
+    client_admin_order(world->admin, ADMIN_ELECT_UNCLEAN, NULL, 0);
+    world_run_ms(world, OPERATOR_MS);
+    client_admin_order(world->admin, ADMIN_FREE, NULL, 0);
+}
+
 static void settle(struct world *world)
 {
     world->quiet = true;
+    accept_uncreated_logs(world);
     int ms = 0;
     for (; ms < HEALS_WITHIN_MS && (!all_idle(world) || world->host.state != HOST_READY); ms += TICK_MS)
         world_run_ms(world, TICK_MS);

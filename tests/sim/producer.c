@@ -6,6 +6,7 @@
 #include "core/wire/batch_convert.h"
 #include "core/wire/compress.h"
 #include "core/wire/crc32c.h"
+#include "core/log/log_internal.h"
 #include "core/wire/error.h"
 
 #include <inttypes.h>
@@ -190,6 +191,18 @@ static void acknowledged(struct produce_call *call, struct lane *lane, struct se
     }
 }
 
+/* If a log was compacted above its recovery point, recovery keeps a gap that a power cut has left (docs/recovery.md). */
+static bool may_have_kept_gap(struct producer *producer, const struct lane *lane)
+{
+    const struct host *host = &producer->world->host;
+    if (host->state != HOST_READY || lane->cuts == producer->world->cuts)
+        return false;
+    struct uuid id = topic_of(producer, lane)->id;
+    int shard = shard_map_find(host->broker->shard_map, id, lane->partition);
+    const struct partition *partition = shard_data_find(host->broker->shards[shard].data, id, lane->partition);
+    return partition != NULL && partition->log != NULL && partition->log->recovery.has_compacted_batches;
+}
+
 static void out_of_order(struct producer *producer, struct lane *lane, const struct sent_batch *batch)
 {
     struct world *world = producer->world;
@@ -199,7 +212,7 @@ static void out_of_order(struct producer *producer, struct lane *lane, const str
     bool lost = !is_durable(producer, lane) && lane->cuts != world->cuts;
     /* Retention may delete what was not acknowledged yet; a crash then forgets that it was there. */
     bool deleted = topic_of(producer, lane)->loses_head && lane->crashes != world->crashes;
-    if (!lost && !deleted)
+    if (!lost && !deleted && !may_have_kept_gap(producer, lane))
         world_fail(world, "K4: %s-%d: the batch with record %" PRIx64 " (sequence %d) is out of order",
                    topic_of(producer, lane)->name, lane->partition, batch->first_id, batch->sequence);
     lane->forgotten = true;
@@ -332,7 +345,10 @@ static void send_batches(struct producer *producer)
         free(call);
         return;
     }
-    send_request(producer, call, (int16_t)prng_between(world->prng, lowest, PRODUCE_HIGHEST));
+    int16_t version = (int16_t)prng_between(world->prng, lowest, PRODUCE_HIGHEST);
+    if (producer->idempotent) /* like a real one, it names its topics in one way (net/conn/unacknowledged.h) */
+        version = (int16_t)(producer->index % 2 == 0 ? PRODUCE_BY_ID : MIN(version, PRODUCE_BY_ID - 1));
+    send_request(producer, call, version);
     if (producer->acks != 0)
         return;
     for (int i = 0; i < call->lane_count; i++) { /* nobody will say */

@@ -228,8 +228,8 @@ bool client_worker_is_idle(const struct worker *worker);
 void client_worker_tell(const struct worker *worker); /* where it stands */
 void client_worker_close(struct worker *worker);
 struct admin *client_admin_open(struct world *world, struct sim_node *node);
-/* For hung_drive.c. The administrator repeats the order, and does nothing else, until it gets another one. */
-enum admin_order { ADMIN_FREE, ADMIN_CREATE, ADMIN_DELETE };
+/* The administrator repeats the order, and does nothing else, until it gets another one. */
+enum admin_order { ADMIN_FREE, ADMIN_CREATE, ADMIN_DELETE, ADMIN_ELECT_UNCLEAN };
 void client_admin_order(struct admin *admin, enum admin_order order, const char *topic, int32_t partition_count);
 bool client_admin_is_connected(const struct admin *admin);
 void client_admin_close(struct admin *admin);

@@ -82,6 +82,7 @@ void batches_purge(struct client_producer *producer)
         while (queue->count > 0 && (producer->needs_bump || queue->batches[queue->count - 1].sequence < 0))
             queue->count--;
         if (queue->count > 0 && purges_retries && !batches_has_in_flight(queue)) {
+            queue->reused_until = MAX(queue->reuses_sequences ? queue->reused_until : 0, queue->next_sequence);
             queue->next_sequence = queue->batches[0].sequence;
             queue->reuses_sequences = true;
             queue->count = 0;
@@ -199,11 +200,11 @@ static void batches_fail(struct client_producer *producer, const struct sent_bat
     bool is_out_of_order = error == KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER;
     bool is_behind_gap = is_out_of_order &&
                          (queue->batches[0].number != sent->number || (!sent->was_first && !producer->habits->drains));
+    bool may_collide = is_out_of_order && !is_behind_gap && queue->batches[0].sequence <= queue->reused_until;
     if (is_out_of_order && batches_may_have_gap(producer, sent))
         producer->must_restart = true;
     else if ((is_behind_gap && producer->habits->later_response == LATER_IMPLIES_EARLIER) ||
-             (queue->reuses_sequences &&
-              (error == KAFKA_ERROR_UNKNOWN_PRODUCER_ID || (is_out_of_order && !is_behind_gap))))
+             (queue->reuses_sequences && (error == KAFKA_ERROR_UNKNOWN_PRODUCER_ID || may_collide)))
         application_recover(producer);
     else if (is_behind_gap || kafka_error_retriable(error))
         batches_retry(producer, sent, response);

@@ -29,6 +29,7 @@ struct batch_queue {
     struct queued_batch batches[QUEUE_BATCHES]; /* the first one is not done */
     int count;
     int32_t next_sequence;
+    int32_t reused_until; /* with reuses_sequences: the end of the purged batches */
     struct uuid topic_id;
     int32_t leader, leader_epoch; /* 0: no leader is known */
     int32_t sent_to, acked_by;    /* the last batch; 0: none */

@@ -8,6 +8,7 @@
 
 enum {
     GRAY_WAIT_MAX_MS = 3000,
+    GRAY_ISOLATION_MS = 1500,
     GRAY_REPAIR_MAX_MS = 2000,
     GRAY_TIMEOUT_MS = 30000,
     GRAY_BACKOFF_MS = 100,
@@ -258,6 +259,8 @@ void cluster_fail_gray(struct cluster *cluster)
     int kind = cluster_between(cluster, 0, 7);
     /* By default a failed link is waited out, as in Kafka. */
     int wait_ms = GRAY_WAIT_MAX_MS + (kind > 4 && cluster->short_timers_ms == 0 ? ms : 0);
+    if (kind > 4) /* a fenced leader needs two queries of the other brokers, and one poll, to disconnect its clients */
+        wait_ms = MAX(wait_ms, cluster->short_timers_ms + GRAY_ISOLATION_MS);
     gray_begin(cluster, "flushed");
     if (kind == 0)
         gray_hang_all_disks(cluster, ms / 4);
