@@ -335,7 +335,18 @@ def _should_outlast_clean_stop(facts: Facts, session: str, time: float) -> bool:
         return False
     earlier = [each for each in requests if each.end <= faults[0]["start"]]
     sources = {each.node for each in earlier if each.api == "Fetch" and each.values and each.end >= faults[0]["start"] - NEAR_SECONDS}
-    return len(sources) == PARTITIONS
+    return len(sources) == PARTITIONS and not _shares_fetch_session(facts.traffic.between(session, faults[0]["start"], time))
+
+
+def _shares_fetch_session(requests: list[Request]) -> bool:
+    """No connection was closed, and its last failed Fetch was sent while another waited in that session. Apache Kafka refuses that too."""
+    fetches = [each for each in requests if each.api == "Fetch"]
+    if not all(each.has_response for each in fetches):
+        return False
+    last = max((each for each in fetches if each.errors), key=lambda each: each.start, default=None)
+    if last is None or last.errors != ["INVALID_FETCH_SESSION_EPOCH"]:
+        return False
+    return any(each is not last and each.node == last.node and each.start <= last.start < each.end for each in fetches)
 
 
 def _gives_up(facts: Facts, anomaly: Anomaly) -> bool:
