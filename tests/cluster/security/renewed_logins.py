@@ -56,7 +56,8 @@ def no_connection_between_nodes_waits_for_a_kdc_that_hangs(cluster: Cluster) -> 
         kdc.send_signal(signal.SIGCONT)
         wait_until(lambda: service_ticket_count() > count, "the broker renews its tickets")
         pause_process(kdc)
-        create_topics_until(cluster, started + TICKET_SECONDS * 1.3)  # the first tickets have expired, and a renewal hangs again
+        # The first tickets expire, and a renewal hangs again. The second ones last until 1.3, because their request was delayed.
+        create_topics_until(cluster, started + TICKET_SECONDS * 1.15)
         require("was fenced" not in cluster.node(1).log(), "the broker stays unfenced")
         require(broker.stop(REQUEST_SECONDS), "the broker stops cleanly")
     return []

@@ -100,18 +100,20 @@ static void publishing_the_settings_again_and_again_puts_nothing_off(void **stat
 {
     compacted();
     fill(200);
-    int64_t retention_ns = data->retention_timer.deadline_ns, checkpoint_ns = data->checkpoint_timer.deadline_ns;
-    int64_t limit_ns = io_now_ns(io) + INT64_C(5000000000);
-    while (first()->_cleaner.offset == 0 && io_now_ns(io) < limit_ns) {
+    while (first()->_cleaner.offset == 0) {
+        bool is_cleaner_waiting = io_timer_running(&data->cleaner.timer);
+        int64_t cleaner_ns = data->cleaner.timer.deadline_ns, retention_ns = data->retention_timer.deadline_ns,
+                checkpoint_ns = data->checkpoint_timer.deadline_ns;
         shard_data_configure(data, &broker); /* as for a topic that is created in each turn */
+        assert_true(!is_cleaner_waiting || data->cleaner.timer.deadline_ns == cleaner_ns);
+        assert_int_equal(data->retention_timer.deadline_ns, retention_ns);
+        assert_true(data->checkpoint_timer.deadline_ns <= checkpoint_ns);
         machine_turn(machine, false);
     }
     assert_true(first()->_cleaner.offset > 150);
-    assert_int_equal(data->retention_timer.deadline_ns, retention_ns);
-    assert_true(data->checkpoint_timer.deadline_ns <= checkpoint_ns);
     broker.log_retention_check_interval_ms = 1000;
-    shard_data_configure(data, &broker); /* and what is to come sooner does */
-    assert_true(data->retention_timer.deadline_ns < retention_ns);
+    shard_data_configure(data, &broker); /* a shorter interval takes effect at once */
+    assert_true(data->retention_timer.deadline_ns <= io_now_ns(io) + 1000000000);
 }
 
 static void little_dirt_is_left_until_it_is_overdue(void **state)
