@@ -87,7 +87,7 @@ enum err log_load_index(struct log *log, struct segment *segment)
 {
     if (segment->index_loaded)
         return ERR_OK;
-    enum err err = log_is_stalled(log) ? ERR_AGAIN : log_segment_file(log, segment);
+    enum err err = log_is_stalled(log) || log->retired ? ERR_AGAIN : log_segment_file(log, segment);
     struct segment shadow = load_shadow_of(segment);
     if (err == ERR_OK)
         err = load_shadow(io_fs(log->io), log->mem, log->directory, &shadow, log->config->index_interval_bytes);

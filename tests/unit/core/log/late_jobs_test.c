@@ -96,6 +96,29 @@ static void a_write_adds_no_segment_to_a_new_topic_of_the_same_name(void **state
     assert_int_equal(fs_info(io_fs(io), path, &(struct fs_info){0}), ERR_NOT_FOUND);
 }
 
+static void a_write_saves_no_index_in_a_new_topic_of_the_same_name(void **state)
+{
+    uint8_t bytes[512];
+    struct batch_header header;
+    for (int i = 0; i < 6; i++)
+        append(tested, 0, 1);
+    settle_log(node, tested);
+    log_unload_index(tested, log_active(tested));
+    log_retire(tested);
+    assert_int_equal(fs_rename(io_fs(io), "/log", "/log-delete"), ERR_OK);
+    open_on(node, 0, NULL);
+    struct slice batch = room_batch(bytes, log_end_offset(tested), 0, 1);
+    assert_int_equal(batch_read_header(batch.data, batch.length, &header), ERR_OK);
+    struct log_piece piece = {.data = bytes, .header = &header};
+    struct log_write write = {.done = late_write_done, .pieces = &piece, .count = 1};
+    log_write(tested, &write);
+    while (log_is_writing(tested))
+        step(node);
+    char path[SEGMENT_PATH_MAX];
+    assert_true(segment_path("/log", log_active(tested)->base_offset, ".timeindex", path));
+    assert_int_equal(fs_info(io_fs(io), path, &(struct fs_info){0}), ERR_NOT_FOUND);
+}
+
 static void a_deletion_spares_a_new_segment_of_the_same_offset(void **state)
 {
     struct log_truncation restart = {.done = cut_done};
@@ -172,6 +195,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         LATE_TEST(a_deletion_spares_a_new_topic_of_the_same_name),
         LATE_TEST(a_write_adds_no_segment_to_a_new_topic_of_the_same_name),
+        LATE_TEST(a_write_saves_no_index_in_a_new_topic_of_the_same_name),
         LATE_TEST(a_deletion_spares_a_new_segment_of_the_same_offset),
         LATE_TEST(a_deletion_includes_files_that_were_written_after_the_rename),
         LATE_TEST(a_deleted_log_is_renamed_after_its_transaction_index_is_saved),
