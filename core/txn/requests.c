@@ -180,11 +180,11 @@ static bool take_partitions(struct txn_machine *machine, struct txn *txn, struct
     int16_t error = check_producer(txn, &call->_producer);
     bool is_repeated = error == KAFKA_ERROR_NONE && txn->now.state == TXN_ONGOING &&
                        has_all(&txn->now.topics, call->_topics, call->_topic_count);
-    if (is_repeated && call->_client_version < 2) { /* with the same epoch it may be of the next transaction */
+    if (is_repeated) { /* with the same epoch it may be of the next transaction */
         txn_answer_confirmed(machine, call, error);
         return false;
     }
-    if (is_repeated || error != KAFKA_ERROR_NONE) {
+    if (error != KAFKA_ERROR_NONE) {
         txn_answer(machine, call, error);
         return false;
     }

@@ -362,7 +362,8 @@ static void only_a_confirmed_coordinator_returns_what_a_producer_cannot_recover_
     }
 }
 
-/* Before version 2, the requests of a transaction that began at the successor look like repetitions. */
+/* Unless EndTxn bumps the epoch, the requests of a transaction that began at the successor look like repetitions. The
+ * version of an AddPartitionsToTxn does not tell whether it will. */
 static void only_a_confirmed_coordinator_acknowledges_a_repetition(void **state)
 {
     int64_t id = init();
@@ -370,6 +371,8 @@ static void only_a_confirmed_coordinator_acknowledges_a_repetition(void **state)
     add("a", 0, 0);
     world.fail = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
     ask_add(&asked, id, the()->now.epoch, "a", 0, 0);
+    assert_confirmed(N);
+    ask_add(&asked, id, the()->now.epoch, "a", 0, 2);
     assert_confirmed(N);
     world.fail = N;
     end(true, 0);
