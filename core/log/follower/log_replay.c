@@ -115,7 +115,7 @@ static void replay_segment(struct log_replay *replay, struct segment *segment)
     part->err = log_segment_file(log, segment);
     part->replay = replay;
     part->timer.fire = replay_retry;
-    if (part->err == ERR_AGAIN &&
+    if (part->err == ERR_AGAIN && !log->retired &&
         io_timer_start(log->io, &part->timer, io_now_ns(log->io) + STALLED_AGAIN_NS) == ERR_OK)
         return;
     part->end_offset = segment->end_offset;

@@ -562,9 +562,10 @@ static void follow_replay_done(struct log_replay *replay)
         partition_set_watermark(partition, MIN(partition->high_watermark, end));
     partition_moved(partition);
     if (replay->err != ERR_OK || follow->_memory_failed) { /* the producer state is unknown, as after a failed open */
-        DIAG(partition->_context->io, DIAG_ERROR,
-             "a replica is offline because its producer state cannot be rebuilt after a truncation",
-             "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(replay->err));
+        if (partition->state != PARTITION_DELETING)
+            DIAG(partition->_context->io, DIAG_ERROR,
+                 "a replica is offline because its producer state cannot be rebuilt after a truncation",
+                 "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(replay->err));
         partition_offline(partition);
         partition_take_role(partition); /* which reports it to the controller */
         follow_finish(follow, KAFKA_ERROR_KAFKA_STORAGE_ERROR);

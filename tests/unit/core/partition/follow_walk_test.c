@@ -304,6 +304,42 @@ static void anything_may_fail(void **state)
     }
 }
 
+/* False: the truncation was over before that step. */
+static bool delete_at(int step_count, int64_t offset)
+{
+    static const struct image without_topic;
+    struct partition *partition = open_room((uint64_t)step_count + 1);
+    struct partition_follow follow = {.done = follow_done, .leader_epoch = part.leader_epoch, .offset = offset};
+    followed = false;
+    partition_follow_truncate(partition, &follow);
+    for (int i = 0; i < step_count && !followed; i++)
+        step(&one);
+    bool is_in_time = !followed;
+    log_spare_descriptors(partition->log);
+    struct shard_data_apply change = {.done = applied, .image = &without_topic};
+    one.is_done = false;
+    shard_data_apply(one.data, &change);
+    sim_node_wake(one.node);
+    sim_run_for(sim, 5 * NS_PER_SECOND);
+    assert_true(followed);
+    assert_true(one.is_done);
+    assert_true(list_empty(&one.data->deleting));
+    assert_false(log_dirs_is_offline(one.dirs, 0));
+    sim_close(sim);
+    return is_in_time;
+}
+
+static void the_topic_may_be_deleted_at_any_step(void **state)
+{
+    const int64_t offsets[] = {CUT_AT, BATCHES / 2 - 1, BATCHES - 1};
+    for (size_t i = 0; i < COUNT_OF(offsets); i++) {
+        int step_count = 0;
+        while (delete_at(step_count, offsets[i]))
+            step_count++;
+        assert_true(step_count > 3);
+    }
+}
+
 /* For that time, the producer snapshot that stays cannot be opened. */
 static int16_t cut_without_descriptors(struct partition *partition, int64_t shortage_s)
 {
@@ -342,6 +378,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_power_may_go_at_any_step),
         cmocka_unit_test(anything_may_fail),
+        cmocka_unit_test(the_topic_may_be_deleted_at_any_step),
         cmocka_unit_test(a_truncation_outlasts_a_shortage_of_file_descriptors),
         cmocka_unit_test(a_replica_goes_offline_if_the_shortage_does_not_end),
     };
