@@ -10,21 +10,28 @@ static enum err write_index(struct log *log, struct fs *fs, struct segment *segm
     return err == ERR_CORRUPT ? ERR_OK : err; /* a file was removed or shortened; the next load repairs it */
 }
 
-/* `flush`: fs_sync, or fs_check_written where all of the file system has been flushed. */
+static enum err check_written(struct fs *fs, const struct segment *segment)
+{
+    return fs_check_written(fs, segment->file) == ERR_OK ? ERR_OK : ERR_IO;
+}
+
+/* `flush`: segment_sync, or check_written where all of the file system has been flushed. */
 static enum err finish_segment(struct log *log, struct fs *fs, struct segment *segment,
-                               enum err (*flush)(struct fs *fs, io_file file))
+                               enum err (*flush)(struct fs *fs, const struct segment *segment))
 {
     enum err err = segment->dirty ? log_segment_file(log, segment) : ERR_OK;
     if (err == ERR_OK && segment->dirty)
-        err = flush(fs, segment->file);
+        err = flush(fs, segment);
     segment->dirty = segment->dirty && err != ERR_OK;
     log_close_passed(log, segment);
     return err == ERR_OK ? log_store_aborted(log, fs, segment) : err;
 }
 
-/* The flushed offset has not advanced, so the next flush must also cover the segments that were fsynced. */
+/* The journal can still request a flush while other shards stop. The flushed offset has not advanced, so that flush
+ * must also cover the segments that were fsynced. */
 static enum err stop_failed(struct log *log, enum err err)
 {
+    log->sealed |= err == ERR_IO;
     LIST_EACH (link, &log->segments)
         SEGMENT_OF(link)->dirty |= SEGMENT_OF(link)->end_offset > log->flushed_offset;
     return err;
@@ -47,7 +54,7 @@ enum err log_stop(struct log *log, struct fs *fs)
 {
     enum err err = stop_complete_files(log, fs);
     for (struct list *link = log->segments.next; err == ERR_OK && link != &log->segments; link = link->next) {
-        err = finish_segment(log, fs, SEGMENT_OF(link), fs_sync);
+        err = finish_segment(log, fs, SEGMENT_OF(link), segment_sync);
         if (err == ERR_OK)
             err = write_index(log, fs, SEGMENT_OF(link));
     }
@@ -79,8 +86,10 @@ enum err log_stop_write(struct log *log, struct fs *fs)
     enum err err = stop_complete_files(log, fs);
     for (struct list *link = log->segments.next; err == ERR_OK && link != &log->segments; link = link->next)
         err = write_index(log, fs, SEGMENT_OF(link));
-    if (err != ERR_OK || !log->epochs.is_dirty)
-        return err;
+    if (err != ERR_OK)
+        return stop_failed(log, err);
+    if (!log->epochs.is_dirty)
+        return ERR_OK;
     if (!log_epochs_path(log, ".tmp", path))
         return ERR_INVALID;
     uint8_t *text = log_epochs_text(log, &size, &length);
@@ -101,7 +110,7 @@ enum err log_stop_together(struct log *log, struct fs *fs)
     if (err == ERR_OK && log_has_buffered_bytes(log)) /* log_stop_write has failed, so they were not flushed */
         err = ERR_IO;
     for (struct list *link = log->segments.next; err == ERR_OK && link != &log->segments; link = link->next)
-        err = finish_segment(log, fs, SEGMENT_OF(link), fs_check_written);
+        err = finish_segment(log, fs, SEGMENT_OF(link), check_written);
     if (err == ERR_OK && log->epochs.is_dirty && !log->epochs.is_written)
         err = log_write_epochs(log, fs);
     else if (err == ERR_OK && log->epochs.is_dirty)

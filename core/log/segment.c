@@ -10,6 +10,11 @@ bool segment_path(const char *directory, int64_t base_offset, const char *suffix
     return length > 0 && length < SEGMENT_PATH_MAX;
 }
 
+enum err segment_sync(struct fs *fs, const struct segment *segment)
+{
+    return fs_sync(fs, segment->file) == ERR_OK ? ERR_OK : ERR_IO;
+}
+
 struct segment *segment_new(struct mem *mem, struct log *log, int64_t base_offset)
 {
     struct segment *segment = MEM_NEW(mem, struct segment);

@@ -120,6 +120,10 @@ enum { SEGMENT_PATH_MAX = FS_PATH_MAX };
 /* False: longer than FS_PATH_MAX. */
 bool segment_path(const char *directory, int64_t base_offset, const char *suffix, char path[SEGMENT_PATH_MAX]);
 
+/* Every failure is ERR_IO, after which the caller seals the log. Linux reports a writeback error once, so another fsync
+ * would succeed without the lost bytes. */
+enum err segment_sync(struct fs *fs, const struct segment *segment) MUST_CHECK;
+
 struct segment *segment_new(struct mem *mem, struct log *log, int64_t base_offset);
 void segment_free(struct mem *mem, struct segment *segment); /* closes nothing */
 /* Notes a batch that begins at pos; false: no memory for the index (the batch is found all the same, slower). */

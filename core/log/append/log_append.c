@@ -184,7 +184,7 @@ static enum err roll_for(struct log *log, const struct log_piece *piece)
         return log_roll(log);
     enum err err = log_segment_file(log, log_active(log));
     if (err == ERR_OK)
-        err = fs_sync(log_fs(log), log_active(log)->file);
+        err = segment_sync(log_fs(log), log_active(log));
     if (err == ERR_OK)
         err = log_add_segment(log, offset);
     else if (err == ERR_IO)

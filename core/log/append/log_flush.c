@@ -96,7 +96,7 @@ static void flush_work(struct io_job *job, struct fs *fs)
     if (flush->err == ERR_OK)
         flush->err = write_buffer_work(fs, &flush->buffered);
     for (int i = 0; i < flush->count && flush->err == ERR_OK; i++)
-        flush->err = fs_sync(fs, flush->segments[i]->file) == ERR_OK ? ERR_OK : ERR_IO; /* as above */
+        flush->err = segment_sync(fs, flush->segments[i]);
     flush->has_synced_segments = flush->err == ERR_OK;
     if (flush->err == ERR_OK && flush->directory && flush->epochs == NULL)
         flush->err = fs_sync_directory(fs, log->directory);

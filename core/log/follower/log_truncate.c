@@ -622,7 +622,7 @@ static void truncate_sync_work(struct io_job *job, struct fs *fs)
     if (truncation->err == ERR_OK && truncation->_truncates_file)
         truncation->err = fs_truncate(fs, truncation->_segment->file, truncation->_segment->size);
     if (truncation->err == ERR_OK && truncation->_truncates_file)
-        truncation->err = fs_sync(fs, truncation->_segment->file);
+        truncation->err = segment_sync(fs, truncation->_segment);
 }
 
 static void truncate_history_done(struct io_job *job)
@@ -729,7 +729,7 @@ struct tail {
 static enum err drop_tail(struct fs *fs, const struct segment *segment)
 {
     enum err err = fs_truncate(fs, segment->file, segment->size);
-    return err == ERR_OK ? fs_sync(fs, segment->file) : err;
+    return err == ERR_OK ? segment_sync(fs, segment) : err;
 }
 
 static void tail_work(struct io_job *job, struct fs *fs)
@@ -744,10 +744,14 @@ static void tail_done(struct io_job *job)
     struct segment *segment = tail->segment;
     struct log *log = segment->ref.log;
     segment->has_tail = tail->err != ERR_OK; /* the recovery point waits for it */
+    bool seals = tail->err == ERR_IO && log_is_writable(log);
+    log->sealed |= seals;
     MEM_DELETE(log->mem, tail);
     log->surveys--;
     log_ref_release(&segment->ref);
     log_close_removed(log);
+    if (seals && log->listener != NULL)
+        log->listener->moved(log->listener);
 }
 
 void log_drop_tails(struct log *log)

@@ -1,0 +1,122 @@
+/* Goal: a log never calls records durable after an fsync of them has failed. Linux reports such a failure once, so the
+ * next fsync succeeds without writing them. Method: each disk operation of each procedure that fsyncs a segment fails
+ * in turn, a flush follows, and then the power is cut. */
+#include "tests/unit/core/log/room.h"
+
+enum { BATCHES = 12, SEEDS = 4 };
+
+static void run_flush(struct log *log)
+{
+    log_flush(log);
+    settle_log(node, log);
+}
+
+static void run_stop(struct log *log)
+{
+    enum err ignored = log_stop(log, io_fs(io));
+    MAYBE(ignored != ERR_OK);
+}
+
+static void run_truncation(struct log *log)
+{
+    cut(node, log, log_end_offset(log) - 1, false);
+}
+
+/* The file is truncated only when the reader has released it. */
+static void run_truncation_beside_reader(struct log *log)
+{
+    int64_t end_offset = log_end_offset(log);
+    struct log_read read = {.done = read_done, .offset = end_offset - 1, .below = end_offset, .max_bytes = 512};
+    is_read = log_read(log, &read);
+    while (!is_read)
+        step(node);
+    run_truncation(log);
+    if (read.ref != NULL)
+        log_ref_release(read.ref);
+    log_tick(log, io_wall_ms(io));
+    settle_log(node, log);
+}
+
+/* A follower gets a batch whose offset does not fit into the active segment. */
+static void run_append_after_gap(struct log *log)
+{
+    uint8_t bytes[512];
+    struct batch_header header;
+    int appended;
+    batch_make_empty(bytes, INT64_C(1) << 32, (INT64_C(1) << 32) + 1, 1, &header);
+    struct log_piece piece = {.data = bytes, .header = &header, .is_taken = true};
+    enum err ignored = log_append(log, &piece, 1, -1, &appended);
+    MAYBE(ignored != ERR_OK);
+}
+
+/* False: the procedure has fewer operations. */
+static bool check_failure(void (*procedure)(struct log *log), uint64_t operation, enum err failure, uint64_t seed)
+{
+    room_open(seed);
+    struct sim_disk *disk = sim_node_disk(node);
+    struct log *log = open_on(node, 0, NULL);
+    for (int i = 0; i < BATCHES; i++)
+        append(log, 1, 2);
+    uint64_t before = sim_disk_operations(disk);
+    sim_disk_fail(disk, operation, failure, false);
+    procedure(log);
+    bool has_failed = sim_disk_operations(disk) - before >= operation;
+    sim_disk_fail(disk, 0, ERR_OK, false);
+    run_flush(log);
+    int64_t durable_offset = log_durable_offset(log);
+    assert_true(log_is_sealed(log) || durable_offset == log_end_offset(log));
+
+    sim_node_crash(node, SIM_POWER_CUT);
+    sim_node_start(node, 0);
+    log = open_on(node, 0, NULL);
+    assert_int_equal(log_damage_count(log), 0);
+    assert_in_range(log_end_offset(log), durable_offset, INT64_MAX);
+    settle_log(node, log);
+    log_close(log);
+    sim_close(sim);
+    return has_failed;
+}
+
+static void check_every_failure(void (*procedure)(struct log *log))
+{
+    static const enum err failures[] = {ERR_IO, ERR_NO_SPACE};
+    for (uint64_t seed = 1; seed <= SEEDS; seed++)
+        for (size_t i = 0; i < COUNT_OF(failures); i++) {
+            uint64_t operation = 1;
+            while (check_failure(procedure, operation, failures[i], seed))
+                operation++;
+            assert_true(operation > 2);
+        }
+}
+
+static void a_flush_may_fail_at_any_step(void **state)
+{
+    check_every_failure(run_flush);
+}
+
+static void a_shutdown_may_fail_at_any_step(void **state)
+{
+    check_every_failure(run_stop);
+}
+
+static void a_truncation_may_fail_at_any_step(void **state)
+{
+    check_every_failure(run_truncation);
+    check_every_failure(run_truncation_beside_reader);
+}
+
+static void a_roll_before_a_large_gap_may_fail_at_any_step(void **state)
+{
+    check_every_failure(run_append_after_gap);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_flush_may_fail_at_any_step),
+        cmocka_unit_test(a_shutdown_may_fail_at_any_step),
+        cmocka_unit_test(a_truncation_may_fail_at_any_step),
+        cmocka_unit_test(a_roll_before_a_large_gap_may_fail_at_any_step),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
