@@ -108,7 +108,7 @@ enum err log_stop_together(struct log *log, struct fs *fs)
     char from[FS_PATH_MAX], to[FS_PATH_MAX];
     enum err err = log->sealed ? ERR_SEALED : ERR_OK;
     if (err == ERR_OK && log_has_buffered_bytes(log)) /* log_stop_write has failed, so they were not flushed */
-        err = ERR_IO;
+        err = ERR_NO_SPACE;
     for (struct list *link = log->segments.next; err == ERR_OK && link != &log->segments; link = link->next)
         err = finish_segment(log, fs, SEGMENT_OF(link), check_written);
     if (err == ERR_OK && log->epochs.is_dirty && !log->epochs.is_written)

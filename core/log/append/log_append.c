@@ -183,12 +183,13 @@ static enum err roll_for(struct log *log, const struct log_piece *piece)
     if (offset + piece->header->last_offset_delta - log->end_offset <= INT32_MAX)
         return log_roll(log);
     enum err err = log_segment_file(log, log_active(log));
-    if (err == ERR_OK)
-        err = segment_sync(log_fs(log), log_active(log));
-    if (err == ERR_OK)
-        err = log_add_segment(log, offset);
-    else if (err == ERR_IO)
-        log->sealed = true;
+    if (err != ERR_OK)
+        return err;
+    err = fs_sync(log_fs(log), log_active(log)->file);
+    if (err == ERR_AGAIN && log_is_stalled(log))
+        return err;
+    log->sealed |= err != ERR_OK; /* as after segment_sync */
+    err = err == ERR_OK ? log_add_segment(log, offset) : ERR_IO;
     if (err == ERR_OK)
         log->end_offset = offset;
     return err;

@@ -49,6 +49,8 @@ static void flush_note_foreground(struct log *log)
 static void flush_finish(struct log *log)
 {
     struct log_flush_job *flush = &log->flush;
+    if (log->sealed) /* another fsync of the same descriptor may have got the error */
+        flush->err = ERR_IO;
     bool must_retry = err_is_shortage(flush->err);
     flush->running = false;
     flush_note_foreground(log);

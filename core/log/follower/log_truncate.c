@@ -744,14 +744,10 @@ static void tail_done(struct io_job *job)
     struct segment *segment = tail->segment;
     struct log *log = segment->ref.log;
     segment->has_tail = tail->err != ERR_OK; /* the recovery point waits for it */
-    bool seals = tail->err == ERR_IO && log_is_writable(log);
-    log->sealed |= seals;
     MEM_DELETE(log->mem, tail);
     log->surveys--;
     log_ref_release(&segment->ref);
     log_close_removed(log);
-    if (seals && log->listener != NULL)
-        log->listener->moved(log->listener);
 }
 
 void log_drop_tails(struct log *log)
@@ -762,7 +758,9 @@ void log_drop_tails(struct log *log)
     LIST_EACH (link, &log->segments) {
         struct segment *segment = SEGMENT_OF(link);
         has_leftovers |= segment->has_tail || segment->aborted_is_stale;
-        if (!segment->has_tail || segment->ref.count > 0 || log_segment_file(log, segment) != ERR_OK)
+        if (segment->has_tail && segment->dirty) /* only a flush may get the writeback error of its records */
+            log_flush(log);
+        if (!segment->has_tail || segment->dirty || segment->ref.count > 0 || log_segment_file(log, segment) != ERR_OK)
             continue;
         struct tail *tail = MEM_NEW(log->mem, struct tail);
         if (tail == NULL)

@@ -1,9 +1,12 @@
 /* Goal: a log never calls records durable after an fsync of them has failed. Linux reports such a failure once, so the
  * next fsync succeeds without writing them. Method: each disk operation of each procedure that fsyncs a segment fails
  * in turn, a flush follows, and then the power is cut. */
+#include "core/log/log_stall.h"
+#include "io/base/duration.h"
+#include "io/sim/sim_drive.h"
 #include "tests/unit/core/log/room.h"
 
-enum { BATCHES = 12, SEEDS = 4 };
+enum { BATCHES = 12, SEEDS = 16 };
 
 static void run_flush(struct log *log)
 {
@@ -34,19 +37,38 @@ static void run_truncation_beside_reader(struct log *log)
     if (read.ref != NULL)
         log_ref_release(read.ref);
     log_tick(log, io_wall_ms(io));
+    run_flush(log);
+    log_tick(log, io_wall_ms(io));
     settle_log(node, log);
 }
 
 /* A follower gets a batch whose offset does not fit into the active segment. */
-static void run_append_after_gap(struct log *log)
+static enum err append_after_gap(struct log *log)
 {
     uint8_t bytes[512];
     struct batch_header header;
     int appended;
     batch_make_empty(bytes, INT64_C(1) << 32, (INT64_C(1) << 32) + 1, 1, &header);
     struct log_piece piece = {.data = bytes, .header = &header, .is_taken = true};
-    enum err ignored = log_append(log, &piece, 1, -1, &appended);
+    return log_append(log, &piece, 1, -1, &appended);
+}
+
+static void run_append_after_gap(struct log *log)
+{
+    enum err ignored = append_after_gap(log);
     MAYBE(ignored != ERR_OK);
+}
+
+static void run_append_after_gap_during_flush(struct log *log)
+{
+    struct sim_disk_faults *faults = sim_disk_faults(sim_node_disk(node));
+    *faults = (struct sim_disk_faults){.slow_ppm = 1000000, .slow_ns = NS_PER_SECOND};
+    log_flush(log);
+    sim_node_wake(node);
+    sim_run_for(sim, NS_PER_MS);
+    *faults = (struct sim_disk_faults){0};
+    run_append_after_gap(log);
+    settle_log(node, log);
 }
 
 /* False: the procedure has fewer operations. */
@@ -108,6 +130,37 @@ static void a_truncation_may_fail_at_any_step(void **state)
 static void a_roll_before_a_large_gap_may_fail_at_any_step(void **state)
 {
     check_every_failure(run_append_after_gap);
+    check_every_failure(run_append_after_gap_during_flush);
+}
+
+static void drive_overdue_changed(struct log_drive *drive, bool is_overdue)
+{
+}
+
+static void drive_called_inline(struct sim_hang *hang, const char *call, const char *path)
+{
+    fail_msg("%s of %s blocks the event loop", call, path);
+}
+
+static void a_slow_fsync_before_a_large_gap_is_no_failure(void **state)
+{
+    static const _Atomic(bool) is_stalled;
+    struct log_drive drive = {.is_stalled = &is_stalled, .overdue_changed = drive_overdue_changed};
+    struct sim_hang hang = {"/log", drive_called_inline};
+    room_open(1);
+    struct log *log = open_on(node, 0, NULL);
+    append(log, 1, 2);
+    assert_int_equal(log_drive_init(&drive, io), ERR_OK);
+    log_set_drive(log, &drive);
+    sim_drive_hang(sim_node_disk(node), &hang);
+    assert_int_equal(append_after_gap(log), ERR_AGAIN);
+    sim_drive_hang(sim_node_disk(node), NULL);
+    settle_log(node, log);
+    assert_int_equal(append_after_gap(log), ERR_OK);
+    settle_log(node, log);
+    log_close(log);
+    log_drive_fini(&drive);
+    sim_close(sim);
 }
 
 int main(void)
@@ -117,6 +170,7 @@ int main(void)
         cmocka_unit_test(a_shutdown_may_fail_at_any_step),
         cmocka_unit_test(a_truncation_may_fail_at_any_step),
         cmocka_unit_test(a_roll_before_a_large_gap_may_fail_at_any_step),
+        cmocka_unit_test(a_slow_fsync_before_a_large_gap_is_no_failure),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
