@@ -674,6 +674,8 @@ static bool choose_path(struct partition *partition, enum write_path *path)
         return false;
     if (partition->_dir >= 0 && partition->_context->writes.dirs[partition->_dir].is_blocked)
         return true;
+    if (is_online && !partition->leads && partition->_appends.write == NULL) /* a refusal needs no drive */
+        return true;
     if (!append_acquire(partition) || wait_for_index(partition)) {
         if (permit_is_held(&partition->permits, PERMIT_INDEX_LOAD))
             stalled_disk_note_append(partition);

@@ -104,6 +104,23 @@ static void a_leader_hands_over_if_an_append_needs_a_new_segment(void **state)
     assert_false(is_handed_over()); /* nothing has been refused in this stall */
 }
 
+/* A producer with outdated metadata returns while another partition's write hangs in the directory's only thread. */
+static void a_former_leader_refuses_an_append_without_waiting_for_the_drive(void **state)
+{
+    struct write_queue *queue = &data->context.writes.dirs[first()->_dir];
+    struct sent sent;
+    fill();
+    led_by(2, 5, 3, 3);
+    queue->running++;
+    send_batch(&sent, -1, -1, -1, 1);
+    partition_append_queue(first());
+    int answers = sent.answers;
+    queue->running--;
+    partition_append_queue(first());
+    assert_int_equal(answers, 1);
+    assert_int_equal(sent.append.error, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+}
+
 static void an_index_is_not_read(void **state)
 {
     struct log *log = fill();
@@ -334,6 +351,7 @@ int main(void)
         MAY_STALL(the_log_start_offset_advances_and_its_segments_are_deleted_later),
         MAY_STALL(a_fetch_from_a_closed_segment_gets_a_retriable_error),
         MAY_STALL(a_leader_hands_over_if_an_append_needs_a_new_segment),
+        MAY_STALL(a_former_leader_refuses_an_append_without_waiting_for_the_drive),
         MAY_STALL(an_index_is_not_read),
         MAY_STALL(the_producer_snapshot_for_an_upload_is_not_read),
         MAY_STALL(local_retention_by_the_time_of_the_file_waits),
