@@ -184,12 +184,12 @@ static bool batches_may_have_gap(const struct client_producer *producer, const s
 /* While a batch with a deleted topic's id has no response, a later one can be sent with the new topic's id. That one
  * is appended, and the retry is out of order, also in Apache Kafka
  * (a_batch_with_the_id_of_a_deleted_topic_is_overtaken). */
-static void batches_note_lost_response(const struct client_producer *producer, struct batch_queue *queue, int index)
+static void batches_note_overtaking(const struct client_producer *producer, struct batch_queue *queue, int index)
 {
-    struct queued_batch *lost = &queue->batches[index];
+    struct queued_batch *failed = &queue->batches[index];
     for (int i = index + 1; i < queue->count && producer->habits->produce_version >= 13; i++)
-        lost->may_be_overtaken |=
-            queue->batches[i].sequence >= 0 && !uuid_equal(queue->batches[i].sent_id, lost->sent_id);
+        failed->may_be_overtaken |=
+            queue->batches[i].sequence >= 0 && !uuid_equal(queue->batches[i].sent_id, failed->sent_id);
 }
 
 static void batches_fail(struct client_producer *producer, const struct sent_batch *sent,
@@ -229,8 +229,8 @@ static void batches_complete(struct produce_exchange *produce, const struct sent
     if (index == queue->count || producer->must_restart)
         return;
     queue->batches[index].is_in_flight = false;
-    if (response->error_code == KAFKA_ERROR_NETWORK_EXCEPTION)
-        batches_note_lost_response(producer, queue, index);
+    if (response->error_code == KAFKA_ERROR_NETWORK_EXCEPTION || response->error_code == KAFKA_ERROR_UNKNOWN_TOPIC_ID)
+        batches_note_overtaking(producer, queue, index);
     if (index > 0 && producer->habits->later_response == LATER_IS_IGNORED)
         return;
     if (response->error_code != KAFKA_ERROR_NONE) {

@@ -122,19 +122,23 @@ static void check_candidate(struct cluster *cluster, int32_t node, const struct 
 }
 
 /* The leader that responds may have been replaced, before the request or before its response has arrived. So a node is
- * absent if any image lacks it in the ISR at either time. */
+ * absent if any image lacks it in the ISR at either time. The ISR is unknown while all nodes are stopping or down. */
 static void observe_deletion(const struct cluster *cluster, int32_t index, struct inside_deletion *deletion)
 {
+    bool is_isr_known = false;
     for (int i = 0; i < cluster->count; i++) {
         const struct image *image = cluster_image_of(cluster, i);
         const struct image_topic *topic = image == NULL ? NULL : image_topic_by_id(image, cluster->topic_id);
         if (topic == NULL)
             continue;
         const struct image_partition *state = &topic->partitions[index];
+        is_isr_known = true;
         deletion->partition_epoch = MAX(deletion->partition_epoch, state->partition_epoch);
         for (int k = 0; k < cluster->count; k++)
             deletion->absent_nodes |= is_among(state->isr, state->isr_count, k + 1) ? 0 : 1U << k;
     }
+    if (!is_isr_known)
+        deletion->offset = 0;
 }
 
 void cluster_begin_deletion(struct cluster *cluster, int32_t index, int64_t offset)
