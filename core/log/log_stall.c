@@ -73,6 +73,11 @@ bool log_has_overdue_call(const struct log *log)
     return log->drive != NULL && log->drive->_caller == log && timed_fs_is_overdue(log->drive->_timed);
 }
 
+bool log_has_overdue_fsync(const struct log *log)
+{
+    return log_has_overdue_call(log) && timed_fs_is_in_fsync(log->drive->_timed);
+}
+
 static struct timed_fs *log_timed_fs(struct log *log)
 {
     if (!timed_fs_is_overdue(log->drive->_timed))

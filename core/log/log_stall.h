@@ -31,6 +31,7 @@ void log_drive_fini(struct log_drive *drive);                               /* a
 
 void log_set_drive(struct log *log, struct log_drive *drive); /* NULL: its calls have no time limit */
 bool log_is_stalled(const struct log *log);
+bool log_has_overdue_fsync(const struct log *log);
 struct fs *log_fs(struct log *log); /* for the calls that timed_fs_calls() lists, until another log makes one */
 
 /* If log_append has begun a call that is overdue, the kernel may still read the pieces. The caller must then keep them,

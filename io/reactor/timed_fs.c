@@ -122,6 +122,8 @@ static void timed_fs_overdue_done(struct io_job *job)
         io_job_start(timed->io, job);
         return;
     }
+    if (call->kind == TIMED_SYNC && timed->err != ERR_OK) /* after any error, the bytes may be lost */
+        timed->err = ERR_IO;
     if (timed->must_close)
         io_close_now(timed->io, timed->overdue_file);
     timed->is_overdue = timed->must_close = false;
@@ -275,6 +277,11 @@ void timed_fs_free(struct timed_fs *timed)
 {
     ASSERT(!timed->is_overdue);
     MEM_DELETE(io_mem(timed->io), timed);
+}
+
+bool timed_fs_is_in_fsync(const struct timed_fs *timed)
+{
+    return timed->is_overdue && timed->call.kind == TIMED_SYNC;
 }
 
 bool timed_fs_is_overdue(const struct timed_fs *timed)

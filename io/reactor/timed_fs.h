@@ -27,6 +27,7 @@ struct timed_fs_listener {
 struct timed_fs *timed_fs_new(struct io *io, struct timed_fs_listener *listener); /* NULL: no memory */
 void timed_fs_free(struct timed_fs *timed);                                       /* no call is overdue */
 bool timed_fs_is_overdue(const struct timed_fs *timed);
+bool timed_fs_is_in_fsync(const struct timed_fs *timed); /* the overdue call is fs_sync; its failure will be ERR_IO */
 
 /* For fs_open, fs_close, fs_read, fs_sync, fs_truncate, fs_allocate, fs_file_info, fs_info, fs_unlink, fs_rename and
  * fs_sync_directory only. fs_open and fs_allocate behave like their inline forms. FS_CREATE needs FS_TRUNCATE. */

@@ -51,6 +51,8 @@ static void flush_finish(struct log *log)
     struct log_flush_job *flush = &log->flush;
     if (log->sealed) /* another fsync of the same descriptor may have got the error */
         flush->err = ERR_IO;
+    else if (flush->err == ERR_OK && log_has_overdue_fsync(log)) /* or may yet report it */
+        flush->err = ERR_AGAIN;
     bool must_retry = err_is_shortage(flush->err);
     flush->running = false;
     flush_note_foreground(log);

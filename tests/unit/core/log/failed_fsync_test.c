@@ -3,6 +3,7 @@
  * in turn, a flush follows, and then the power is cut. */
 #include "core/log/log_stall.h"
 #include "io/base/duration.h"
+#include "io/reactor/backend.h"
 #include "io/sim/sim_drive.h"
 #include "tests/unit/core/log/room.h"
 
@@ -71,6 +72,35 @@ static void run_append_after_gap_during_flush(struct log *log)
     settle_log(node, log);
 }
 
+static void drive_overdue_changed(struct log_drive *drive, bool is_overdue)
+{
+}
+
+static void drive_called_inline(struct sim_hang *hang, const char *call, const char *path)
+{
+    fail_msg("%s of %s blocks the event loop", call, path);
+}
+
+static const _Atomic(bool) is_stalled;
+
+/* The append's fsync is overdue, and ends together with that of a flush. */
+static void run_append_after_gap_on_hung_drive(struct log *log)
+{
+    struct log_drive drive = {.is_stalled = &is_stalled, .overdue_changed = drive_overdue_changed};
+    struct sim_hang hang = {"/log", drive_called_inline};
+    assert_int_equal(log_drive_init(&drive, io), ERR_OK);
+    log_set_drive(log, &drive);
+    sim_drive_hang(sim_node_disk(node), &hang);
+    assert_int_equal(append_after_gap(log), ERR_AGAIN);
+    log_flush(log);
+    sim_node_wake(node);
+    sim_run_for(sim, NS_PER_SECOND);
+    sim_drive_hang(sim_node_disk(node), NULL);
+    settle_log(node, log);
+    log_set_drive(log, NULL);
+    log_drive_fini(&drive);
+}
+
 /* False: the procedure has fewer operations. */
 static bool check_failure(void (*procedure)(struct log *log), uint64_t operation, enum err failure, uint64_t seed)
 {
@@ -131,31 +161,40 @@ static void a_roll_before_a_large_gap_may_fail_at_any_step(void **state)
 {
     check_every_failure(run_append_after_gap);
     check_every_failure(run_append_after_gap_during_flush);
+    check_every_failure(run_append_after_gap_on_hung_drive);
 }
 
-static void drive_overdue_changed(struct log_drive *drive, bool is_overdue)
+static bool start_overdue_job(struct io *caller, struct io_job *job)
 {
+    struct sim_disk_faults *faults = sim_disk_faults(sim_node_disk(node));
+    *faults = (struct sim_disk_faults){.slow_ppm = 1000000, .slow_ns = 10 * NS_PER_SECOND};
+    io_job_start(caller, job);
+    *faults = (struct sim_disk_faults){0};
+    return false;
 }
 
-static void drive_called_inline(struct sim_hang *hang, const char *call, const char *path)
+/* Either fsync can get the error, and their completions can arrive in either order. */
+static void a_flush_awaits_the_result_of_an_overdue_fsync(void **state)
 {
-    fail_msg("%s of %s blocks the event loop", call, path);
-}
-
-static void a_slow_fsync_before_a_large_gap_is_no_failure(void **state)
-{
-    static const _Atomic(bool) is_stalled;
     struct log_drive drive = {.is_stalled = &is_stalled, .overdue_changed = drive_overdue_changed};
-    struct sim_hang hang = {"/log", drive_called_inline};
     room_open(1);
     struct log *log = open_on(node, 0, NULL);
     append(log, 1, 2);
     assert_int_equal(log_drive_init(&drive, io), ERR_OK);
     log_set_drive(log, &drive);
-    sim_drive_hang(sim_node_disk(node), &hang);
+    const struct io_backend *usual = io->backend;
+    struct io_backend backend = *usual;
+    backend.job_run = start_overdue_job;
+    io->backend = &backend;
     assert_int_equal(append_after_gap(log), ERR_AGAIN);
-    sim_drive_hang(sim_node_disk(node), NULL);
+    io->backend = usual;
+
+    log_flush(log);
+    sim_node_wake(node);
+    sim_run_for(sim, NS_PER_SECOND);
+    assert_int_equal(log_durable_offset(log), 0);
     settle_log(node, log);
+    assert_int_equal(log_durable_offset(log), 2);
     assert_int_equal(append_after_gap(log), ERR_OK);
     settle_log(node, log);
     log_close(log);
@@ -170,7 +209,7 @@ int main(void)
         cmocka_unit_test(a_shutdown_may_fail_at_any_step),
         cmocka_unit_test(a_truncation_may_fail_at_any_step),
         cmocka_unit_test(a_roll_before_a_large_gap_may_fail_at_any_step),
-        cmocka_unit_test(a_slow_fsync_before_a_large_gap_is_no_failure),
+        cmocka_unit_test(a_flush_awaits_the_result_of_an_overdue_fsync),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
