@@ -3,12 +3,14 @@ refusal. Needs root and iproute2, and ends with the process."""
 
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import functools
 import os
 import shutil
 import subprocess
 from collections.abc import Iterable
+from pathlib import Path
 
 CLONE_NEWNET = 0x40000000
 NET = "10.77.0"
@@ -32,6 +34,12 @@ def ip(space: int, *commands: str) -> None:
     subprocess.run(["ip", "-batch", "-"], input="\n".join(commands), text=True, check=True, preexec_fn=lambda: enter(space))
 
 
+def use_reno() -> None:
+    """For new connections in this namespace. Behind a short queue, BBR can leave some connections a tenth of their share."""
+    with contextlib.suppress(OSError):  # A container can have a read-only /proc/sys.
+        Path("/proc/sys/net/ipv4/tcp_congestion_control").write_text("reno")
+
+
 def enter_private_loopback() -> None:
     """Moves this process into a new network namespace that has only a loopback interface."""
     if not unshare():
@@ -44,6 +52,7 @@ class Network:
 
     def __init__(self) -> None:
         self.switch = this_space()
+        use_reno()
         self.spaces: dict[int, int] = {}  # by node
         ip(self.switch, "link set lo up", "link add switch address 02:00:00:00:00:fe type bridge")
         ip(self.switch, f"address add {NET}.254/24 dev switch", "link set switch up")
@@ -58,6 +67,7 @@ class Network:
         if not unshare():
             raise RuntimeError("no further network namespace")
         space = self.spaces[node] = this_space()
+        use_reno()
         enter(self.switch)
         ip(self.switch, f"link add node{node} type veth peer name wire netns /proc/{os.getpid()}/fd/{space}")
         ip(self.switch, f"link set node{node} master switch up")
