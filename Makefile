@@ -31,7 +31,7 @@ SYMBOLS  ?= $(if $(DEBUG)$(filter deb,$(MAKECMDGOALS)),-g,-g1)
 
 CPPFLAGS += -I. -D_GNU_SOURCE -DRINGMAIN_VERSION='"$(VERSION)"'
 WARN     := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith -Wwrite-strings -Wvla -Wno-unused-parameter
-CFLAGS   += -std=gnu11 -pipe -O2 $(SYMBOLS) -fno-strict-aliasing -fno-omit-frame-pointer -pthread $(WARN) $(if $(CI),-Werror)
+CFLAGS   += -pipe -O2 $(SYMBOLS) -fno-strict-aliasing -fno-omit-frame-pointer -pthread $(WARN) $(if $(CI),-Werror)
 # The same objects make the program and the tests' shared library. With the last two options, calls and thread-local variables stay direct.
 CFLAGS   += -fPIC $(if $(filter-out fuzzer,$(SAN))$(DEBUG),,-fno-semantic-interposition -ftls-model=initial-exec)
 LDFLAGS  += -pthread -Wl,--build-id
@@ -75,6 +75,10 @@ CFLAGS   += -O1 $(SANITIZE) -fno-sanitize-recover=undefined
 LDFLAGS  += $(SANITIZE)
 LIBS     := $(filter-out -ljemalloc,$(LIBS))
 endif
+
+# C23. Debian 12's own compilers know it by its draft name (docs/decisions/distributions.md).
+STANDARD := $(shell $(CC) -std=gnu23 -E -x c /dev/null >/dev/null 2>&1 && echo gnu23 || echo gnu2x)
+CFLAGS   += -std=$(STANDARD)
 
 SOURCES  := $(sort $(shell find io core replication net -name '*.c' 2>/dev/null))
 MAIN     := net/main.c

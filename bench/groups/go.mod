@@ -1,5 +1,5 @@
 module ringmain/bench/groups
 
-go 1.24.0
+go 1.27
 
-require github.com/twmb/franz-go/pkg/kmsg v1.13.1
+require github.com/twmb/franz-go/pkg/kmsg v1.15.3

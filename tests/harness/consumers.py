@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.harness.nodes import JAVA, TOP, Cluster, end_with_parent, wait_for
-from tests.harness.programs import python_with
+from tests.harness.programs import librdkafka_python
 
 FRANZ = TOP / "build/programs/franz_member"
 PARTITIONS = 8
@@ -37,10 +37,6 @@ while not stopped:
         say("record_data", value=record.value().decode())
 consumer.close()
 """
-
-
-def librdkafka_python() -> Path:
-    return python_with("confluent-kafka", "confluent-kafka==2.12.2") / "bin/python"
 
 
 def prepare() -> None:

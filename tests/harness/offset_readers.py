@@ -18,7 +18,7 @@ from pathlib import Path
 from tests.harness import frames
 from tests.harness.cache import cached
 from tests.harness.nodes import JAVA, KAFKA, TOP, Cluster, Node, end_with_parent
-from tests.harness.programs import compile_java, latest_librdkafka_python, python_with
+from tests.harness.programs import compile_java, librdkafka_python, python_with
 
 SOURCES = TOP / "tests/cluster/clients"
 GO_CLIENTS = ("franz-go", "sarama", "kafka-go")
@@ -41,8 +41,8 @@ def _installed(client: str) -> list[str | Path]:
     if client == "KafkaJS":
         return ["node", _built("offset_reader_js", "npm", "install", "--silent", "--no-audit", "--no-fund") / "client.js"]
     if client == "librdkafka":
-        return [latest_librdkafka_python(), SOURCES / "offset_reader.py", client]
-    packages = ("kafka-python==3.0.12", "aiokafka==0.15.0", "cramjam", "lz4", "python-snappy", "zstandard")
+        return [librdkafka_python(), SOURCES / "offset_reader.py", client]
+    packages = ("kafka-python==3.0.13", "aiokafka==0.15.0", "cramjam", "lz4", "python-snappy", "zstandard")
     return [python_with("offset-reader", *packages) / "bin/python", SOURCES / "offset_reader.py", client]
 
 

@@ -14,7 +14,6 @@ from tests.harness.nodes import KAFKA, TOP, Cluster, kafka_libs
 
 PREVIOUS_RELEASE = "722165f"  # 0.2
 LATEST_RELEASE = "ea9b856"  # 0.8
-NODE = "nodejs=24.16.0"
 
 
 def _run(*command: str | Path) -> None:
@@ -75,20 +74,18 @@ def python_with(name: str, *packages: str) -> Path:
     return cached(f"python-{name}", [sys.base_prefix, sys.version, *packages], install)
 
 
-def latest_librdkafka_python() -> Path:
+def librdkafka_python() -> Path:
     return python_with("confluent-kafka", "confluent-kafka==2.16.2") / "bin/python"
 
 
 def node_with(name: str, *packages: str) -> list[str]:
-    """The command of a Node.js that can `require` these packages. It is conda-forge's, because Debian's is too old for some."""
+    """The command of a Node.js that can `require` these packages."""
 
     def install(folder: Path) -> None:
-        _run("tests/support/conda.sh", folder / "prefix", NODE)
-        npm = (folder / "prefix/bin/node", folder / "prefix/bin/npm")
-        _run(*npm, "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", folder, *packages)
+        _run("npm", "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", folder, *packages)
 
-    folder = cached(f"node-{name}", [NODE, *packages], install)
-    return ["env", f"NODE_PATH={folder / 'node_modules'}", str(folder / "prefix/bin/node")]
+    folder = cached(f"node-{name}", packages, install)
+    return ["env", f"NODE_PATH={folder / 'node_modules'}", "node"]
 
 
 def install_kafka(version: str) -> Path:

@@ -40,7 +40,7 @@ KAFKAJS = "kafkajs@2.2.4"
 
 
 def install_platformatic() -> list[str]:
-    return [*node_with("platformatic", "@platformatic/kafka@2.15.0"), str(SOURCES / "platformatic_client.js")]
+    return [*node_with("platformatic", "@platformatic/kafka@2.20.0"), str(SOURCES / "platformatic_client.js")]
 
 
 def install() -> dict[str, list[str]]:

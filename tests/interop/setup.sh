@@ -26,9 +26,9 @@ build_c() {
 fetch_kcat() { :; }
 build_kcat() { :; }
 fetch_python() {
-    [ -x "$out/venv/bin/python" ] && "$out/venv/bin/python" -c 'import kafka, lz4, snappy, zstandard, prometheus_client; assert kafka.__version__ == "3.0.12"' && return
+    [ -x "$out/venv/bin/python" ] && "$out/venv/bin/python" -c 'import kafka, lz4, snappy, zstandard, prometheus_client; assert kafka.__version__ == "3.0.13"' && return
     python3 -m venv "$out/venv" || { pip install virtualenv && python3 -m virtualenv "$out/venv"; } || return 1
-    "$out/venv/bin/pip" install -q --disable-pip-version-check kafka-python==3.0.12 lz4 python-snappy zstandard crc32c prometheus_client
+    "$out/venv/bin/pip" install -q --disable-pip-version-check kafka-python==3.0.13 lz4 python-snappy zstandard crc32c prometheus_client
 }
 build_python() { "$out/venv/bin/python" -c 'import ast, sys; ast.parse(open(sys.argv[1]).read())' "$here/python/client.py"; }
 fetch_go() (
@@ -40,7 +40,7 @@ fetch_js() {
     [ -d "$out/js/node_modules/kafkajs" ] || (cd "$out/js" && npm install --silent --no-audit --no-fund)
 }
 build_js() { node --check "$out/js/client.js"; }
-fetch_java() { is_at_least "$(javac -version 2>&1 | sed -n 's/^javac //p')" 17 && tests/support/kafka_jars.sh; }
+fetch_java() { is_at_least "$(javac -version 2>&1 | sed -n 's/^javac //p')" 25 && tests/support/kafka_jars.sh; }
 build_java() {
     newer "$out/java.jar" "$here"/java/*.java build/kafka/libs/.complete && return
     local classes=$out/java
@@ -64,7 +64,7 @@ build_old_go() (
 fetch_old_python() {
     local pip=("$old/venv/bin/pip" install -q --disable-pip-version-check)
     [ -d "$old/python-2023/kafka" ] && return
-    python3 -m venv "$old/venv" || { pip install virtualenv && python3 -m virtualenv "$old/venv"; } || return 1
+    /usr/bin/python3 -m venv "$old/venv" || return 1 # These releases cannot be imported from Python 3.12 on.
     "${pip[@]}" lz4 python-snappy zstandard && "${pip[@]}" --target "$old/python-2020" kafka-python==1.4.7 &&
         "${pip[@]}" --target "$old/python-2023" kafka-python==2.0.2
 }

@@ -44,7 +44,7 @@ check_shell() {
 check_python() {
     local files
     new files '\.py$' || return
-    have ruff && { ruff check --quiet --no-cache --select E9,F,B,PLE "${files[@]}" || fail; }
+    have ruff && { ruff check --quiet --no-cache --target-version py311 --select E9,F,B,PLE "${files[@]}" || fail; }
     have mypy || return
     mypy --cache-dir=build/lint/mypy --no-error-summary --follow-imports=silent --ignore-missing-imports \
         --explicit-package-bases --disallow-untyped-defs --check-untyped-defs "${files[@]}" || fail

@@ -14,7 +14,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests.harness.cache import CACHE, digest
 
-FLAGS = ("-x", "c", "-std=gnu11", "-D_GNU_SOURCE", '-DRINGMAIN_VERSION="lint"', "-I.")
+FLAGS = ("-x", "c", "-std=gnu2x", "-D_GNU_SOURCE", '-DRINGMAIN_VERSION="lint"', "-I.")
 PASSED = CACHE / "clang-tidy"
 FILES_PER_PROCESS = 8
 

@@ -6,7 +6,7 @@
   <artifactId>iceberg-sink</artifactId>
   <version>1</version>
   <packaging>pom</packaging>
-  <properties><iceberg>1.12.0</iceberg><hadoop>3.4.1</hadoop></properties>
+  <properties><iceberg>1.12.0</iceberg><hadoop>3.5.0</hadoop></properties>
   <dependencies>
     <dependency><groupId>org.apache.iceberg</groupId><artifactId>iceberg-kafka-connect</artifactId><version>${iceberg}</version></dependency>
     <dependency><groupId>org.apache.iceberg</groupId><artifactId>iceberg-parquet</artifactId><version>${iceberg}</version></dependency>
@@ -14,6 +14,6 @@
     <dependency><groupId>org.apache.hadoop</groupId><artifactId>hadoop-client-runtime</artifactId><version>${hadoop}</version></dependency>
   </dependencies>
   <build><plugins><plugin>
-    <groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId><version>3.6.1</version>
+    <groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId><version>3.11.0</version>
   </plugin></plugins></build>
 </project>

@@ -21,7 +21,7 @@ from tests.harness.requirements import Need
 from tests.harness.results import Results
 
 ONLY_DEPLOYMENT = ("tests/packaging/podman.py",)  # Only that run installs its programs.
-TOOLCHAINS = {"cargo", "go", "java", "javac", "keytool", "mvn", "node", "npm"}  # CI keeps those that the machine has.
+TOOLCHAINS = {"cargo", "go", "java", "javac", "keytool", "mvn", "node", "npm"}  # .ci/toolchains.sh provides these.
 NOT_PROGRAMS = {"librdkafka", Need.LIBRDKAFKA.value, Need.POSTGRESQL.value}
 
 

@@ -13,7 +13,7 @@ from tests.harness.manual import code_blocks
 from tests.harness.nodes import JAVA, Cluster, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 
-FLINK_JARS = ("org.apache.flink:flink-sql-connector-kafka:5.0.0-2.2", "org.apache.flink:flink-sql-gateway:2.3.0")
+FLINK_JARS = ("org.apache.flink:flink-sql-connector-kafka:5.1.0-2.3", "org.apache.flink:flink-sql-gateway:2.3.0")
 SPARK_JARS = (  # what --packages would download
     "org.apache.spark:spark-sql-kafka-0-10_2.13:4.3.0",
     "org.apache.spark:spark-token-provider-kafka-0-10_2.13:4.3.0",

@@ -25,7 +25,7 @@ from tests.harness import bucket, topics
 from tests.harness.checks import differences, must, require, require_equal, wait_until
 from tests.harness.minio import Minio
 from tests.harness.nodes import JAVA, MANY_SHARDS, STABLE_LEADERS, TOP, Cluster, Node
-from tests.harness.programs import compile_java, latest_librdkafka_python
+from tests.harness.programs import compile_java, librdkafka_python
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.secure import secure
 
@@ -72,7 +72,7 @@ def serve_librdkafka(bootstrap: str) -> None:
 
 
 def prepare_clients() -> None:
-    latest_librdkafka_python()
+    librdkafka_python()
     subprocess.run(["go", "build", "-o", GO_PROGRAM, "."], cwd=TOP / "tests/cluster/clients/share_consumer", check=True)
 
 
@@ -103,7 +103,7 @@ def client(cluster: Cluster, library: str) -> Iterator[Client]:
     if library == "java":
         command = [*JAVA[:-1], f"{JAVA[-1]}:{compile_java(cluster, 'ShareConsumers')}", "ShareConsumers"]
     elif library == "librdkafka":
-        command = [latest_librdkafka_python(), __file__]
+        command = [librdkafka_python(), __file__]
     with (
         (cluster.folder / f"{library}.log").open("a") as log,
         subprocess.Popen([*command, cluster.bootstrap], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True) as process,

@@ -13,7 +13,7 @@ from pathlib import Path
 from tests.harness import frames, wire
 from tests.harness.checks import PATIENCE, difference, require, require_equal, wait_until
 from tests.harness.nodes import JAVA, STABLE_LEADERS, TOP, Cluster, Node, end_with_parent, process_of
-from tests.harness.programs import compile_java, latest_librdkafka_python
+from tests.harness.programs import compile_java, librdkafka_python
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.wire import Code, Fields
 from tests.peers.tap import Exchange, Tap, Traffic
@@ -201,11 +201,11 @@ def java_meets_a_broker_that_knows_only_the_deleted_topic(cluster: Cluster) -> l
     return problems + difference("that producer after a restart", lagging.outcome(lagging.start(transactional)), "delivered")
 
 
-@scenario(Tier.PRODUCT, nodes="Abc,Ab", settings=NO_FENCING, start=False, proxies=True, prepare=latest_librdkafka_python)
-@scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc,Rb", settings=NO_FENCING, start=False, proxies=True, prepare=latest_librdkafka_python)
+@scenario(Tier.PRODUCT, nodes="Abc,Ab", settings=NO_FENCING, start=False, proxies=True, prepare=librdkafka_python)
+@scenario(Tier.CI, needs=[Need.KAFKA], nodes="Rbc,Rb", settings=NO_FENCING, start=False, proxies=True, prepare=librdkafka_python)
 def librdkafka_meets_a_broker_that_knows_only_the_deleted_topic(cluster: Cluster) -> list[str]:
     lagging = LaggingBroker(cluster)
-    command: list[str | Path] = [latest_librdkafka_python(), TOP / "tests/cluster/clients/counting_producer.py", "librdkafka"]
+    command: list[str | Path] = [librdkafka_python(), TOP / "tests/cluster/clients/counting_producer.py", "librdkafka"]
     command += [lagging.bootstrap, TOPIC, "1", "1", "1", "enable.idempotence=true", "retry.backoff.max.ms=100"]  # one record
     producer = lagging.start(command)
     first = lagging.wait_for_refusal(producer, lagging.new_leader)

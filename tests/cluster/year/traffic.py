@@ -6,9 +6,9 @@ import signal
 import subprocess
 
 from tests.harness.checks import PATIENCE, must, require, require_equal, wait_until
-from tests.harness.consumers import librdkafka_python
 from tests.harness.load import Load
 from tests.harness.nodes import Cluster, end_with_parent
+from tests.harness.programs import librdkafka_python
 
 PARTITIONS = 3
 FORMAT = "%p %k %o\\n"  # as in the file of acknowledged records
