@@ -32,7 +32,8 @@ KAFKA_VERSION: str = re.findall("<kafka>(.*)</kafka>", (TOP / "tests/support/kaf
 PREVIOUS_KAFKA, OLDEST_KAFKA = "4.3.1", "3.9.2"  # mixed clusters and the migration are also tested with these
 KAFKA = TOP / "build/kafka/libs"
 KAFKA_CLASSES = f"-XX:SharedArchiveFile={TOP}/build/kafka/classes.jsa"  # tests/support/kafka_classes.sh
-JAVA = ["java", "-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", KAFKA_CLASSES, "-cp", f"{KAFKA}/*"]
+JVM_LOG = ("-Xlog:disable", "-Xlog:all=error:stderr")  # By default its messages are mixed into the program's output.
+JAVA = ["java", "-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", *JVM_LOG, KAFKA_CLASSES, "-cp", f"{KAFKA}/*"]
 UNSEEDED = random.SystemRandom()  # for addresses and ids, which two runs of one test must not share
 START_SECONDS = 180
 QUERY_SECONDS = 3
