@@ -7,6 +7,7 @@ import enum
 import os
 import struct
 import subprocess
+import tempfile
 import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
@@ -66,7 +67,7 @@ def run(*words: object) -> None:
 def sampling(*words: object, lead_s: float = 0, prefix: Sequence[str] = ()) -> Iterator[Samples]:
     """The block is the window, and the load begins `lead_s` before it. The samples are there after the block."""
     command = [*prefix, PROGRAM, *map(str, words)]
-    with (open(os.memfd_create("samples"), "rb") as output,
+    with (tempfile.TemporaryFile(dir="/dev/shm") as output,
           subprocess.Popen(command, stdin=subprocess.PIPE, stdout=output, stderr=subprocess.PIPE, text=True) as client):
         try:
             if not wait_for(lambda: os.fstat(output.fileno()).st_size > 0 or client.poll() is not None, PATIENCE_S, 0.01):

@@ -94,7 +94,7 @@ class StallMonitor:
 
     def _watch_disk(self) -> None:
         with tempfile.TemporaryFile() as file:
-            self._watch(0.2, lambda: os.pwritev(file.fileno(), [b"x"], 0, os.RWF_DSYNC))
+            self._watch(0.2, lambda: (os.pwrite(file.fileno(), b"x", 0), os.fdatasync(file.fileno())))
 
     def _watch(self, pause_seconds: float, probe: Callable[[], object]) -> None:
         before = time.time()
