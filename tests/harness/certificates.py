@@ -40,8 +40,9 @@ def issue(
 ) -> Identity:
     """Writes path.key, path.crt and path.pem. Without alternative names it is an authority; with days=0 it has expired."""
     made = Identity(path.with_suffix(".key"), path.with_suffix(".crt"), path.with_suffix(".pem"))
-    extension = f"subjectAltName={names}" if names else "basicConstraints=CA:TRUE"
-    request = openssl("req", "-new", "-utf8", "-nodes", "-newkey", *key, "-keyout", made.key, "-subj", subject, "-addext", extension)
+    authority = ("-addext", "basicConstraints=critical,CA:TRUE", "-addext", "keyUsage=keyCertSign,cRLSign,digitalSignature")
+    extensions = ("-addext", f"subjectAltName={names}") if names else authority
+    request = openssl("req", "-new", "-utf8", "-nodes", "-newkey", *key, "-keyout", made.key, "-subj", subject, *extensions)
     signer = ("-CA", issuer.certificate, "-CAkey", issuer.key) if issuer else ("-key", made.key)
     openssl("x509", "-req", *signer, f"-{digest}", "-days", str(days), "-copy_extensions", "copy", "-out", made.certificate, data=request)
     made.store.write_text(made.key.read_text() + made.certificate.read_text())

@@ -42,6 +42,7 @@ class Reader:
         (self.folder / "server.properties").write_text(server)
         (self.folder / "alice.properties").write_text(client)
         self.run(example("tls", "sh", "openssl req"))
+        self.run("openssl verify -x509_strict -CAfile ca.pem localhost.pem")  # Python's default since 3.13
 
     def attempt(self, script: str) -> subprocess.CompletedProcess[str]:
         environment = os.environ | {"PATH": f"{self.folder}:{os.environ['PATH']}"}
