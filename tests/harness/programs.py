@@ -88,6 +88,12 @@ def node_with(name: str, *packages: str) -> list[str]:
     return ["env", f"NODE_PATH={folder / 'node_modules'}", "node"]
 
 
+def java_of(version: int) -> Path:
+    """The command of an older Java, for a program that does not run on the current one."""
+    package = f"openjdk={version}"
+    return cached("java", [package], lambda folder: _run("tests/support/conda.sh", folder / "prefix", package)) / "prefix/bin/java"
+
+
 def install_kafka(version: str) -> Path:
     """The folder with the jars of that version of Apache Kafka."""
     _run(TOP / "tests/support/kafka_jars.sh", version)

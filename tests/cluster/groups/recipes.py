@@ -14,6 +14,7 @@ from tests.harness.nodes import JAVA, Cluster, wait_for
 from tests.harness.scenario import Need, Tier, scenario
 
 FLINK_JARS = ("org.apache.flink:flink-sql-connector-kafka:5.1.0-2.3", "org.apache.flink:flink-sql-gateway:2.3.0")
+FLINK_JAVA = 21  # On Java 25, the SQL client of Flink 2.3 ends with a NoClassDefFoundError.
 SPARK_JARS = (  # what --packages would download
     "org.apache.spark:spark-sql-kafka-0-10_2.13:4.3.0",
     "org.apache.spark:spark-token-provider-kafka-0-10_2.13:4.3.0",
@@ -54,6 +55,7 @@ def follow(cluster: Cluster, file_name: str, language: str, command: list[str], 
 
 
 def flink() -> tuple[Path, list[Path]]:
+    programs.java_of(FLINK_JAVA)
     environment = programs.python_with("flink", "apache-flink-libraries==2.3.0")
     return next(environment.glob("lib/*/site-packages/pyflink")), [programs.maven_file(name) for name in FLINK_JARS]
 
@@ -73,8 +75,8 @@ def flink_command(cluster: Cluster, *options: str) -> list[str]:
     (cluster.folder / "config.yaml").write_text("parallelism.default: 1\n")
     classes = ":".join([f"{home}/lib/*", f"{home}/opt/*", *map(str, jars)])
     opens = [f"--add-opens=java.base/java.{name}=ALL-UNNAMED" for name in ("lang", "util", "nio", "net", "io")]
-    return [*JAVA[:-2], "-Xmx1g", *opens, "-cp", classes, "org.apache.flink.table.client.SqlClient",
-            "-Dexecution.target=local", *options, "-f", "totals.sql"]
+    return [str(programs.java_of(FLINK_JAVA)), *JAVA[1:-3], "-Xmx1g", *opens, "-cp", classes,
+            "org.apache.flink.table.client.SqlClient", "-Dexecution.target=local", *options, "-f", "totals.sql"]
 
 
 @scenario(Tier.PRODUCT, nodes="Rbc", needs=[Need.KAFKA, Need.NAMESPACES], start=False, seconds=1800, prepare=flink)
