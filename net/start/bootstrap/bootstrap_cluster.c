@@ -156,7 +156,7 @@ struct probe {
     struct quorum_ids voters; /* only from the leader of a static quorum */
 };
 
-/* Every controller returns its epoch in a Fetch response, also when it rejects the request. */
+/* A controller returns its epoch in a Fetch response, also when it rejects the request. -1: it is not running yet. */
 static int32_t probe_epoch(struct client *client, struct arena *arena)
 {
     struct fetch_request request;
@@ -174,7 +174,8 @@ static int32_t probe_epoch(struct client *client, struct arena *arena)
     if (client_call(client, CLIENT_ANY_BROKER, API_FETCH, &request, &response, arena) != ERR_OK ||
         response.responses.count != 1 || response.responses.items[0].partitions.count != 1)
         return -1;
-    return response.responses.items[0].partitions.items[0].current_leader.leader_epoch;
+    const struct fetch_response_partition_data *result = &response.responses.items[0].partitions.items[0];
+    return result->error_code == KAFKA_ERROR_BROKER_NOT_AVAILABLE ? -1 : result->current_leader.leader_epoch;
 }
 
 static void probe_controller(struct client *client, struct arena *arena, struct probe *probe)
