@@ -93,8 +93,12 @@ class StallMonitor:
         self._watch(0.05, lambda: None)
 
     def _watch_disk(self) -> None:
+        def write() -> None:
+            os.pwrite(file.fileno(), b"x", 0)
+            os.fdatasync(file.fileno())
+
         with tempfile.TemporaryFile() as file:
-            self._watch(0.2, lambda: (os.pwrite(file.fileno(), b"x", 0), os.fdatasync(file.fileno())))
+            self._watch(0.2, write)
 
     def _watch(self, pause_seconds: float, probe: Callable[[], object]) -> None:
         before = time.time()
