@@ -24,7 +24,6 @@ DEBIAN = {
 }
 KUBERNETES = ("kubernetes-server=1.34.3", "kubernetes-node=1.34.3", "kubernetes-client=1.34.3", "etcd=3.4.16", "coredns=1.8.4")
 HELM = "kubernetes-helm=4.2.0"
-NODE = "nodejs=22.22.3"
 PACKAGE_DEPENDS = ("libexpat1 libjemalloc2 liblz4-1 libnuma1 libpcre2-8-0 libsnappy1v5 libssl3 liburing2 libyaml-0-2 libzstd1 numactl "
                    "procps zlib1g")
 
@@ -47,11 +46,6 @@ def _from_conda_forge(name: str, *packages: str) -> Path:
 
 def helm() -> Path:
     return _from_conda_forge("helm", HELM) / "bin/helm"
-
-
-def node() -> Path:
-    """Debian 12's Node.js is too old for Testcontainers."""
-    return _from_conda_forge("node", NODE) / "bin/node"
 
 
 def kubernetes() -> Path:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from tests.engines import docker
 from tests.engines.manual import PAGE
-from tests.engines.programs import node, output
+from tests.engines.programs import output
 from tests.engines.scenario import scenario
 from tests.harness.cache import cached
 from tests.harness.checks import difference
@@ -116,11 +116,11 @@ func main() {
 """
 GO_MODULE = """module roundtrip
 
-go 1.24.0
+go 1.27
 
 require (
-	github.com/testcontainers/testcontainers-go/modules/kafka v0.40.0
-	github.com/twmb/franz-go v1.18.0
+	github.com/testcontainers/testcontainers-go/modules/kafka v0.45.0
+	github.com/twmb/franz-go v1.22.6
 )
 """
 
@@ -146,18 +146,18 @@ def java_programs() -> dict[str, Command]:
 
 
 def python_program() -> Command:
-    environment = python_with("testcontainers", "testcontainers==4.15.0", "packaging==25.0", "kafka-python==3.0.12")
+    environment = python_with("testcontainers", "testcontainers==4.16.0", "packaging==26.4", "kafka-python==3.0.13")
     return [environment / "bin/python", "-c", source_of("Python", PYTHON)]
 
 
 def node_program() -> Command:
-    source, packages = source_of("Node.js", NODE), ("@testcontainers/kafka@11.14.0", "testcontainers@11.14.0", "kafkajs@2.2.4")
+    source, packages = source_of("Node.js", NODE), ("@testcontainers/kafka@12.2.0", "testcontainers@12.2.4", "kafkajs@2.2.4")
 
     def install(folder: Path) -> None:
         (folder / "round_trip.mjs").write_text(source)
         output("npm", "install", "--prefix", folder, "--no-audit", "--no-fund", "--ignore-scripts", *packages)
 
-    return [node(), cached("testcontainers-node", [source, *packages], install) / "round_trip.mjs"]
+    return ["node", cached("testcontainers-node", [source, *packages], install) / "round_trip.mjs"]
 
 
 def go_program() -> Command:

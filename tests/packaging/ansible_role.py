@@ -33,7 +33,7 @@ UNPRIVILEGED = ("env", "ANSIBLE_REMOTE_TMP=$HOME/.ansible/tmp", "unshare", "--us
 
 
 def ansible() -> Path:
-    return python_with("ansible", "ansible-core==2.19.15", "ansible-lint==26.11.0") / "bin"
+    return python_with("ansible", "ansible-core==2.22.1", "ansible-lint==27.1.0") / "bin"
 
 
 def prepare() -> None:
