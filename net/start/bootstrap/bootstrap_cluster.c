@@ -156,7 +156,7 @@ struct probe {
     struct quorum_ids voters; /* only from the leader of a static quorum */
 };
 
-/* A controller returns its epoch in a Fetch response, also when it rejects the request. -1: it is not running yet. */
+/* A controller returns its epoch in a Fetch response, also when it rejects the request. -1: its epoch is unknown. */
 static int32_t probe_epoch(struct client *client, struct arena *arena)
 {
     struct fetch_request request;
