@@ -1,27 +1,16 @@
 /* ringmain group list|describe|lag|reset-offsets|delete|delete-offsets */
 #include "core/wire/error.h"
 #include "core/wire/text.h"
-#include "io/base/decimal.h"
 #include "io/base/page.h"
-#include "io/base/words.h"
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/confirm.h"
 #include "net/tools/cli/group/group_delete.h"
-#include "net/tools/cli/group/group_view.h"
-#include "net/tools/cli/options/values.h"
+#include "net/tools/cli/group/group_reset.h"
 #include "net/tools/cli/table.h"
 
 #include <strings.h>
 
-struct group_options {
-    const char *states[CLI_REPEAT_MAX], *topics[CLI_REPEAT_MAX];
-    int state_count, topic_count;
-    const char *type, *partition, *offset, *timestamp, *duration, *pattern, *age;
-    bool earliest, latest, dry_run, is_confirmed;
-    struct group_lag_options lag;
-};
-
-enum { AT_END = -1, AT_BEGINNING = -2, NAME_SHOWN_BYTES = 300 };
+enum { NAME_SHOWN_BYTES = 300 };
 
 /* ---- list ---------------------------------------------------------------------------------------------------------
  */
@@ -112,8 +101,6 @@ static bool list(struct cli *cli, const struct group_options *options)
 static const struct cli_table offset_table = {.indent = 2, .gap = 2, .widths = {-30, 9, 12, 12, 10}};
 static const struct cli_table member_table = {.indent = 2, .gap = 2, .widths = {-60, -20, -16}};
 
-#define KNOWN_CELL(number) ((number) < 0 ? "-" : CLI_INTEGER(number))
-
 static void describe_missing_offsets(const struct group_view *view)
 {
     int partition_count = 0;
@@ -139,8 +126,8 @@ static struct json *describe_positions(const struct group_view *view)
         const struct group_position *p = &view->items[i];
         int64_t lag = group_position_lag(p);
         if (!view->cli->json)
-            CLI_ROW(&offset_table, cli_table_text(arena, p->topic), CLI_INTEGER(p->partition), KNOWN_CELL(p->committed),
-                    KNOWN_CELL(p->end), KNOWN_CELL(lag),
+            CLI_ROW(&offset_table, cli_table_text(arena, p->topic), CLI_INTEGER(p->partition),
+                    GROUP_KNOWN_CELL(p->committed), GROUP_KNOWN_CELL(p->end), GROUP_KNOWN_CELL(lag),
                     p->member == NULL ? "-" : cli_table_text(arena, p->member->member_id));
         json_push(list, CLI_JSON_OBJECT(
                             {"topic", cli_json_text(p->topic)}, {"partition", cli_json_int(p->partition)},
@@ -276,206 +263,6 @@ static bool describe_one(struct cli *cli, const char *id, struct json *documents
     return !cli->arena.failed || cli_out_of_memory();
 }
 
-/* ---- reset-offsets ------------------------------------------------------------------------------------------------
- */
-
-/* Kafka's own tool takes an offset out of range to the nearest one that is there. */
-static bool clamp_offsets(struct group_view *view, int64_t offset)
-{
-    if (!group_ask_offsets(view, AT_BEGINNING, true) || !group_ask_offsets(view, AT_END, false))
-        return false;
-    for (int32_t i = 0; i < view->count; i++) {
-        struct group_position *p = &view->items[i];
-        if (p->chosen >= 0 && p->end >= 0)
-            p->chosen = offset < p->chosen ? p->chosen : offset > p->end ? p->end : offset;
-        else
-            p->chosen = GROUP_NOT_TOLD;
-    }
-    return true;
-}
-
-/* The end is read first, or a record that arrives between the two requests would be skipped. */
-static bool choose_by_time(struct group_view *view, int64_t timestamp)
-{
-    if (!group_ask_offsets(view, AT_END, false) || !group_ask_offsets(view, timestamp, true))
-        return false;
-    for (int32_t i = 0; i < view->count; i++)
-        if (view->items[i].chosen == GROUP_NO_RECORD) /* none is that young */
-            view->items[i].chosen = view->items[i].end;
-    return true;
-}
-
-static bool choose(struct group_view *view, const struct group_options *options)
-{
-    int64_t number, now_ms = io_wall_ms(view->cli->client.io);
-    struct cli_time moment;
-    if (options->earliest)
-        return group_ask_offsets(view, AT_BEGINNING, true);
-    if (options->latest)
-        return group_ask_offsets(view, AT_END, true);
-    if (options->offset != NULL)
-        return cli_number_in("--to-offset", options->offset, 0, INT64_MAX, &number) && clamp_offsets(view, number);
-    if (options->timestamp != NULL)
-        return cli_time_parse("--to-timestamp", options->timestamp, &moment) &&
-               (!moment.is_doubtful || options->dry_run || options->is_confirmed || confirm_after_delay(view->cli)) &&
-               choose_by_time(view, cli_time_ms(moment, now_ms));
-    return cli_number_in("--by-duration", options->duration, 0, INT64_MAX, &number) &&
-           choose_by_time(view, number > now_ms ? 0 : now_ms - number);
-}
-
-typedef struct offset_commit_request_offset_commit_request_topic commit_topic;
-typedef struct offset_commit_request_offset_commit_request_partition commit_partition;
-
-static bool say_refused_commits(struct group_view *view, const struct offset_commit_response *response)
-{
-    int16_t error = KAFKA_ERROR_NONE;
-    for (int32_t t = 0; t < response->topics.count; t++) {
-        const struct offset_commit_response_offset_commit_response_topic *topic = &response->topics.items[t];
-        for (int32_t p = 0; p < topic->partitions.count; p++)
-            if (topic->partitions.items[p].error_code != KAFKA_ERROR_NONE) {
-                error = topic->partitions.items[p].error_code;
-                group_note_refused(view, topic->name, topic->topic_id, topic->partitions.items[p].partition_index);
-            }
-    }
-    if (response->topics.count <= 0)
-        return cli_unfit("OffsetCommit");
-    return cli_accepted(error == KAFKA_ERROR_UNKNOWN_MEMBER_ID
-                            ? "Stop the consumers first. Cannot reset the offsets of the active group"
-                            : "Cannot reset the offsets of group",
-                        view->id, error, SLICE_NULL);
-}
-
-/* Sorted items: topic by topic. */
-static bool commit(struct group_view *view)
-{
-    struct offset_commit_request request;
-    struct offset_commit_response response;
-    commit_topic *topics = ARENA_ARRAY(&view->cli->arena, commit_topic, (size_t)view->count + 1);
-    commit_partition *partitions = ARENA_ARRAY(&view->cli->arena, commit_partition, (size_t)view->count + 1);
-    int32_t count = 0;
-    if (topics == NULL || partitions == NULL)
-        return cli_out_of_memory();
-    for (int32_t i = 0; i < view->count; i++) {
-        const struct group_position *p = &view->items[i];
-        if (count == 0 || !slice_equal(topics[count - 1].name, p->topic))
-            topics[count++] =
-                (commit_topic){.name = p->topic, .topic_id = p->topic_id, .partitions = {&partitions[i], 0}};
-        wire_set_defaults(&offset_commit_request_offset_commit_request_partition_struct, &partitions[i]);
-        partitions[i].partition_index = p->partition;
-        partitions[i].committed_offset = p->chosen;
-        topics[count - 1].partitions.count++;
-    }
-    WIRE_DEFAULTS(offset_commit_request_schema, &request);
-    request.group_id = view->id;
-    request.topics.items = topics;
-    request.topics.count = count;
-    return cli_call(view->cli, view->coordinator, API_OFFSET_COMMIT, &request, &response) &&
-           say_refused_commits(view, &response);
-}
-
-static struct json *tell_reset(const struct group_view *view)
-{
-    struct json *list = cli_json_array();
-    if (!view->cli->json)
-        CLI_ROW(&offset_table, "topic", "partition", "old offset", "new offset");
-    for (int32_t i = 0; i < view->count; i++) {
-        const struct group_position *p = &view->items[i];
-        if (!view->cli->json)
-            CLI_ROW(&offset_table, cli_table_text(&view->cli->arena, p->topic), CLI_INTEGER(p->partition),
-                    KNOWN_CELL(p->committed), KNOWN_CELL(p->chosen));
-        json_push(list, CLI_JSON_OBJECT({"topic", cli_json_text(p->topic)}, {"partition", cli_json_int(p->partition)},
-                                        {"was", cli_json_known(p->committed)}, {"is", cli_json_known(p->chosen)}));
-    }
-    return list;
-}
-
-/* TOPIC, or TOPIC:0,1,2 as in kafka-consumer-groups.sh. */
-static bool group_select_topic(struct group_view *view, const char *text, int32_t partition)
-{
-    const char *rest = strchr(text, ':');
-    if (rest == NULL)
-        return group_add_topic(view, text, partition);
-    const char *name = arena_string(&view->cli->arena, text, (size_t)(rest++ - text));
-    if (name == NULL)
-        return cli_out_of_memory();
-    int64_t index = -1;
-    for (struct slice item; partition < 0 && words_next_item(&rest, &item);) {
-        index = decimal_parse(item, INT32_MAX);
-        if (index < 0)
-            break;
-        if (!group_add_topic(view, name, (int32_t)index))
-            return false;
-    }
-    return index >= 0 || cli_error("Select partitions either as TOPIC:0,1,2 or with --partition, not as '%s'.", text);
-}
-
-/* Without topics: all that the group has offsets of. */
-static bool choose_partitions(struct group_view *view, const struct group_options *options)
-{
-    int64_t partition = -1;
-    if (!cli_number_in("--partition", options->partition, 0, INT32_MAX, &partition))
-        return false;
-    struct group_overview overview;
-    if (!group_describe_as(view, GROUP_TYPE_SHARE, &overview))
-        return false;
-    struct group_view committed = *view;
-    committed.items = NULL;
-    committed.count = 0;
-    if (!group_read_offsets(&committed))
-        return false;
-    if (options->topic_count == 0)
-        *view = committed;
-    for (int i = 0; i < options->topic_count; i++)
-        if (!group_select_topic(view, options->topics[i], (int32_t)partition))
-            return false;
-    for (int32_t i = 0; i < view->count; i++)
-        for (int32_t k = 0; k < committed.count; k++)
-            if (committed.items[k].partition == view->items[i].partition &&
-                slice_equal(committed.items[k].topic, view->items[i].topic))
-                view->items[i].committed = committed.items[k].committed;
-    return true;
-}
-
-/* A dry run only warns, because it is also used to preview a change before the consumers are stopped. */
-static bool group_predict_reset(struct group_view view)
-{
-    struct group_overview overview;
-    if (!group_look_up(&view, &overview))
-        return false;
-    if (overview.described.members.count > 0)
-        cli_error("Warning: the reset would be refused, because group %.*s has members. Stop the consumers first.",
-                  SLICE_ARG(view.id));
-    return true;
-}
-
-static bool reset_offsets(struct cli *cli, const struct group_options *options)
-{
-    struct group_view view;
-    if (!group_open(&view, cli, cli->words[1]) || !choose_partitions(&view, options) || !choose(&view, options))
-        return false;
-    if (view.count == 0)
-        return cli_error("Group %s has no offsets committed. Select topics with --topic.", cli->words[1]);
-    if (options->type != NULL) /* a commit would create a classic group, which no share consumer can join */
-        view.type = GROUP_TYPE_SHARE;
-    for (int32_t i = 0; i < view.count; i++)
-        if (view.items[i].chosen < 0)
-            return cli_refused("Cannot list the offsets of topic", view.items[i].topic,
-                               KAFKA_ERROR_LEADER_NOT_AVAILABLE, SLICE_NULL);
-    bool ok = options->dry_run                ? group_predict_reset(view)
-              : view.type == GROUP_TYPE_SHARE ? group_alter_share_offsets(&view)
-                                              : commit(&view);
-    int32_t refused_count = 0;
-    for (int32_t i = 0; i < view.count; i++)
-        refused_count += view.items[i].chosen < 0;
-    if (!ok && (refused_count == 0 || refused_count == view.count))
-        return false;
-    if (!ok) /* the old offsets are needed to undo that */
-        cli_error("%d of %d partitions have been reset nevertheless.", view.count - refused_count, view.count);
-    struct json *told = tell_reset(&view);
-    cli_print_json_if(cli->json, told);
-    return ok;
-}
-
 /* ---- delete -------------------------------------------------------------------------------------------------------
  */
 
@@ -579,7 +366,7 @@ static bool group_predict_offset_deletion(const struct group_view *view)
 static bool delete_offsets(struct cli *cli, const struct group_options *options)
 {
     struct group_view view;
-    if (!group_open(&view, cli, cli->words[1]) || !choose_partitions(&view, options))
+    if (!group_open(&view, cli, cli->words[1]) || !group_choose_partitions(&view, options))
         return false;
     bool has_partitions = options->partition != NULL;
     for (int i = 0; i < options->topic_count; i++)
@@ -629,7 +416,7 @@ static const struct {
       GROUP_TARGETS " --topic --partition --type --dry-run --yes",
       .rules = {{RULE_EXACTLY_ONE, GROUP_TARGETS, NULL}, {RULE_NEEDS, "--partition", "--topic"}}, .synonyms = "seek",
       .changes = true},
-     reset_offsets},
+     group_reset_offsets},
     {{"delete", "[GROUP]...", "Delete groups, by name or by the conditions that they meet.",
       "--pattern --state --older-than --dry-run --yes",
       .rules = {{RULE_AT_LEAST_ONE, "GROUP --pattern --state --older-than", NULL}}, .changes = true},
@@ -693,7 +480,7 @@ int group_command(int argc, char **argv)
     if (!cli_number_in("--interval", interval, 1, 3600000, &options.lag.interval_ms) ||
         !cli_number_in("--count", count, 1, INT64_MAX, &options.lag.count))
         return CLI_USAGE;
-    if (options.type != NULL && group_subcommands[cli.subcommand].run == reset_offsets &&
+    if (options.type != NULL && group_subcommands[cli.subcommand].run == group_reset_offsets &&
         strcasecmp(options.type, "share") != 0)
         return cli_exit_with(CLI_USAGE, "group reset-offsets takes only --type share.");
     if (!cli_connect(&cli))

@@ -13,6 +13,8 @@ typedef struct describe_groups_response_described_group_member group_described_m
 
 enum { GROUP_NO_RECORD = -1, GROUP_NOT_TOLD = -2 }; /* instead of an offset */
 
+#define GROUP_KNOWN_CELL(number) ((number) < 0 ? "-" : CLI_INTEGER(number))
+
 struct group_position {
     struct slice topic;
     struct uuid topic_id;
