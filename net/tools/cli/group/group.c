@@ -397,7 +397,8 @@ static bool lag(struct cli *cli, const struct group_options *options)
     return group_lag(cli, &options->lag);
 }
 
-#define GROUP_TARGETS "--to-earliest --to-latest --to-offset --to-timestamp --by-duration"
+#define GROUP_TARGETS                                                                                                  \
+    "--to-earliest --to-latest --to-offset --to-timestamp --by-duration --shift-by --to-current --to-group --from-file"
 
 /* An ignored --topic would let delete remove too much. */
 static const struct {
@@ -412,9 +413,18 @@ static const struct {
     {{"lag", "[GROUP]...", "Show the lag of these groups, or of all.", "--watch --interval --count",
       .ignored = "--dry-run --yes"},
      lag},
-    {{"reset-offsets", "GROUP", "Set the committed offsets of a group whose consumers are stopped.",
-      GROUP_TARGETS " --topic --partition --type --dry-run --yes",
-      .rules = {{RULE_EXACTLY_ONE, GROUP_TARGETS, NULL}, {RULE_NEEDS, "--partition", "--topic"}}, .synonyms = "seek",
+    {{"reset-offsets", "[GROUP]...", "Set the committed offsets of a group whose consumers are stopped, or save them.",
+      GROUP_TARGETS " --topic --partition --type --export --execute --dry-run --yes",
+      .rules = {{RULE_AT_LEAST_ONE, "GROUP --from-file", NULL},
+                {RULE_EXACTLY_ONE, GROUP_TARGETS, NULL},
+                {RULE_NEEDS, "--partition", "--topic"},
+                {RULE_EXCLUDES, "--export", "--json"}},
+      .synonyms = "seek",
+      .description = "Several groups need --export or --from-file.",
+      .examples = "  ringmain group reset-offsets billing --shift-by -100\n"
+                  "  ringmain group reset-offsets billing --to-current --export\n"
+                  "  ringmain group reset-offsets billing --from-file offsets.csv\n"
+                  "  ringmain group reset-offsets billing-v2 --to-group billing\n",
       .changes = true},
      group_reset_offsets},
     {{"delete", "[GROUP]...", "Delete groups, by name or by the conditions that they meet.",
@@ -427,6 +437,15 @@ static const struct {
       .changes = true},
      delete_offsets},
 };
+
+static const char group_examples[] = "  ringmain group list --state Stable\n"
+                                     "  ringmain group describe billing --json\n"
+                                     "  ringmain group lag billing --count 2 --interval 500\n"
+                                     "  ringmain group reset-offsets billing --topic orders --to-earliest --dry-run\n"
+                                     "  ringmain group reset-offsets billing --by-duration 1h\n"
+                                     "  ringmain group delete-offsets billing --topic orders --partition 3\n"
+                                     "  ringmain group delete --pattern 'console-.*' --older-than 7d --dry-run\n"
+                                     "  ringmain group delete billing\n";
 
 int group_command(int argc, char **argv)
 {
@@ -455,6 +474,16 @@ int group_command(int argc, char **argv)
         {"--to-offset", "N", "Reset to offset N, or to the nearest valid offset.", .texts = &options.offset},
         {"--to-timestamp", "TIME", "Reset to the first record at or after this time.", .texts = &options.timestamp},
         {"--by-duration", "MS", "Reset to the first record of the last MS milliseconds.", .texts = &options.duration},
+        {"--shift-by", "N", "Add N, which may be negative, to each committed offset.", .texts = &options.shift},
+        {"--to-current", NULL, "Keep the committed offsets. With --export, this saves them.", .flag = &options.current},
+        {"--to-group", "GROUP", "Copy the committed offsets of this group.", .texts = &options.source_group},
+        {"--from-file", "FILE",
+         "Reset to the offsets in a file from --export. The file - is standard input.\n"
+         "Without a GROUP, reset all groups of the file.",
+         .texts = &options.file},
+        {"--export", NULL, "Print the new offsets as Kafka's CSV, and change nothing without --execute.",
+         .flag = &options.exports},
+        {"--execute", NULL, "Reset the offsets also with --export or --reset-offsets.", .flag = &options.executes},
         {"--dry-run", NULL, "Show what would change, without changing anything.", .flag = &options.dry_run},
         CONFIRM_OPTION(&options.is_confirmed),
         {"--watch", NULL, "Show the lag again and again, with rates and the time to catch up.",
@@ -463,14 +492,7 @@ int group_command(int argc, char **argv)
         {"--count", "N", "Stop watching after N samples.", .texts = &count},
     };
     struct cli cli = {.usage = "ringmain group SUBCOMMAND [GROUP]... [OPTION]...",
-                      .examples = "  ringmain group list --state Stable\n"
-                                  "  ringmain group describe billing --json\n"
-                                  "  ringmain group lag billing --count 2 --interval 500\n"
-                                  "  ringmain group reset-offsets billing --topic orders --to-earliest --dry-run\n"
-                                  "  ringmain group reset-offsets billing --by-duration 1h\n"
-                                  "  ringmain group delete-offsets billing --topic orders --partition 3\n"
-                                  "  ringmain group delete --pattern 'console-.*' --older-than 7d --dry-run\n"
-                                  "  ringmain group delete billing\n",
+                      .examples = group_examples,
                       CLI_OPTIONS(list_of),
                       CLI_SUBCOMMANDS(group_subcommands)};
     int code = cli_parse(&cli, argc, argv);
@@ -480,9 +502,8 @@ int group_command(int argc, char **argv)
     if (!cli_number_in("--interval", interval, 1, 3600000, &options.lag.interval_ms) ||
         !cli_number_in("--count", count, 1, INT64_MAX, &options.lag.count))
         return CLI_USAGE;
-    if (options.type != NULL && group_subcommands[cli.subcommand].run == group_reset_offsets &&
-        strcasecmp(options.type, "share") != 0)
-        return cli_exit_with(CLI_USAGE, "group reset-offsets takes only --type share.");
+    if (group_subcommands[cli.subcommand].run == group_reset_offsets && !group_reset_prepare(&cli, &options))
+        return CLI_USAGE;
     if (!cli_connect(&cli))
         return CLI_FAILED;
     return cli_finish(&cli, group_subcommands[cli.subcommand].run(&cli, &options));

@@ -41,10 +41,11 @@ bool group_choose_partitions(struct group_view *view, const struct group_options
     for (int i = 0; i < options->topic_count; i++)
         if (!group_select_topic(view, options->topics[i], (int32_t)partition))
             return false;
-    for (int32_t i = 0; i < view->count; i++)
-        for (int32_t k = 0; k < committed.count; k++)
-            if (committed.items[k].partition == view->items[i].partition &&
-                slice_equal(committed.items[k].topic, view->items[i].topic))
-                view->items[i].committed = committed.items[k].committed;
+    for (int32_t i = 0; i < view->count; i++) {
+        const struct group_position *found =
+            group_find_position(&committed, view->items[i].topic, view->items[i].partition);
+        if (found != NULL)
+            view->items[i] = *found;
+    }
     return true;
 }

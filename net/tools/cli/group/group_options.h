@@ -12,7 +12,8 @@ struct group_options {
     const char *states[CLI_REPEAT_MAX], *topics[CLI_REPEAT_MAX];
     int state_count, topic_count;
     const char *type, *partition, *offset, *timestamp, *duration, *pattern, *age;
-    bool earliest, latest, dry_run, is_confirmed;
+    const char *shift, *file, *source_group;
+    bool earliest, latest, current, exports, executes, dry_run, is_confirmed;
     struct group_lag_options lag;
 };
 

@@ -12,6 +12,31 @@ bool group_open(struct group_view *view, struct cli *cli, const char *id)
     return cli_metadata(cli, NULL, -1, &view->metadata);
 }
 
+bool group_open_another(struct group_views *groups, struct cli *cli, struct slice id)
+{
+    struct group_view view = {.cli = cli, .id = id};
+    if (!cli_find_coordinator(cli, CLIENT_COORDINATOR_GROUP, id, &view.coordinator))
+        return false;
+    if (groups->count > 0)
+        view.metadata = groups->items[0].metadata;
+    else if (!cli_metadata(cli, NULL, -1, &view.metadata))
+        return false;
+    ARRAY_APPEND(&cli->arena, groups->items, groups->count, &view);
+    return !cli->arena.failed || cli_out_of_memory();
+}
+
+bool group_open_named(struct group_views *groups, struct cli *cli)
+{
+    for (int i = 1; i < cli->word_count; i++) {
+        bool is_repeated = false;
+        for (int k = 1; k < i; k++)
+            is_repeated |= strcmp(cli->words[k], cli->words[i]) == 0;
+        if (!is_repeated && !group_open_another(groups, cli, slice_from_string(cli->words[i])))
+            return false;
+    }
+    return true;
+}
+
 bool group_list_at(struct cli *cli, int32_t node, const struct list_groups_request *request,
                    struct list_groups_response *response)
 {
@@ -82,8 +107,8 @@ bool group_describe_one(struct group_view *view, struct group_overview *overview
 /* ---- partitions ---------------------------------------------------------------------------------------------------
  */
 
-static const struct metadata_response_metadata_response_topic *find_topic(const struct group_view *view,
-                                                                          struct slice name, struct uuid id)
+const struct metadata_response_metadata_response_topic *group_find_topic(const struct group_view *view,
+                                                                         struct slice name, struct uuid id)
 {
     for (int32_t i = 0; i < view->metadata.topics.count; i++) {
         const struct metadata_response_metadata_response_topic *topic = &view->metadata.topics.items[i];
@@ -93,7 +118,7 @@ static const struct metadata_response_metadata_response_topic *find_topic(const 
     return NULL;
 }
 
-static struct group_position *find_position(struct group_view *view, struct slice topic, int32_t partition)
+struct group_position *group_find_position(struct group_view *view, struct slice topic, int32_t partition)
 {
     for (int32_t i = 0; i < view->count; i++)
         if (view->items[i].partition == partition && slice_equal(view->items[i].topic, topic))
@@ -103,8 +128,8 @@ static struct group_position *find_position(struct group_view *view, struct slic
 
 struct group_position *group_add_position(struct group_view *view, struct slice name, struct uuid id, int32_t partition)
 {
-    const struct metadata_response_metadata_response_topic *topic = find_topic(view, name, id);
-    struct group_position *has = find_position(view, topic == NULL ? name : topic->name, partition);
+    const struct metadata_response_metadata_response_topic *topic = group_find_topic(view, name, id);
+    struct group_position *has = group_find_position(view, topic == NULL ? name : topic->name, partition);
     if (has != NULL)
         return has;
     ARRAY_APPEND(&view->cli->arena, view->items, view->count, &(struct group_position){0});
@@ -128,8 +153,8 @@ struct group_position *group_add_position(struct group_view *view, struct slice 
 
 void group_note_refused(struct group_view *view, struct slice name, struct uuid id, int32_t partition)
 {
-    const struct metadata_response_metadata_response_topic *topic = find_topic(view, name, id);
-    struct group_position *position = find_position(view, topic == NULL ? name : topic->name, partition);
+    const struct metadata_response_metadata_response_topic *topic = group_find_topic(view, name, id);
+    struct group_position *position = group_find_position(view, topic == NULL ? name : topic->name, partition);
     if (position != NULL)
         position->chosen = GROUP_NOT_TOLD;
 }
@@ -151,7 +176,7 @@ int64_t group_position_records_without_offset(const struct group_position *posit
 bool group_add_topic(struct group_view *view, const char *name, int32_t partition)
 {
     const struct metadata_response_metadata_response_topic *topic =
-        find_topic(view, slice_from_string(name), UUID_ZERO);
+        group_find_topic(view, slice_from_string(name), UUID_ZERO);
     bool found = false;
     if (topic == NULL)
         return cli_refused("There is no topic", slice_from_string(name), KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION,
@@ -183,7 +208,7 @@ void group_sort(struct group_view *view)
  */
 
 static bool take_committed(struct group_view *view, struct slice name, struct uuid id, int32_t partition,
-                           int64_t offset, int16_t error)
+                           int64_t offset, struct slice metadata, int16_t error)
 {
     if (error != KAFKA_ERROR_NONE)
         return cli_refused("Cannot fetch the committed offsets of group", view->id, error, SLICE_NULL);
@@ -191,6 +216,7 @@ static bool take_committed(struct group_view *view, struct slice name, struct uu
     if (position == NULL)
         return cli_out_of_memory();
     position->committed = offset;
+    position->committed_metadata = metadata;
     return true;
 }
 
@@ -203,7 +229,7 @@ static bool take_group(struct group_view *view, const struct offset_fetch_respon
             const struct offset_fetch_response_offset_fetch_response_partitions *from =
                 &group->topics.items[t].partitions.items[p];
             if (!take_committed(view, group->topics.items[t].name, group->topics.items[t].topic_id,
-                                from->partition_index, from->committed_offset, from->error_code))
+                                from->partition_index, from->committed_offset, from->metadata, from->error_code))
                 return false;
         }
     return true;
@@ -218,7 +244,7 @@ static bool take_topics(struct group_view *view, const struct offset_fetch_respo
             const struct offset_fetch_response_offset_fetch_response_partition *from =
                 &response->topics.items[t].partitions.items[p];
             if (!take_committed(view, response->topics.items[t].name, UUID_ZERO, from->partition_index,
-                                from->committed_offset, from->error_code))
+                                from->committed_offset, from->metadata, from->error_code))
                 return false;
         }
     return true;
@@ -259,7 +285,7 @@ bool group_read_offsets(struct group_view *view)
 static bool is_partition(const struct group_view *view, const struct group_assigned *assigned)
 {
     const struct metadata_response_metadata_response_topic *topic =
-        find_topic(view, assigned->topic, assigned->topic_id);
+        group_find_topic(view, assigned->topic, assigned->topic_id);
     return topic != NULL && assigned->partition < topic->partitions.count;
 }
 
@@ -292,7 +318,7 @@ static void take_offsets(struct group_view *view, const struct list_offsets_resp
             const struct list_offsets_response_list_offsets_partition_response *from =
                 &response->topics.items[t].partitions.items[p];
             struct group_position *position =
-                find_position(view, response->topics.items[t].name, from->partition_index);
+                group_find_position(view, response->topics.items[t].name, from->partition_index);
             if (position == NULL || from->error_code != KAFKA_ERROR_NONE)
                 continue;
             *(chosen ? &position->chosen : &position->end) = from->offset;

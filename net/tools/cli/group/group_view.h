@@ -23,6 +23,7 @@ struct group_position {
     int64_t share_lag; /* -1: unknown, or not of a share group */
     int64_t end;       /* -1: unknown */
     int64_t chosen;    /* where it should be, or GROUP_... */
+    struct slice committed_metadata, chosen_metadata; /* the text that a consumer commits with an offset */
     const group_described_member *member; /* NULL in a share group, whose partitions have several */
 };
 
@@ -36,11 +37,19 @@ struct group_view {
     int32_t count;
 };
 
+struct group_views {
+    struct group_view *items;
+    int32_t count;
+};
+
 /* The groups of one broker, waiting while its coordinator is loading. */
 bool group_list_at(struct cli *cli, int32_t node, const struct list_groups_request *request,
                    struct list_groups_response *response);
 /* Finds the coordinator, waiting while there is none, and asks for all topics. */
 bool group_open(struct group_view *view, struct cli *cli, const char *id);
+/* The same for one more group, and for each distinct name after the subcommand. The views share their metadata. */
+bool group_open_another(struct group_views *groups, struct cli *cli, struct slice id);
+bool group_open_named(struct group_views *groups, struct cli *cli);
 /* Of whatever type the group is. */
 bool group_describe_one(struct group_view *view, struct group_overview *overview);
 /* The same, but an error such as GROUP_ID_NOT_FOUND is left in the overview. */
@@ -54,6 +63,10 @@ bool group_add_topic(struct group_view *view, const char *topic, int32_t partiti
 /* timestamp: milliseconds, -1 the end, -2 the beginning; the answers go to `end` or `chosen`. */
 bool group_ask_offsets(struct group_view *view, int64_t timestamp, bool chosen);
 void group_sort(struct group_view *view);
+/* NULL: there is none. */
+const struct metadata_response_metadata_response_topic *group_find_topic(const struct group_view *view,
+                                                                         struct slice name, struct uuid id);
+struct group_position *group_find_position(struct group_view *view, struct slice topic, int32_t partition);
 /* Finds or adds the item. The topic is given by name or, if that is empty, by id. NULL: no memory. */
 struct group_position *group_add_position(struct group_view *view, struct slice name, struct uuid id,
                                           int32_t partition);

@@ -62,6 +62,7 @@ const struct alias aliases[] = {
     {"group/reset-offsets", "--to", "start", OPTION("--to-earliest")},
     {"group/reset-offsets", "--to", "end", OPTION("--to-latest")},
     {"group/reset-offsets", "--to", "*", REFUSED("Give start or end, or use --to-offset or --to-timestamp.")},
+    {"group/reset-offsets", "--to-file", NULL, REFUSED("Use --from-file, with lines of TOPIC,PARTITION,OFFSET.")},
     {"log-dirs/describe", "--topics", "*,*", REFUSED("Give one topic, or none for all.")},
     {"log-dirs/describe", "--topics", "?*", NAME},
     {"produce", "-z", "*", OPTION("--compression")},
@@ -155,13 +156,15 @@ const struct alias aliases[] = {
     {"group", "--group", "?*", NAME},
     {"group", "--to-datetime", "[0-9]*-*-*", OPTION("--to-timestamp")},
     {"group", "--to-datetime", "*", REFUSED("Give a date such as 2026-01-31T09:30:00.000, or use --to-timestamp.")},
-    {"group", "--execute --all-topics", NULL, NOTED, .subcommands = "reset-offsets"},
+    {"group", "--execute", NULL, OPTION("--execute"), .subcommands = "reset-offsets"}, /* scripts.c reads it too */
+    {"group", "--all-topics", NULL, NOTED, .subcommands = "reset-offsets"},
     {"group", "--members --offsets", NULL, NOTED, .subcommands = "describe"},
     {"group", "--state --type", ALIAS_NO_VALUE, NOTED, .subcommands = "list describe"},
     {"group", "--state", "*,*", LIST("--state")},
-    {"group", "--all-groups", NULL, REFUSED("`ringmain group lag` shows all groups, and delete takes --pattern.")},
-    {"group", "--shift-by --to-current --from-file", NULL, REFUSED("Use --to-offset with --topic and --partition.")},
-    {"group", "--export --verbose", NULL, REFUSED("Use --json.")},
+    {"group", "--all-groups", NULL,
+     REFUSED("`ringmain group lag` shows all groups, and delete takes --pattern. With --from-file, name no group to "
+             "reset all of the file.")},
+    {"group", "--verbose", NULL, REFUSED("Use --json.")},
 
     /* kafka-configs.sh */
     {"config quota", "--describe --alter", NULL, ACTION},
