@@ -206,6 +206,7 @@ int top_command(int argc, char **argv)
                  "For the drive of each log directory, WRITTEN/BYTE is the bytes that it has written for each byte\n"
                  "of log, and SATURATED says whether requests queue in it. Both change every five seconds.\n"
                  "JOURNAL says whether small appends use the journal, or bypass it because the drive is the limit.\n"
+                 "FREE is the space that is left in its file system, including the broker's reserve.\n"
                  "The clients are those of the whole cluster.\n"
                  "On a terminal, q quits, and the last line says what does not fit. A pipe gets everything.",
         .timeout_help = "Wait at most MS milliseconds for each response (default 2500).",
