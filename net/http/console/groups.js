@@ -2,12 +2,12 @@
 import {Chart} from "./chart.js";
 import {Commands} from "./commands.js";
 import * as format from "./format.js";
-import {lagHistoryOf} from "./lag_history.js";
+import {StuckPartitions, lagHistoryOf} from "./lag_history.js";
 import {get} from "./model.js";
 import {resetButton} from "./reset_dialog.js";
 import {Table, badge, h, link, notice, numberColumn, patch, tile, title, toned} from "./widgets.js";
 
-const LATE_MS = 5 * 60000;
+const LATE_MS = 5 * 60000, NAMED_PARTITIONS = 8;
 
 const STATE_TONES = {Stable: "good", Assigning: "warn", Reconciling: "warn", NotReady: "warn"};
 const stateBadge = state => (state.includes("Rebalance") ? badge("Rebalancing", "warn") : badge(state, STATE_TONES[state] ?? ""));
@@ -34,8 +34,17 @@ function unknownLagNotice({isPartial, unknownPartitions, recordsWithoutOffset}) 
   return notice("warn", `The lag of ${format.plural(unknownPartitions, "partition")} is unknown.`, reason);
 }
 
+function stuckNotice(stuck) {
+  if (stuck.length === 0) return null;
+  const names = stuck.slice(0, NAMED_PARTITIONS).map(row => `${row.topic}-${row.partition}`).join(", ");
+  const more = stuck.length > NAMED_PARTITIONS ? ` and ${stuck.length - NAMED_PARTITIONS} more` : "";
+  const ms = stuck.reduce((least, row) => Math.min(least, row.stuckMs), Infinity);
+  return notice("bad", `The group is stuck in ${names}${more}.`, `Records are waiting, and the offset has not moved for at least ${format.duration(ms)}.`);
+}
+
 // Nothing is unread in an empty partition, also without an offset.
-function partitionLag(_, {lag, records_without_offset: records}) {
+function partitionLag(_, {lag, records_without_offset: records, stuckMs}) {
+  if (stuckMs) return toned(`Stuck, ${format.count(lag)}`, "bad");
   if (lag !== null) return format.count(lag);
   if (records === 0) return h("span.muted", "Empty");
   return toned(records ? `Unknown, ≤ ${format.count(records)}` : "Unknown", "warn");
@@ -137,7 +146,8 @@ export function groupPage(id) {
     new Chart("Behind by", null, format.duration, {lagMs: "Oldest unread record"})];
   const body = h(".stack", lagNotices, tiles, h(".columns", charts.map(chart => chart.element)), committed.element, starts.element,
     members.element, commands.element);
-  let detail = null, latest;
+  const stuckPartitions = new StuckPartitions();
+  let detail = null, latest, stuck = [];
   const reset = resetButton(() => latest);
   starts.element.hidden = true;
   return {
@@ -149,7 +159,9 @@ export function groupPage(id) {
         detail = await get("api/group", {name: id, node: group.node});
         for (const member of detail.members) member.assigned = partitionsOf(member, detail);
         const owners = ownersOf(detail.members), offsets = detail.type === "share" ? starts : committed;
-        offsets.setRows(detail.offsets.map(row => ({...row, owner: [...owners.get(`${row.topic}-${row.partition}`) ?? ["–"]].join(", ")})));
+        const rows = stuckPartitions.add(detail.offsets, performance.now());
+        stuck = rows.filter(row => row.stuckMs);
+        offsets.setRows(rows.map(row => ({...row, owner: [...owners.get(`${row.topic}-${row.partition}`) ?? ["–"]].join(", ")})));
         for (const table of [committed, starts]) table.element.hidden = table !== offsets;
         members.setRows(detail.members);
         patch(notices);
@@ -157,21 +169,23 @@ export function groupPage(id) {
       } catch (error) {
         patch(notices, notice("warn", error.message, ""));
         body.hidden = true;
+        stuck = [];
       }
     },
     isWaiting: snapshot => !snapshot.isComplete && !snapshot.groups.some(group => group.id === id),
     update(snapshot) {
       const group = snapshot.groups.find(candidate => candidate.id === id);
-      patch(heading, title(id, "Groups", group && stateBadge(group.state), group && badge(typeOf(group), "")), group && reset);
+      const state = group && (stuck.length ? [badge("Stuck", "bad"), badge(group.state)] : [stateBadge(group.state)]);
+      patch(heading, title(id, "Groups", ...state ?? [], group && badge(typeOf(group), "")), group && reset);
       latest = group;
       for (const chart of charts) chart.setPoints(group ? lagHistoryOf(group) : [], null, "Not known in this period");
       commands.set(snapshot.cluster, {
         "Watch the lag": ["group", "lag", {name: id}, "--watch"],
         "Preview a reset": ["group", "reset-offsets", {name: id}, "--to-earliest", "--dry-run"],
       });
-      patch(lagNotices, group && unknownLagNotice(group));
+      patch(lagNotices, stuckNotice(stuck), group && unknownLagNotice(group));
       patch(tiles, group && [
-        tile("Lag", lagText(group), "records", group.isPartial ? "warn" : ""),
+        tile("Lag", lagText(group), "records", stuck.length ? "bad" : group.isPartial ? "warn" : ""),
         tile("Behind by", ageText(group), "age of the oldest unread record", lateTone(group.lateMs)),
         tile("Members", format.count(group.members), detail?.assignor ? `Assignor ${detail.assignor}` : "No assignor"),
         tile("Coordinator", `Node ${group.node}`, format.plural(group.topics.length, "topic")),

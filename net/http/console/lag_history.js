@@ -18,3 +18,31 @@ export function lagHistoryOf({id, lag, lagMs, isPartial, isAgePartial}) {
 export function recordLags(groups) {
   for (const group of groups) if (histories.has(group.id) || histories.size < UNVISITED_GROUPS) lagHistoryOf(group);
 }
+
+// Finds the partitions in which a group is stuck, by the rules of net/tools/cli/group/lag_trend.h.
+export class StuckPartitions {
+  static BESIDE_MS = 6000;
+  static ALONE_MS = 65000;
+  static COMMITS = 3;
+  previous = new Map(); // by topic and partition
+
+  // offsets: the rows of api/group. Returns them with stuckMs, which is null unless the partition is stuck.
+  add(offsets, nowMs) {
+    const {BESIDE_MS, ALONE_MS, COMMITS} = StuckPartitions, current = new Map(), commitsMs = new Map();
+    const keyOf = row => `${row.topic} ${row.partition}`;
+    for (const row of offsets.filter(each => each.lag !== null && !each.unread_copy)) {
+      const offset = row.end_offset - row.lag, hasLag = row.lag > 1, earlier = this.previous.get(keyOf(row));
+      const hasCommitted = earlier !== undefined && earlier.offset !== offset;
+      const commitsAfterMs = [...(hasCommitted ? [earlier.timeMs] : []), ...earlier?.commitsAfterMs ?? []].slice(0, COMMITS);
+      const sinceMs = hasLag && earlier?.hasLag && !hasCommitted ? earlier.sinceMs : nowMs;
+      current.set(keyOf(row), {offset, hasLag, sinceMs, commitsAfterMs, timeMs: nowMs});
+      if (commitsAfterMs.length === COMMITS) commitsMs.set(row.topic, Math.min(nowMs - commitsAfterMs.at(-1), commitsMs.get(row.topic) ?? Infinity));
+    }
+    this.previous = current;
+    return offsets.map(row => {
+      const waitedMs = nowMs - (current.get(keyOf(row))?.sinceMs ?? nowMs);
+      const isStuck = waitedMs >= Math.min(ALONE_MS, Math.max(BESIDE_MS, commitsMs.get(row.topic) ?? Infinity));
+      return {...row, stuckMs: isStuck ? waitedMs : null};
+    });
+  }
+}

@@ -1,34 +1,30 @@
-/* `ringmain group lag`: the lag of consumer groups by topic. With --watch each sample is compared with the one before,
- * which gives the rates of consuming and producing and the time until the group has caught up. */
+/* `ringmain group lag`: the lag of consumer groups by topic. With --watch, lag_trend.h adds the rates of
+ * consuming and producing, the time until the group has caught up, and the partitions in which it is stuck. */
 #include "core/config/mirror_setting.h"
 #include "core/wire/error.h"
 #include "core/wire/text.h"
 #include "io/base/array.h"
+#include "io/base/duration.h"
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/group/group_view.h"
+#include "net/tools/cli/group/lag_trend.h"
 #include "net/tools/cli/table.h"
 
-enum { LAG_NAME_BYTES = 256 };
+enum { LAG_NAME_BYTES = 256, LAG_NAMED_PARTITIONS = 8 };
 
 /* One topic of one group. The sums cover the partitions whose committed offset and end offset are both known. */
 struct lag_row {
     struct slice group, state, topic;
     int32_t members, partitions, unknown;
     int32_t empty, without_end, beyond_end; /* of the unknown ones */
-    int64_t committed, end, lag, max_lag, records_without_offset;
+    int64_t lag, max_lag, records_without_offset;
+    struct lag_trend trend;
     struct lag_row *next;
 };
 
 struct lag_sample {
     struct arena arena;
     struct lag_row *first, **end; /* sorted by group and topic */
-    int64_t time_ns;
-};
-
-/* Records per second. */
-struct lag_rates {
-    bool is_known;
-    double consumed, produced;
 };
 
 static bool lag_list_groups_at(struct cli *cli, int32_t node, struct slice **names, int32_t *count)
@@ -60,7 +56,7 @@ static bool lag_select_groups(struct cli *cli, const struct metadata_response *m
     return true;
 }
 
-static void lag_add_partition(struct lag_row *row, const struct group_position *position)
+static void lag_add_partition(struct arena *arena, struct lag_row *row, const struct group_position *position)
 {
     row->partitions++;
     bool is_beyond_end = position->end >= 0 && position->committed > position->end && position->share_lag < 0;
@@ -74,8 +70,11 @@ static void lag_add_partition(struct lag_row *row, const struct group_position *
         return;
     }
     int64_t lag = group_position_lag(position);
-    row->committed += position->share_lag >= 0 ? position->end - lag : position->committed;
-    row->end += position->end;
+    const struct lag_trend_partition partition = {.index = position->partition,
+                                                  .offset = position->share_lag >= 0 ? position->end - lag
+                                                                                     : position->committed,
+                                                  .lag = lag};
+    ARRAY_APPEND(arena, row->trend.partitions, row->trend.partition_count, &partition);
     row->lag += lag;
     row->max_lag = MAX(lag, row->max_lag);
 }
@@ -97,13 +96,14 @@ static bool lag_read_group(struct cli *cli, const struct metadata_response *meta
             *row = (struct lag_row){.group = name,
                                     .state = overview.described.group_state,
                                     .topic = view.items[i].topic,
-                                    .members = overview.described.members.count};
+                                    .members = overview.described.members.count,
+                                    .trend.time_ms = io_now_ns(cli->client.io) / NS_PER_MS};
             *sample->end = row;
             sample->end = &row->next;
         }
-        lag_add_partition(row, &view.items[i]);
+        lag_add_partition(&cli->arena, row, &view.items[i]);
     }
-    return true;
+    return !cli->arena.failed || cli_out_of_memory();
 }
 
 /* False: something is missing from the sample, and the reason has been printed. */
@@ -127,7 +127,6 @@ static bool lag_take(struct cli *cli, struct lag_sample *sample)
     arena_reset(&sample->arena);
     sample->first = NULL;
     sample->end = &sample->first;
-    sample->time_ns = io_now_ns(cli->client.io);
     cli->arena = sample->arena;
     bool ok = lag_read(cli, sample);
     sample->arena = cli->arena;
@@ -143,15 +142,14 @@ static int lag_compare_rows(const struct lag_row *a, const struct lag_row *b)
     return order != 0 ? order : slice_compare(a->topic, b->topic);
 }
 
-/* The sums of two samples are comparable only if they cover equally many partitions and no offset was reset. */
-static struct lag_rates lag_rates_of(const struct lag_row *row, const struct lag_row *before, double seconds)
+static void lag_compare_samples(struct lag_sample *sample, const struct lag_sample *earlier)
 {
-    if (before == NULL || lag_compare_rows(row, before) != 0 || seconds <= 0 || row->partitions == row->unknown ||
-        row->partitions - row->unknown != before->partitions - before->unknown || row->committed < before->committed ||
-        row->end < before->end)
-        return (struct lag_rates){.is_known = false};
-    return (struct lag_rates){true, (double)(row->committed - before->committed) / seconds,
-                              (double)(row->end - before->end) / seconds};
+    const struct lag_row *before = earlier->first;
+    for (struct lag_row *row = sample->first; row != NULL; row = row->next) {
+        while (before != NULL && lag_compare_rows(before, row) < 0)
+            before = before->next;
+        lag_trend_update(&row->trend, before != NULL && lag_compare_rows(before, row) == 0 ? &before->trend : NULL);
+    }
 }
 
 static bool lag_is_lower_bound(const struct lag_row *row)
@@ -166,29 +164,42 @@ static bool lag_is_shown(const struct lag_row *row)
 }
 
 /* Negative: the lag is not shrinking, or not known. */
-static double lag_catch_up_seconds(const struct lag_row *row, struct lag_rates rates)
+static double lag_catch_up_seconds(const struct lag_row *row)
 {
-    if (!rates.is_known || lag_is_lower_bound(row))
-        return -1;
-    if (row->lag == 0)
-        return 0;
-    return rates.consumed > rates.produced ? (double)row->lag / (rates.consumed - rates.produced) : -1;
+    return lag_is_lower_bound(row) ? -1 : row->trend.catch_up_seconds;
 }
 
-static struct json *lag_json_row(const struct lag_row *row, struct lag_rates rates)
+/* Null: the samples cannot tell. */
+static struct json *lag_json_stuck(const struct lag_trend *trend)
 {
-    double seconds = lag_catch_up_seconds(row, rates);
+    struct json *list = trend->has_rates || trend->stuck_count > 0 ? cli_json_array() : json_new_null();
+    for (int32_t i = 0; i < trend->partition_count; i++) {
+        const struct lag_trend_partition *partition = &trend->partitions[i];
+        if (partition->is_stuck)
+            json_push(list, CLI_JSON_OBJECT({"partition", cli_json_int(partition->index)},
+                                            {"offset", cli_json_int(partition->offset)},
+                                            {"lag", cli_json_int(partition->lag)},
+                                            {"seconds", cli_json_int(partition->waited_ms / 1000)}));
+    }
+    return list;
+}
+
+static struct json *lag_json_row(const struct lag_row *row)
+{
+    const struct lag_trend *trend = &row->trend;
+    double seconds = lag_catch_up_seconds(row);
     bool has_lag = lag_is_shown(row);
-    return CLI_JSON_OBJECT({"group", cli_json_text(row->group)}, {"state", cli_json_text(row->state)},
-                           {"members", cli_json_int(row->members)}, {"topic", cli_json_text(row->topic)},
-                           {"partitions", cli_json_int(row->partitions)},
-                           {"unknown_partitions", cli_json_int(row->unknown)},
-                           {"records_without_offset", cli_json_int(row->records_without_offset)},
-                           {"lag", has_lag ? cli_json_int(row->lag) : json_new_null()},
-                           {"max_lag", has_lag ? cli_json_int(row->max_lag) : json_new_null()},
-                           {"consumed_per_second", rates.is_known ? cli_json_real(rates.consumed) : json_new_null()},
-                           {"produced_per_second", rates.is_known ? cli_json_real(rates.produced) : json_new_null()},
-                           {"catch_up_seconds", seconds >= 0 ? cli_json_real(seconds) : json_new_null()});
+    return CLI_JSON_OBJECT(
+        {"group", cli_json_text(row->group)}, {"state", cli_json_text(row->state)},
+        {"members", cli_json_int(row->members)}, {"topic", cli_json_text(row->topic)},
+        {"partitions", cli_json_int(row->partitions)}, {"unknown_partitions", cli_json_int(row->unknown)},
+        {"records_without_offset", cli_json_int(row->records_without_offset)},
+        {"lag", has_lag ? cli_json_int(row->lag) : json_new_null()},
+        {"max_lag", has_lag ? cli_json_int(row->max_lag) : json_new_null()},
+        {"consumed_per_second", trend->has_rates ? cli_json_real(trend->consumed_rate) : json_new_null()},
+        {"produced_per_second", trend->has_rates ? cli_json_real(trend->produced_rate) : json_new_null()},
+        {"catch_up_seconds", seconds >= 0 ? cli_json_real(seconds) : json_new_null()},
+        {"stuck_partitions", lag_json_stuck(trend)});
 }
 
 static const struct cli_table lag_table = {.gap = 1, .widths = {-24, -24, 7, 11, 11, 10, 10, 10}};
@@ -208,37 +219,57 @@ static const char *lag_remark(const struct lag_row *row, char *text, size_t size
     return text;
 }
 
-static void lag_print_row(const struct lag_row *row, struct lag_rates rates)
+/* NULL: no partition is stuck. */
+static const char *lag_stuck_remark(const struct lag_trend *trend, char *text, size_t size)
 {
-    char group[LAG_NAME_BYTES], topic[LAG_NAME_BYTES], remark[LAG_NAME_BYTES];
-    double seconds = lag_catch_up_seconds(row, rates);
+    struct page page = {.text = text, .capacity = size};
+    int named_count = 0;
+    if (trend->stuck_count == 0)
+        return NULL;
+    page_add(&page, " (stuck in partition%s", trend->stuck_count == 1 ? "" : "s");
+    for (int32_t i = 0; i < trend->partition_count && named_count < LAG_NAMED_PARTITIONS; i++) {
+        const struct lag_trend_partition *partition = &trend->partitions[i];
+        if (!partition->is_stuck)
+            continue;
+        page_add(&page, "%s %d", named_count++ == 0 ? "" : ",", partition->index);
+        if (trend->stuck_count == 1)
+            page_add(&page, " at offset %lld, for at least %lld s", (long long)partition->offset,
+                     (long long)(partition->waited_ms / 1000));
+    }
+    if (named_count < trend->stuck_count)
+        page_add(&page, " and %d more, which --json lists", trend->stuck_count - named_count);
+    page_add(&page, ")");
+    return text;
+}
+
+static void lag_print_row(const struct lag_row *row)
+{
+    const struct lag_trend *trend = &row->trend;
+    char group[LAG_NAME_BYTES], topic[LAG_NAME_BYTES], remark[LAG_NAME_BYTES], stuck[LAG_NAME_BYTES];
+    double seconds = lag_catch_up_seconds(row);
     bool has_lag = lag_is_shown(row);
     const char *bound = lag_is_lower_bound(row) ? ">=" : "";
     const char *catch_up = seconds >= 0 ? CLI_CELL("%.0f s", seconds) : "-";
     CLI_ROW(&lag_table, text_quotable(row->group, group, sizeof group), text_quotable(row->topic, topic, sizeof topic),
             CLI_INTEGER(row->members), has_lag ? CLI_CELL("%s%lld", bound, (long long)row->lag) : "-",
             has_lag ? CLI_CELL("%s%lld", bound, (long long)row->max_lag) : "-",
-            rates.is_known ? CLI_CELL("%.0f", rates.consumed) : NULL,
-            rates.is_known ? CLI_CELL("%.0f", rates.produced) : NULL, rates.is_known ? catch_up : NULL,
-            lag_remark(row, remark, sizeof remark));
+            trend->has_rates ? CLI_CELL("%.0f", trend->consumed_rate) : NULL,
+            trend->has_rates ? CLI_CELL("%.0f", trend->produced_rate) : NULL, trend->has_rates ? catch_up : NULL,
+            lag_stuck_remark(trend, stuck, sizeof stuck), lag_remark(row, remark, sizeof remark));
 }
 
 static void lag_show(const struct cli *cli, const struct lag_sample *sample, const struct lag_sample *earlier)
 {
-    const struct lag_row *before = earlier->first;
-    double seconds = (double)(sample->time_ns - earlier->time_ns) / 1e9;
     struct json *list = cli->json ? cli_json_array() : NULL;
-    if (!cli->json && before == NULL)
+    if (!cli->json && earlier->first == NULL)
         CLI_ROW(&lag_table, "group", "topic", "members", "lag", "max lag");
     else if (!cli->json)
         CLI_ROW(&lag_table, "group", "topic", "members", "lag", "max lag", "consumed/s", "produced/s", "catch-up");
     for (const struct lag_row *row = sample->first; row != NULL; row = row->next) {
-        while (before != NULL && lag_compare_rows(before, row) < 0)
-            before = before->next;
         if (cli->json)
-            json_push(list, lag_json_row(row, lag_rates_of(row, before, seconds)));
+            json_push(list, lag_json_row(row));
         else
-            lag_print_row(row, lag_rates_of(row, before, seconds));
+            lag_print_row(row);
     }
     cli_print_json_if(cli->json, list);
     cli_json_release();
@@ -256,6 +287,7 @@ static bool lag_watch(struct cli *cli, struct lag_sample samples[2], int interva
             return false;
         if (i > 0 && !cli->json)
             printf("\n");
+        lag_compare_samples(&samples[i % 2], &samples[(i + 1) % 2]);
         lag_show(cli, &samples[i % 2], &samples[(i + 1) % 2]);
         if (!cli_flush())
             return false;

@@ -1,0 +1,71 @@
+"""A group that advances in one partition and not in another is shown as stuck."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import subprocess
+import threading
+from collections.abc import Iterator
+
+from tests.harness.browser import Browser
+from tests.harness.checks import difference, must, require, wait_until
+from tests.harness.groups import SETTINGS
+from tests.harness.monitoring import commit_offset, open_metrics_ports, url_of
+from tests.harness.nodes import Cluster
+from tests.harness.scenario import Need, Tier, scenario
+
+
+@contextlib.contextmanager
+def stuck_group(cluster: Cluster) -> Iterator[None]:
+    """The offset advances in partition 0, stays at 40 in partition 1, and has a lag of 1 in partition 2."""
+    cluster.create("orders", partitions=3, replicas=1)
+    cluster.wait_for_leader("orders")
+    for partition, count in enumerate((5000, 1000, 41)):
+        must(cluster, "produce", "orders", "--partition", str(partition), text="x\n" * count)
+    commit_offset(cluster, "billing", "orders", 40)
+    stop = threading.Event()
+
+    def advance() -> None:
+        for offset in range(41, 5000):
+            if stop.wait(0.5):
+                return
+            cluster.run("group", "reset-offsets", "billing", "--topic", "orders:0", "--to-offset", str(offset))
+
+    thread = threading.Thread(target=advance)
+    thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join()
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=SETTINGS)
+def group_lag_names_a_stuck_partition_and_estimates_no_time(cluster: Cluster) -> list[str]:
+    words = [cluster.binary, "group", "lag", "billing", "--interval", "1000", "--count", "100", "--bootstrap", cluster.bootstrap]
+    rows: list[str] = []
+    with stuck_group(cluster), subprocess.Popen([*words, "--json"], stdout=subprocess.PIPE, text=True) as documents:
+        with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as table:
+            for line in table.stdout or []:
+                rows += [line] if line.startswith("billing") else []
+                if "stuck" in line:
+                    table.terminate()
+        named = next((line.strip() for line in documents.stdout or [] if '"partition":' in line), None)
+        documents.terminate()
+    require(bool(re.search(r" -  \(stuck in partition 1 at offset 40, for at least \d+ s\)$", rows[-1])), rows[-1])
+    return difference("rows with a time", [row for row in rows if row.endswith(" s\n")], []) + difference("the JSON", named, '"partition": 1,')
+
+
+@scenario(Tier.PRODUCT, needs=[Need.CHROMIUM], nodes="Rbc", settings=SETTINGS, start=False)
+def the_console_shows_a_stuck_partition(cluster: Cluster) -> list[str]:
+    open_metrics_ports(cluster)
+    cluster.start()
+    with stuck_group(cluster), Browser() as browser:
+        browser.open(f"{url_of(cluster.node(1))}#/groups/billing")
+        wait_until(lambda: "The group is stuck in orders-1." in browser.text(), "the page names the partition")
+        browser.wait_for_text("Stuck, 960")
+        badges = browser.evaluate("[...document.querySelectorAll('.title .badge:is(.bad, .good)')].map(badge => badge.textContent)")
+        must(cluster, "group", "reset-offsets", "billing", "--topic", "orders:1", "--to-latest")
+        wait_until(lambda: "stuck" not in browser.text().lower(), "the notice ends")
+        return difference("the state", badges, ["Stuck"]) + browser.errors
