@@ -2,15 +2,13 @@
 #include "core/wire/error.h"
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/cluster/cluster.h"
-#include "net/tools/cli/cluster/cluster_health.h"
 #include "net/tools/cli/config_change.h"
 #include "net/tools/cli/confirm.h"
 #include "net/tools/cli/key_hints.h"
-#include "net/tools/cli/table.h"
 #include "net/tools/cli/topic_describe.h"
+#include "net/tools/cli/topic_list.h"
 #include "net/tools/cli/topic_undelete.h"
 #include "net/client/configs.h"
-#include "net/client/leaders.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,6 +18,7 @@ struct topic_options {
     struct config_change configs;
     bool validate, force, lists_deleted, if_exists, if_not_exists;
     struct delete_records_options records;
+    struct topic_list_options list;
 };
 
 static bool split_pair(const char *text, struct slice *name, struct slice *value)
@@ -161,41 +160,9 @@ static int create(struct cli *cli, const struct topic_options *options)
     return ok ? CLI_OK : CLI_FAILED;
 }
 
-/* Brokers list topics as they come. */
-static int sort_topics(struct metadata_response *response)
-{
-    size_t width = 0;
-    for (int32_t i = 0; i < response->topics.count; i++)
-        width = MAX(width, response->topics.items[i].name.length);
-    leaders_sort_topics(response);
-    return (int)width;
-}
-
 static int list(struct cli *cli, const struct topic_options *options)
 {
-    struct metadata_response response;
-    if (options->lists_deleted)
-        return topic_list_deleted(cli);
-    if (!topic_fetch_metadata(cli, &response))
-        return CLI_FAILED;
-    int width = sort_topics(&response);
-    struct json *names = cli_json_array();
-    const struct cli_table table = {.gap = 2, .widths = {-width}};
-    bool ok = true;
-    for (int32_t i = 0; i < response.topics.count; i++) {
-        const struct metadata_response_metadata_response_topic *topic = &response.topics.items[i];
-        if (cli->word_count > 1 && topic->error_code != KAFKA_ERROR_NONE) {
-            ok = cli_refused("Cannot list topic", topic->name, topic->error_code, SLICE_NULL);
-            continue;
-        }
-        json_push(names, cli_json_text(topic->name));
-        if (!cli->json)
-            CLI_ROW(&table, cli_table_text(&cli->arena, topic->name),
-                    CLI_CELL("%d partition%s", topic->partitions.count, topic->partitions.count == 1 ? "" : "s"));
-    }
-    cli_print_json_if(cli->json, names);
-    cluster_warn_without_quorum(cli);
-    return ok ? CLI_OK : CLI_FAILED;
+    return options->lists_deleted ? topic_list_deleted(cli) : topic_list(cli, &options->list);
 }
 
 static int describe(struct cli *cli, const struct topic_options *options)
@@ -385,9 +352,16 @@ static const struct {
       "--partitions --replication-factor --replica-assignment --config --if-not-exists --dry-run --validate",
       .ignored = "--throttle --force --yes", .changes = true},
      create},
-    {{"list", "[NAME]...", "List the topics and their numbers of partitions.", "--deleted --if-exists",
-      .ignored = "--throttle --force --yes --dry-run --validate",
-      .rules = {{RULE_EXCLUDES, "--deleted", "NAME"}, {RULE_NEEDS, "--if-exists", "NAME"}}, .synonyms = "ls"},
+    {{"list", "[NAME]...", "List the topics with their numbers of partitions and their sizes.",
+      "--sort --growth --deleted --if-exists", .ignored = "--throttle --force --yes --dry-run --validate",
+      .rules = {{RULE_EXCLUDES, "--deleted", "NAME"},
+                {RULE_EXCLUDES, "--sort --growth", "--deleted"},
+                {RULE_NEEDS, "--if-exists", "NAME"}},
+      .synonyms = "ls",
+      .description = "A size counts all replicas on the brokers' disks, and needs Describe on the cluster. It begins\n"
+                     "with >= if a replica could not be measured. --json prints only the names, unless --sort or\n"
+                     "--growth is given.",
+      .examples = "  ringmain topic list --sort size\n"},
      list},
     {{"describe", "[NAME]...", "Show the settings, and each partition's replicas and offsets.", "--if-exists",
       .ignored = "--partitions --replication-factor --replica-assignment --config --throttle --force --yes --dry-run "
@@ -413,6 +387,18 @@ static const struct {
       .rules = {{RULE_EXACTLY_ONE, "--before-offset --before-timestamp --all", NULL}}, .changes = true},
      delete_records},
 };
+
+static int topic_run(struct cli *cli, const struct topic_options *options)
+{
+    int code = -1;
+    if (!topic_list_check(&options->list))
+        return cli_misused(cli);
+    if ((cli->changes && !cli_check_topic_names(cli, 1)) || !cli_connect(cli))
+        return CLI_FAILED;
+    if (options->if_exists && topic_subcommands[cli->subcommand].run != delete_records)
+        code = topic_keep_existing(cli);
+    return cli_finish_with(cli, code >= 0 ? code : topic_subcommands[cli->subcommand].run(cli, options));
+}
 
 int topic_command(int argc, char **argv)
 {
@@ -441,6 +427,9 @@ int topic_command(int argc, char **argv)
         {"--if-exists", NULL, "Leave out the named topics that do not exist, instead of failing.",
          .flag = &options.if_exists},
         {"--deleted", NULL, "List the deleted topics that can be undeleted.", .flag = &options.lists_deleted},
+        {"--sort", "COLUMN", "Sort by name, or by size or growth with the largest first.", .texts = &options.list.sort},
+        {"--growth", NULL, "Measure for two seconds how fast each topic is written, in all replicas.",
+         .flag = &options.list.measures_growth},
         {"--id", "ID", "Undelete the topic with this id, if several had the name.", .texts = &options.id},
         {"--before-offset", "N", "Delete the records before offset N.", .texts = &options.records.offset},
         {"--before-timestamp", "TIME", "Delete up to the first record at or after this time.",
@@ -460,9 +449,7 @@ int topic_command(int argc, char **argv)
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
         return code;
-    if ((cli.changes && !cli_check_topic_names(&cli, 1)) || !cli_connect(&cli))
-        return CLI_FAILED;
-    if (options.if_exists && topic_subcommands[cli.subcommand].run != delete_records)
-        code = topic_keep_existing(&cli);
-    return cli_finish_with(&cli, code >= 0 ? code : topic_subcommands[cli.subcommand].run(&cli, &options));
+    for (int i = 1; i < argc; i++)
+        options.list.has_kafka_form |= strcmp(argv[i], "--list") == 0;
+    return topic_run(&cli, &options);
 }
