@@ -2,7 +2,7 @@
 import {act} from "./actions.js";
 import {Dialog, Pairs, actionButton, field, select, textInput} from "./dialog.js";
 import {count} from "./format.js";
-import {countLoss} from "./retention_loss.js";
+import {countLoss, unfreedNotice} from "./retention_loss.js";
 import {TOPIC_SOURCE, meaningOf} from "./settings.js";
 import {h, link, notice} from "./widgets.js";
 
@@ -68,7 +68,8 @@ function openSetting({cluster}, topic, row) {
   const review = async () => {
     await act("alter-topic", {topic, configs: {[key]: value()}, validate_only: true});
     const warnings = await countLoss(cluster, topic, key, value())
-      .then(lossWarnings, error => [notice("bad", "This may delete records that could not be counted.", error.message)]);
+      .then(loss => [...lossWarnings(loss), ...unfreedNotice(cluster, topic, loss)],
+        error => [notice("bad", "This may delete records that could not be counted.", error.message)]);
     if (warnings.length === 0) await apply();
     else dialog.offer({label: "Save and delete records", run: apply, changes: true, isDangerous: true}, warnings,
       h("label", h("input", {type: "checkbox", name: "accepts", required: true}), "I understand that deleted records cannot be restored."));

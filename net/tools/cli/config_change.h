@@ -31,6 +31,16 @@ struct retention_loss {
     int64_t deleted_count;   /* those that exceed the new limits */
     int64_t compacted_count; /* the others, where compaction would be switched on */
     const char *unknown;     /* why the counts are incomplete; NULL: they are complete */
+    /* The partitions that exceed the new limits and still lose nothing, because they appear to have one segment. */
+    struct retention_unfreed {
+        int32_t count;
+        int64_t bytes;       /* on their leaders */
+        bool is_whole_topic; /* they are all partitions with records of the one topic that is changed */
+        bool is_on_kafka;    /* Apache Kafka leads one of them */
+        struct slice topic;  /* of the largest */
+        int32_t partition;
+        int64_t largest_bytes;
+    } unfreed;
 };
 
 bool retention_loss_is_possible(const struct config_change *change); /* it names a key that limits retention */

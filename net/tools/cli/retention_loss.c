@@ -2,12 +2,15 @@
  *
  *   Metadata -> DescribeConfigs of the topics and brokers -> the limits of each partition before and after
  *            -> ListOffsets (start, end, and now minus retention.ms) -> DescribeLogDirs, for retention.bytes
+ *            -> where only some records exceed the limits: DescribeLogDirs and ListOffsets (now minus segment.ms)
  */
 #include "core/controller/controller.h"
 #include "core/tier/catalog/record.h"
 #include "io/base/array.h"
 #include "io/base/words.h"
 #include "net/tools/cli/config_change.h"
+#include "net/tools/cli/table.h"
+#include "net/tools/cli/topic_sizes.h"
 #include "net/client/offsets.h"
 
 #include <stdlib.h>
@@ -22,7 +25,8 @@ enum { LOSS_TOPICS_AT_ONCE = 500, LOSS_EARLIEST_LOCAL = -4 };
 
 #define LOSS_TIERED_KEY "remote.storage.enable"
 
-static const char *const loss_topic_keys[] = {"retention.ms", "retention.bytes", "cleanup.policy", LOSS_TIERED_KEY};
+static const char *const loss_topic_keys[] = {"retention.ms",  "retention.bytes", "cleanup.policy",
+                                              LOSS_TIERED_KEY, "segment.bytes",   "segment.ms"};
 static const char *const loss_broker_keys[] = {"log.retention.ms", "log.retention.bytes", "log.cleanup.policy",
                                                "log.retention.minutes", "log.retention.hours"};
 
@@ -40,10 +44,11 @@ struct loss_limits {
 struct loss_partition {
     struct slice topic;
     int32_t index, leader;
-    bool is_tiered, loses_remote;
+    bool is_tiered, loses_remote, is_led_by_ringmain;
     struct loss_limits limits;          /* only those that the change lowers */
     int64_t offsets[LOSS_OFFSET_COUNT]; /* -1: unknown */
     int64_t size_bytes;                 /* on the leader's disk; -1: unknown */
+    int64_t segment_bytes, segment_ms;  /* before the change; -1: unknown */
 };
 
 struct loss_survey {
@@ -165,12 +170,19 @@ static const char *loss_text(struct loss_survey *survey, struct slice value)
     return arena_string(&survey->cli->arena, value.data, value.length);
 }
 
+static int64_t loss_number(struct loss_survey *survey, const cli_configs *described, const char *name)
+{
+    const loss_entry *entry = loss_find_entry(described, name);
+    const char *text = entry == NULL ? NULL : loss_text(survey, entry->value);
+    return text == NULL ? -1 : strtoll(text, NULL, 10);
+}
+
 static bool loss_describe(struct loss_survey *survey, int32_t node, loss_resource *resources, int32_t count,
                           struct describe_configs_response *response)
 {
     bool of_topics = resources->resource_type == CONFIG_RESOURCE_TOPIC;
     int32_t key_count = of_topics ? COUNT_OF(loss_topic_keys) : COUNT_OF(loss_broker_keys);
-    struct slice keys[COUNT_OF(loss_broker_keys)];
+    struct slice keys[COUNT_OF(loss_topic_keys) + COUNT_OF(loss_broker_keys)];
     for (int32_t i = 0; i < key_count; i++)
         keys[i] = slice_from_string(of_topics ? loss_topic_keys[i] : loss_broker_keys[i]);
     for (int32_t i = 0; i < count; i++) {
@@ -262,6 +274,8 @@ static void loss_add_topic(struct loss_survey *survey, const loss_topic *topic, 
                 loss_text(survey, entry->value);
     }
     const loss_entry *tiered = loss_find_entry(described, LOSS_TIERED_KEY);
+    int64_t segment_bytes = loss_number(survey, described, "segment.bytes");
+    int64_t segment_ms = loss_number(survey, described, "segment.ms");
     int32_t first = survey->partition_count;
     for (int32_t p = 0; p < topic->partitions.count; p++) {
         const struct metadata_response_metadata_response_partition *state = &topic->partitions.items[p];
@@ -271,7 +285,9 @@ static void loss_add_topic(struct loss_survey *survey, const loss_topic *topic, 
                                            .is_tiered = tiered != NULL && slice_equal_string(tiered->value, "true"),
                                            .limits = {.ms = INT64_MAX, .bytes = INT64_MAX},
                                            .offsets = {-1, -1, -1, -1},
-                                           .size_bytes = -1};
+                                           .size_bytes = -1,
+                                           .segment_bytes = segment_bytes,
+                                           .segment_ms = segment_ms};
         for (int32_t r = 0; r < state->replica_nodes.count; r++)
             loss_compare_replica(survey, &settings, state->replica_nodes.items[r], &partition.limits);
         partition.loses_remote = partition.is_tiered && loss_ends_tiering(survey->change);
@@ -370,7 +386,7 @@ static int loss_by_place(const void *a, const void *b)
     return order != 0 ? order : (left->index > right->index) - (left->index < right->index);
 }
 
-static void loss_take_sizes(struct loss_survey *survey, int32_t node,
+static void loss_take_sizes(struct loss_survey *survey, int32_t node, const struct describe_log_dirs_response *response,
                             const struct describe_log_dirs_response_describe_log_dirs_topic *topic)
 {
     for (int32_t p = 0; p < topic->partitions.count; p++) {
@@ -378,23 +394,144 @@ static void loss_take_sizes(struct loss_survey *survey, int32_t node,
         const struct loss_partition wanted = {.topic = topic->name, .index = log->partition_index};
         struct loss_partition *partition =
             bsearch(&wanted, survey->partitions, (size_t)survey->partition_count, sizeof wanted, loss_by_place);
-        if (partition != NULL && partition->leader == node && !log->is_future_key)
+        if (partition != NULL && partition->leader == node && !log->is_future_key) {
             partition->size_bytes = log->partition_size;
+            partition->is_led_by_ringmain = response->ringmain_has_traffic;
+        }
     }
+}
+
+static bool loss_read_sizes_at(struct loss_survey *survey, int32_t node)
+{
+    const struct describe_log_dirs_request request = {.topics.count = -1, .ringmain_with_traffic = true};
+    struct describe_log_dirs_response response;
+    struct cli *cli = survey->cli;
+    if (client_call(&cli->client, node, API_DESCRIBE_LOG_DIRS, &request, &response, &cli->arena) != ERR_OK)
+        return false;
+    for (int32_t d = 0; d < response.results.count; d++)
+        for (int32_t t = 0; t < response.results.items[d].topics.count; t++)
+            loss_take_sizes(survey, node, &response, &response.results.items[d].topics.items[t]);
+    return true;
+}
+
+/* node negative: any. */
+static bool loss_leads_any(const struct loss_survey *survey, int32_t node,
+                           bool (*is_wanted)(const struct loss_partition *partition))
+{
+    for (int32_t i = 0; i < survey->partition_count; i++)
+        if ((node < 0 || survey->partitions[i].leader == node) && is_wanted(&survey->partitions[i]))
+            return true;
+    return false;
+}
+
+static bool loss_limits_bytes(const struct loss_partition *partition)
+{
+    return partition->limits.bytes < INT64_MAX;
 }
 
 static void loss_read_sizes(struct loss_survey *survey, int32_t node)
 {
-    const struct describe_log_dirs_request request = {.topics.count = -1};
-    struct describe_log_dirs_response response;
-    bool is_needed = false;
-    for (int32_t i = 0; i < survey->partition_count; i++)
-        is_needed |= survey->partitions[i].leader == node && survey->partitions[i].limits.bytes < INT64_MAX;
-    if (!is_needed || !loss_call(survey, node, API_DESCRIBE_LOG_DIRS, &request, &response))
+    if (loss_leads_any(survey, node, loss_limits_bytes) && !loss_read_sizes_at(survey, node))
+        loss_give_up(survey, survey->cli->client.why);
+}
+
+/* ---- partitions with one segment --------------------------------------------------------------------------------- */
+
+/* Retention deletes the active segment only if all of its records exceed a limit (log_apply_retention). */
+static bool loss_exceeds_in_part(const struct loss_partition *partition)
+{
+    int64_t start = partition->offsets[LOSS_START], end = partition->offsets[LOSS_END];
+    int64_t by_time = partition->limits.ms == INT64_MAX ? start : partition->offsets[LOSS_CUTOFF];
+    if (partition->is_tiered || start < 0 || by_time < 0 || by_time >= end || partition->limits.bytes == 0)
+        return false;
+    return by_time > start || partition->size_bytes > partition->limits.bytes;
+}
+
+static bool loss_lacks_size(const struct loss_partition *partition)
+{
+    return loss_exceeds_in_part(partition) && !loss_limits_bytes(partition);
+}
+
+static bool loss_fits_in_segment(const struct loss_partition *partition)
+{
+    return loss_exceeds_in_part(partition) && partition->size_bytes > 0 &&
+           partition->size_bytes <= partition->segment_bytes && partition->segment_ms > 0;
+}
+
+static void loss_add_unfreed(struct retention_unfreed *unfreed, const struct loss_partition *partition)
+{
+    unfreed->count++;
+    unfreed->is_on_kafka |= !partition->is_led_by_ringmain;
+    unfreed->bytes += partition->size_bytes;
+    if (partition->size_bytes <= unfreed->largest_bytes)
         return;
-    for (int32_t d = 0; d < response.results.count; d++)
-        for (int32_t t = 0; t < response.results.items[d].topics.count; t++)
-            loss_take_sizes(survey, node, &response.results.items[d].topics.items[t]);
+    unfreed->topic = partition->topic;
+    unfreed->partition = partition->index;
+    unfreed->largest_bytes = partition->size_bytes;
+}
+
+/* Kafka's protocol has no number of segments. A partition is taken to have one if it is not larger than segment.bytes
+ * and its first record is not older than segment.ms. A failure here leaves the counts of records complete. */
+static void loss_find_unfreed(struct loss_survey *survey, struct offsets_item *items)
+{
+    struct retention_unfreed *unfreed = &survey->loss.unfreed;
+    const struct metadata_response *metadata = &survey->metadata;
+    struct offsets_query query = {.items = items};
+    int64_t now_ms = io_wall_ms(survey->cli->client.io);
+    int32_t empty_count = 0;
+    bool reads_sizes = loss_leads_any(survey, -1, loss_lacks_size) && topic_sizes_are_allowed(survey->cli);
+    for (int32_t i = 0; reads_sizes && i < metadata->brokers.count; i++)
+        if (loss_leads_any(survey, metadata->brokers.items[i].node_id, loss_lacks_size))
+            (void)loss_read_sizes_at(survey, metadata->brokers.items[i].node_id);
+    for (int32_t i = 0; i < survey->partition_count; i++) {
+        const struct loss_partition *partition = &survey->partitions[i];
+        const int64_t *offsets = partition->offsets;
+        empty_count += offsets[LOSS_START] >= 0 && offsets[LOSS_START] == offsets[LOSS_END];
+        if (loss_fits_in_segment(partition))
+            items[query.count++] = (struct offsets_item){.topic = partition->topic,
+                                                         .partition = partition->index,
+                                                         .timestamp = MAX(now_ms - partition->segment_ms, 0),
+                                                         .error = KAFKA_ERROR_LEADER_NOT_AVAILABLE};
+    }
+    if (query.count == 0 || !offsets_wait(&query, &survey->cli->client))
+        return;
+    for (int32_t i = 0; i < survey->partition_count; i++) {
+        const struct loss_partition *partition = &survey->partitions[i];
+        const struct offsets_item *item = loss_fits_in_segment(partition) ? items++ : NULL;
+        if (item != NULL && item->error == KAFKA_ERROR_NONE && item->offset >= 0 &&
+            item->offset <= partition->offsets[LOSS_START])
+            loss_add_unfreed(unfreed, partition);
+    }
+    unfreed->is_whole_topic =
+        metadata->topics.count == 1 && unfreed->count + empty_count == metadata->topics.items[0].partitions.count;
+}
+
+/* Apache Kafka keeps the active segment after DeleteRecords, but not when retention has passed all of it. */
+static void loss_print_remedy(const struct retention_unfreed *unfreed)
+{
+    char amount[CLI_CELL_SIZE];
+    if (unfreed->is_on_kafka) {
+        cli_error("`ringmain topic alter %.*s --config retention.bytes=0` deletes all records of the topic at the next "
+                  "retention check. Raise the limit again afterwards, or new records are deleted as well.",
+                  SLICE_ARG(unfreed->topic));
+        return;
+    }
+    bool is_whole = unfreed->is_whole_topic;
+    const char *part = unfreed->count == 1 ? "that partition" : "the largest of them";
+    cli_error("`ringmain topic delete-records %.*s%s --all` deletes all records of %s. That frees %sB in each replica "
+              "after the next retention check, or within seconds if the disk is full.",
+              SLICE_ARG(unfreed->topic), is_whole ? "" : CLI_CELL(" --partition %d", unfreed->partition),
+              is_whole ? "the topic" : part,
+              cli_table_amount(amount, (double)(is_whole ? unfreed->bytes : unfreed->largest_bytes), " "));
+}
+
+static void loss_print_unfreed(const struct retention_unfreed *unfreed)
+{
+    cli_error("Warning: This frees no space for now in %s to have only one segment. Retention deletes a segment only "
+              "when all of its records exceed the limit.",
+              unfreed->count == 1 ? CLI_CELL("%.*s-%d, which appears", SLICE_ARG(unfreed->topic), unfreed->partition)
+                                  : CLI_CELL("%d partitions, which appear", unfreed->count));
+    loss_print_remedy(unfreed);
 }
 
 /* ---- the counts -------------------------------------------------------------------------------------------------- */
@@ -486,6 +623,8 @@ static void loss_survey_run(struct loss_survey *survey)
         loss_read_sizes(survey, survey->metadata.brokers.items[i].node_id);
     for (int32_t i = 0; i < survey->partition_count; i++)
         loss_count_partition(survey, &survey->partitions[i]);
+    if (items != NULL)
+        loss_find_unfreed(survey, items);
 }
 
 struct retention_loss retention_loss_count(struct cli *cli, const struct config_change *changes, int count)
@@ -513,4 +652,6 @@ void retention_loss_print(const struct retention_loss *loss)
                   (long long)loss->compacted_count);
     if (loss->unknown != NULL)
         cli_error("Warning: the change may delete records that could not be counted. %s", loss->unknown);
+    if (loss->unfreed.count > 0)
+        loss_print_unfreed(&loss->unfreed);
 }

@@ -1,0 +1,180 @@
+"""An operator finds the topic that fills the disk, and is told which command frees the space."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import shlex
+import subprocess
+import threading
+from collections.abc import Iterator
+from typing import Any
+
+from tests.cluster.registry.console_actions import console_of
+from tests.cluster.registry.console_pages import run_copied
+from tests.cluster.tools.guards import HOUR_MS, produce_aged
+from tests.harness.checks import difference, must, require, require_equal, wait_until
+from tests.harness.console_actions import ACTIONS, Dialog
+from tests.harness.monitoring import open_metrics_ports
+from tests.harness.nodes import STABLE_LEADERS, Cluster
+from tests.harness.scenario import Need, Tier, scenario
+from tests.harness.secure import secure
+
+PROMPT_RETENTION = {"log.retention.check.interval.ms": "100", "log.segment.delete.delay.ms": "0", "log.initial.task.delay.ms": "0"}
+KILOBYTE = "x" * 999 + "\n"
+ONE_SEGMENT = "to have only one segment"
+
+
+def stored_bytes(cluster: Cluster, directories: str) -> int:
+    """Also of the segments that wait for their deletion."""
+    total = 0
+    for path in (path for node in cluster.brokers for path in node.data.glob(f"{directories}/*.log*")):
+        with contextlib.suppress(FileNotFoundError):
+            total += path.stat().st_size
+    return total
+
+
+def listed(cluster: Cluster, *options: str) -> dict[str, Any]:
+    return {row["name"]: row for row in cluster.query("topic", "list", *options)}
+
+
+def create(cluster: Cluster, topic: str, counts: list[int], *options: str) -> None:
+    """Each partition gets so many records of a kilobyte."""
+    cluster.create(topic, *options, partitions=len(counts), replicas=len(cluster.brokers))
+    require(cluster.wait_on_every_broker(lambda: topic in cluster.query("topic", "list")), "the brokers know the topic")
+    for partition, count in enumerate(counts):
+        must(cluster, "produce", topic, "--partition", str(partition), text=KILOBYTE * count)
+
+
+@contextlib.contextmanager
+def writing(cluster: Cluster, topic: str) -> Iterator[None]:
+    stop = threading.Event()
+
+    def write() -> None:
+        while not stop.wait(0.3):
+            cluster.run("produce", topic, text=KILOBYTE)
+
+    thread = threading.Thread(target=write)
+    thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join()
+
+
+def check_sizes(cluster: Cluster) -> None:
+    for topic, counts in (("archive", [0]), ("busy", [1]), ("large", [300, 200])):
+        create(cluster, topic, counts)
+
+    def is_exact() -> bool:
+        rows = listed(cluster, "--sort", "size")
+        sizes = [(row["size_bytes"], row["size_is_lower_bound"]) for row in rows.values()]
+        return list(rows) == ["large", "busy", "archive"] and not any(bound for _, bound in sizes) and sizes[0][0] > 1_000_000
+
+    wait_until(is_exact, "the sizes count both replicas")
+    shown = must(cluster, "topic", "list", "--timeout", "30000")
+    require(bool(re.fullmatch(r"archive +1 partition +0 B in all replicas\nbusy .*\nlarge +2 partitions +1.0 MB in all replicas\n", shown)), shown)
+    require_equal("Kafka's form", must(cluster, "topics", "--list"), "archive  1 partition\nbusy     1 partition\nlarge    2 partitions\n")
+    require_equal("the JSON without options", cluster.query("topic", "list"), ["archive", "busy", "large"])
+    require_equal("a named topic", list(listed(cluster, "busy", "--sort", "name")), ["busy"])
+    require_equal("an unknown order", cluster.run("topic", "list", "--sort", "age").returncode, 2)
+
+    def finds_the_writer() -> bool:
+        growths = [(name, row["growth_bytes_per_second"]) for name, row in listed(cluster, "--sort", "growth").items()]
+        return growths[0][0] == "busy" and growths[0][1] > 0 and growths[1:] == [("large", 0), ("archive", 0)]
+
+    with writing(cluster, "busy"):
+        wait_until(finds_the_writer, "the topic that is written comes first")
+
+
+def check_one_segment(cluster: Cluster) -> None:
+    def alter(topic: str, setting: str, *options: str) -> str:
+        done = cluster.run("topic", "alter", topic, "--config", setting, "--timeout", "30000", *options)
+        require_equal(f"the exit code, after {done.stderr}", done.returncode, 0)
+        return done.stderr
+
+    def run_advice(message: str) -> None:
+        require(ONE_SEGMENT in message, message)
+        subprocess.run([cluster.binary, *shlex.split(re.findall(r"`ringmain ([^`]*)`", message)[0])], check=True, capture_output=True, timeout=60)
+
+    create(cluster, "single", [200, 100, 0])
+    require("2 partitions, which appear" in alter("single", "retention.bytes=1", "--dry-run"), "a dry run has the warning")
+    for setting in ("retention.bytes=0", "retention.bytes=1000000", "retention.ms=1", f"retention.ms={HOUR_MS}"):
+        require(ONE_SEGMENT not in alter("single", setting, "--dry-run"), f"{setting} deletes all or nothing")
+    create(cluster, "mixed", [2500, 200, 1], "--config", "segment.bytes=1048576")
+    message = alter("mixed", "retention.bytes=100000")
+    require("in mixed-1, which appears" in message, message)
+    wait_until(lambda: stored_bytes(cluster, "mixed-0") < 2_000_000 * len(cluster.brokers), "retention deletes from the partition with several segments")
+    require(stored_bytes(cluster, "mixed-1") >= 200_000, "the only segment stays")
+    run_advice(message)
+    wait_until(lambda: stored_bytes(cluster, "mixed-1") == 0, "the advice frees the partition")
+    require("of the topic" in message or stored_bytes(cluster, "mixed-2") > 0, "it deletes no more than it says")
+    run_advice(alter("single", "retention.bytes=1000"))
+    wait_until(lambda: stored_bytes(cluster, "single-*") == 0, "the advice frees the topic")
+
+    for topic, segment_ms in (("aged", 100 * HOUR_MS), ("rolled", HOUR_MS)):
+        create(cluster, topic, [0], "--config", f"segment.ms={segment_ms}")
+        produce_aged(cluster, topic, [50, 0])
+        require_equal(f"the warning for {topic}", ONE_SEGMENT in alter(topic, f"retention.ms={HOUR_MS}", "--dry-run"), topic == "aged")
+
+
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=STABLE_LEADERS)
+def topic_list_sorts_by_size_and_growth_and_outlasts_a_broker(cluster: Cluster) -> list[str]:
+    check_sizes(cluster)
+    other = cluster.node(2)
+    cluster.assign("away", [2])
+    cluster.excluded = [other]
+    wait_until(lambda: "away" in cluster.query("topic", "list"), "the broker knows the topic")
+    for fail in (other.pause, other.kill):
+        fail()
+
+        def has_bounds() -> bool:
+            shown = must(cluster, "topic", "list")
+            require(not re.search(r" \d[\d.]* .?B", shown), f"no size is exact: {shown}")
+            return bool(re.search(r"away +1 partition +size unknown\n.*\nlarge +2 partitions +>=5\d\d kB", shown, re.S))
+
+        wait_until(has_bounds, "the sizes are lower bounds")
+    away = listed(cluster, "away", "--growth")["away"]
+    return difference("a topic without a broker", [away["size_bytes"], away["growth_bytes_per_second"]], [None, None])
+
+
+@scenario(Tier.CI, nodes="Rbc", start=False)
+def topic_list_works_without_describe_on_the_cluster(cluster: Cluster) -> list[str]:
+    security = secure(cluster, brokers="SASL_PLAINTEXT/SCRAM-SHA-256", controllers="SASL_PLAINTEXT/PLAIN")
+    cluster.start()
+    create(cluster, "orders", [1])
+    bob = security.client("bob", cluster.query("user", "set", "bob", "--generate-password")["password"])
+    must(cluster, "acl", "add", "--allow-principal", "User:bob", "--operation", "Describe", "--topic", "orders")
+    wait_until(lambda: "orders" in security.run(bob, "topic", "list").stdout, "bob sees the topic")
+    done = security.run(bob, "topic", "list", "--growth")
+    require(done.returncode == 0 and "Describe on the cluster" in done.stderr, done.stderr)
+    require("DescribeLogDirs" not in cluster.node(1).log(), "no denied access is logged")
+    return difference("the row", done.stdout.split(), "orders 1 partition size unknown growth unknown".split())
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=PROMPT_RETENTION)
+def a_lower_retention_that_frees_nothing_names_the_command_that_does(cluster: Cluster) -> list[str]:
+    check_one_segment(cluster)
+    return []
+
+
+@scenario(Tier.PRODUCT, nodes="Abc,Ab", settings=PROMPT_RETENTION)
+def sizes_and_the_advice_on_retention_work_against_kafka(cluster: Cluster) -> list[str]:
+    check_sizes(cluster)
+    check_one_segment(cluster)
+    return []
+
+
+@scenario(Tier.PRODUCT, needs=[Need.CHROMIUM], nodes="Rbc", settings=PROMPT_RETENTION | ACTIONS, start=False)
+def the_console_names_the_command_that_frees_a_single_segment(cluster: Cluster) -> list[str]:
+    open_metrics_ports(cluster)
+    cluster.start()
+    create(cluster, "orders", [200, 1], "--config", "retention.bytes=1000000")
+    with console_of(cluster) as console:
+        console.visit("topics/orders/config")
+        Dialog(console.browser, "Edit retention.bytes").fill(value="100000").submit("in partition 0, which appears", ONE_SEGMENT)
+        run_copied(cluster, console.browser.evaluate("document.querySelector('dialog .outcome code').textContent"))
+    wait_until(lambda: stored_bytes(cluster, "orders-0") == 0, "the advice frees the partition")
+    require(stored_bytes(cluster, "orders-1") > 0, "the other partition keeps its record")
+    return []
