@@ -8,6 +8,7 @@
 #include "net/tools/cli/print.h"
 #include "net/tools/cli/records/record_line.h"
 #include "net/tools/cli/schema/options.h"
+#include "net/client/produce/partitioner.h"
 #include "net/client/produce/sender.h"
 
 /* Who types, or a pipe that comes to rest, does not wait for a full batch. */
@@ -22,6 +23,7 @@ struct produce {
     struct sender *sender;
     struct slice topic;
     int64_t forced; /* --partition, -1: none */
+    const struct partitioner *partitioner;
     int16_t acks;
     int codec;
     bool unordered;     /* --no-idempotence */
@@ -155,7 +157,9 @@ static bool produce_send(struct produce *produce, int32_t partition, const struc
                          size_t line_bytes)
 {
     if (partition < 0)
-        partition = sender_choose(produce->sender, record->key);
+        partition = partitioner_choose(produce->partitioner, record->key, sender_partitions(produce->sender));
+    if (partition == PARTITIONER_ANY)
+        partition = sender_choose(produce->sender, SLICE_NULL);
     if (!fine(produce, sender_add(produce->sender, partition, record)))
         return false;
     produce->record_count++;
@@ -367,6 +371,15 @@ static bool choose(struct produce *produce, const char *acks, const char *codec,
     return cli_number_in("--partition", partition, 0, INT32_MAX, &produce->forced);
 }
 
+static bool produce_choose_partitioner(struct produce *produce, const char *name)
+{
+    produce->partitioner = partitioner_find(name);
+    return produce->partitioner != NULL ||
+           cli_error("--partitioner must be murmur2_random, consistent_random (CRC-32), fnv1a_random, murmur2, "
+                     "consistent, fnv1a or random, not '%s'.",
+                     name);
+}
+
 static bool choose_separator(struct produce *produce, const char *text)
 {
     size_t length = text == NULL ? 0 : strlen(text);
@@ -544,9 +557,17 @@ static int produce_connect(struct produce *produce)
     return cli_finish(cli, ok);
 }
 
+static const char produce_examples[] =
+    "  echo 'hello' | ringmain produce greetings\n"
+    "  ringmain produce words /usr/share/dict/words --compression zstd\n"
+    "  printf 'k1:v1\\nk2:v2\\n' | ringmain produce orders --key-separator :\n"
+    "  ringmain produce orders orders.jsonl --encode\n"
+    "  ringmain consume orders.dlq --exit --json | ringmain produce orders --input json\n"
+    "  ringmain produce payments today.txt --transactional-id daily\n";
+
 int produce_command(int argc, char **argv)
 {
-    const char *input = "lines";
+    const char *input = "lines", *partitioner = "murmur2_random";
     const char *acks = NULL, *codec = NULL, *partition = NULL, *txn_timeout = NULL, *separator = NULL,
                *headers[CLI_REPEAT_MAX];
     int header_count = 0;
@@ -572,6 +593,11 @@ int produce_command(int argc, char **argv)
         {"--no-idempotence", NULL, "Turn idempotence off, as --acks 0 and 1 do. A retry may then write duplicates.",
          .flag = &produce.unordered},
         {"--partition", "N", "Write to partition N instead of choosing one by the key.", .texts = &partition},
+        {"--partitioner", "NAME",
+         "Choose partitions as this partitioner of librdkafka does: murmur2_random (default, as Java),\n"
+         "consistent_random (CRC-32, librdkafka's default), fnv1a_random or random. murmur2,\n"
+         "consistent and fnv1a also send all records without a key to one partition.",
+         .texts = &partitioner},
         {"--transactional-id", "ID", "Write all input in one transaction, which is aborted on any error.",
          .texts = &produce.txn_id},
         {"--transaction-timeout-ms", "MS",
@@ -580,13 +606,9 @@ int produce_command(int argc, char **argv)
         CLI_REGISTRY_OPTIONS(produce.registry),
     };
     struct cli cli = {.usage = "ringmain produce TOPIC [FILE]... [OPTION]...",
-                      .examples = "  echo 'hello' | ringmain produce greetings\n"
-                                  "  ringmain produce words /usr/share/dict/words --compression zstd\n"
-                                  "  printf 'k1:v1\\nk2:v2\\n' | ringmain produce orders --key-separator :\n"
-                                  "  ringmain produce orders orders.jsonl --encode\n"
-                                  "  ringmain consume orders.dlq --exit --json | ringmain produce orders --input json\n"
-                                  "  ringmain produce payments today.txt --transactional-id daily\n",
+                      .examples = produce_examples,
                       CLI_OPTIONS(options),
+                      .rules = {{RULE_EXCLUDES, "--partitioner", "--partition --keep-partition"}},
                       .changes = true};
     int code = cli_parse(&cli, argc, argv);
     if (code >= 0)
@@ -597,7 +619,7 @@ int produce_command(int argc, char **argv)
     if (!choose(&produce, acks, codec, partition) || !choose_transaction(&produce, txn_timeout) ||
         !choose_separator(&produce, separator) || !produce_check_encoding(&produce))
         return CLI_USAGE;
-    if (!produce_choose_input(&produce, input))
+    if (!produce_choose_input(&produce, input) || !produce_choose_partitioner(&produce, partitioner))
         return CLI_USAGE;
     for (int i = 0; i < header_count; i++)
         if (!add_header(&produce, headers[i]))
