@@ -9,9 +9,49 @@ enum {
     FETCH_BYTES = 8 << 20,
     POLL_RECORDS = 500,
     UNASSIGNED_MS = 100, /* between heartbeats, while the group's state is being initialized */
+    /* How long it waits like that for a topic of several. The group may have given all of its partitions to others. */
+    AWAIT_TOPICS_MS = 3000,
     EPOCH_LEAVE = -1,
     MODE_RECORD_LIMIT = 1,
 };
+
+struct share_assigned {
+    struct uuid topic_id;
+    struct slice topic; /* known together with the leader */
+    int32_t partition;
+    int32_t leader; /* -1: none */
+};
+
+struct share_acquired {
+    struct uuid topic_id;
+    struct slice topic;
+    const struct share_fetch_response_partition *got;
+    struct share_request_partition acknowledged; /* the same ranges */
+};
+
+/* The topics of a request, while their partitions are added. */
+struct share_topics {
+    struct share_request_topic *items;
+    int32_t count;
+    struct share_request_partition *unused;
+};
+
+static bool share_topics_init(struct share_topics *topics, struct arena *arena, int32_t partition_count)
+{
+    *topics = (struct share_topics){
+        .items = ARENA_ARRAY(arena, struct share_request_topic, (size_t)partition_count + 1),
+        .unused = ARENA_ARRAY(arena, struct share_request_partition, (size_t)partition_count + 1)};
+    return topics->items != NULL && topics->unused != NULL;
+}
+
+static void share_topics_add(struct share_topics *topics, struct uuid id, struct share_request_partition partition)
+{
+    if (topics->count == 0 || !uuid_equal(topics->items[topics->count - 1].topic_id, id))
+        topics->items[topics->count++] =
+            (struct share_request_topic){.topic_id = id, .partitions = {topics->unused, 0}};
+    *topics->unused++ = partition;
+    topics->items[topics->count - 1].partitions.count++;
+}
 
 void share_consumer_open(struct share_consumer *consumer)
 {
@@ -45,30 +85,32 @@ static int16_t share_call(struct share_consumer *consumer, int32_t node, int16_t
 static int16_t share_take_assignment(struct share_consumer *consumer, const struct group_assignment *assignment)
 {
     arena_reset(&consumer->_assignment);
-    consumer->assigned_count = 0;
+    consumer->assigned_count = consumer->_assigned_topic_count = 0;
     consumer->_knows_leaders = false;
-    if (assignment->topic_partitions.count <= 0)
-        return KAFKA_ERROR_NONE;
-    const struct group_topic_partitions *topic = assignment->topic_partitions.items;
-    size_t count = (size_t)topic->partitions.count;
-    consumer->_assigned = ARENA_ARRAY(&consumer->_assignment, struct share_request_partition, count + 1);
-    consumer->_leaders = ARENA_ARRAY(&consumer->_assignment, int32_t, count + 1);
-    if (consumer->_assigned == NULL || consumer->_leaders == NULL)
+    const struct group_topic_partitions *topics = assignment->topic_partitions.items;
+    size_t count = 0;
+    for (int32_t t = 0; t < assignment->topic_partitions.count; t++)
+        count += (size_t)MAX(topics[t].partitions.count, 0);
+    consumer->_assigned = ARENA_ARRAY(&consumer->_assignment, struct share_assigned, count + 1);
+    if (consumer->_assigned == NULL)
         return KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
-    for (size_t i = 0; i < count; i++)
-        consumer->_assigned[i].partition_index = topic->partitions.items[i];
-    consumer->_topic_id = topic->topic_id;
-    consumer->assigned_count = topic->partitions.count;
+    for (int32_t t = 0; t < assignment->topic_partitions.count; t++) {
+        consumer->_assigned_topic_count += topics[t].partitions.count > 0;
+        for (int32_t p = 0; p < topics[t].partitions.count; p++)
+            consumer->_assigned[consumer->assigned_count++] =
+                (struct share_assigned){.topic_id = topics[t].topic_id, .partition = topics[t].partitions.items[p]};
+    }
     return KAFKA_ERROR_NONE;
 }
 
 static int16_t share_send_heartbeat(struct share_consumer *consumer, int32_t epoch,
                                     struct share_group_heartbeat_response *response)
 {
-    struct share_group_heartbeat_request request = {.group_id = consumer->group_id,
-                                                    .member_id = slice_from_string(consumer->_member_id),
-                                                    .member_epoch = epoch,
-                                                    .subscribed_topic_names = {&consumer->topic, epoch == 0 ? 1 : -1}};
+    struct share_group_heartbeat_request request = {
+        .group_id = consumer->group_id,
+        .member_id = slice_from_string(consumer->_member_id),
+        .member_epoch = epoch,
+        .subscribed_topic_names = {(struct slice *)consumer->topics, epoch == 0 ? consumer->topic_count : -1}};
     int16_t error = share_call(consumer, consumer->_coordinator, API_SHARE_GROUP_HEARTBEAT, &request, response);
     if (error != KAFKA_ERROR_NONE)
         return error;
@@ -93,11 +135,16 @@ static int16_t share_heartbeat(struct share_consumer *consumer)
         bool is_fenced = error == KAFKA_ERROR_FENCED_MEMBER_EPOCH || error == KAFKA_ERROR_UNKNOWN_MEMBER_ID;
         return is_fenced ? (int16_t)KAFKA_ERROR_NOT_COORDINATOR : error;
     }
+    int64_t now_ns = io_now_ns(consumer->client->io);
+    if (consumer->_member_epoch == 0)
+        consumer->_joined_ns = now_ns;
     consumer->_member_epoch = response.member_epoch;
     if (response.assignment != NULL)
         error = share_take_assignment(consumer, response.assignment);
-    int64_t interval_ms = consumer->assigned_count == 0 ? UNASSIGNED_MS : response.heartbeat_interval_ms;
-    consumer->_heartbeat_due_ns = io_now_ns(consumer->client->io) + interval_ms * NS_PER_MS;
+    consumer->awaits_topics = consumer->_assigned_topic_count < consumer->topic_count &&
+                              now_ns - consumer->_joined_ns < AWAIT_TOPICS_MS * NS_PER_MS;
+    bool is_waiting = consumer->assigned_count == 0 || consumer->awaits_topics;
+    consumer->_heartbeat_due_ns = now_ns + (is_waiting ? UNASSIGNED_MS : response.heartbeat_interval_ms) * NS_PER_MS;
     return error;
 }
 
@@ -116,29 +163,46 @@ static void share_note_leader(struct share_consumer *consumer, int32_t node)
     *session = (struct share_consumer_session){.node = node, .is_leader = true};
 }
 
+static void share_find_leader(const struct share_consumer *consumer, const struct metadata_response *metadata,
+                              struct share_assigned *assigned)
+{
+    assigned->leader = -1;
+    for (int32_t t = 0; t < metadata->topics.count; t++) {
+        const struct metadata_response_metadata_response_topic *topic = &metadata->topics.items[t];
+        if (!uuid_equal(topic->topic_id, assigned->topic_id))
+            continue;
+        for (int32_t i = 0; i < consumer->topic_count; i++)
+            if (slice_equal(consumer->topics[i], topic->name))
+                assigned->topic = consumer->topics[i];
+        for (int32_t p = 0; p < topic->partitions.count; p++)
+            if (topic->partitions.items[p].partition_index == assigned->partition)
+                assigned->leader = topic->partitions.items[p].leader_id;
+    }
+}
+
 /* The sessions are opened again, which replaces their partitions. */
 static int16_t share_find_leaders(struct share_consumer *consumer)
 {
     struct metadata_response metadata;
-    if (client_metadata(consumer->client, &consumer->topic, 1, false, &metadata, &consumer->_arena) != ERR_OK ||
-        metadata.topics.count != 1)
+    enum err err =
+        client_metadata(consumer->client, consumer->topics, consumer->topic_count, false, &metadata, &consumer->_arena);
+    if (err != ERR_OK || metadata.topics.count != consumer->topic_count)
         return KAFKA_ERROR_NETWORK_EXCEPTION;
-    const struct metadata_response_metadata_response_topic *topic = metadata.topics.items;
     consumer->leader_count = consumer->offline_count = 0;
     for (int i = 0; i < consumer->_session_count; i++)
         consumer->_sessions[i].is_leader = false;
     for (int32_t i = 0; i < consumer->assigned_count; i++) {
-        consumer->_leaders[i] = -1;
-        for (int32_t k = 0; k < topic->partitions.count; k++)
-            if (topic->partitions.items[k].partition_index == consumer->_assigned[i].partition_index)
-                consumer->_leaders[i] = topic->partitions.items[k].leader_id;
-        if (consumer->_leaders[i] >= 0)
-            share_note_leader(consumer, consumer->_leaders[i]);
+        share_find_leader(consumer, &metadata, &consumer->_assigned[i]);
+        if (consumer->_assigned[i].leader >= 0)
+            share_note_leader(consumer, consumer->_assigned[i].leader);
         else
             consumer->offline_count++;
     }
-    consumer->_knows_leaders = topic->error_code == KAFKA_ERROR_NONE && consumer->offline_count == 0;
-    return topic->error_code;
+    int16_t error = KAFKA_ERROR_NONE;
+    for (int32_t t = 0; error == KAFKA_ERROR_NONE && t < metadata.topics.count; t++)
+        error = metadata.topics.items[t].error_code;
+    consumer->_knows_leaders = error == KAFKA_ERROR_NONE && consumer->offline_count == 0;
+    return error;
 }
 
 static void share_choose_leader(struct share_consumer *consumer)
@@ -185,38 +249,54 @@ static bool share_prepare_acknowledgements(struct arena *arena, const struct sha
     return batches != NULL;
 }
 
-static int16_t share_take_records(struct share_consumer *consumer, const struct share_fetch_response_topic *got)
+/* Null: no partition of that topic is assigned. */
+static struct slice share_topic_name(const struct share_consumer *consumer, struct uuid id)
 {
+    for (int32_t i = 0; i < consumer->assigned_count; i++)
+        if (uuid_equal(consumer->_assigned[i].topic_id, id))
+            return consumer->_assigned[i].topic;
+    return SLICE_NULL;
+}
+
+static int16_t share_take_records(struct share_consumer *consumer, const struct share_fetch_response *response)
+{
+    const struct share_fetch_response_topic *topics = response->responses.items;
     int16_t error = KAFKA_ERROR_NONE;
-    int32_t count = got->partitions.count;
-    struct share_request_partition *acknowledged =
-        ARENA_ARRAY(&consumer->_arena, struct share_request_partition, (size_t)count + 1);
-    for (int32_t i = 0; i < count; i++) {
-        if (acknowledged == NULL ||
-            !share_prepare_acknowledgements(&consumer->_arena, &got->partitions.items[i], &acknowledged[i]))
-            return KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
-        if (error == KAFKA_ERROR_NONE)
-            error = got->partitions.items[i].error_code;
+    size_t count = 0;
+    for (int32_t t = 0; t < response->responses.count; t++)
+        count += (size_t)MAX(topics[t].partitions.count, 0);
+    struct share_acquired *next = consumer->_acquired =
+        ARENA_ARRAY(&consumer->_arena, struct share_acquired, count + 1);
+    if (next == NULL)
+        return KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
+    for (int32_t t = 0; t < response->responses.count; t++) {
+        struct slice name = share_topic_name(consumer, topics[t].topic_id);
+        for (int32_t p = 0; p < topics[t].partitions.count; p++, next++) {
+            *next = (struct share_acquired){topics[t].topic_id, name, .got = &topics[t].partitions.items[p]};
+            if (slice_is_null(name) ||
+                !share_prepare_acknowledgements(&consumer->_arena, next->got, &next->acknowledged))
+                return KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
+            if (error == KAFKA_ERROR_NONE)
+                error = next->got->error_code;
+        }
     }
-    consumer->_got = *got;
-    consumer->_acknowledged =
-        (struct share_request_topic){.topic_id = got->topic_id, .partitions = {acknowledged, count}};
+    consumer->_acquired_count = (int32_t)count;
     consumer->_knows_leaders &= error == KAFKA_ERROR_NONE;
     return error;
 }
 
 static int16_t share_fetch(struct share_consumer *consumer, int64_t max_records)
 {
-    struct share_request_topic topic = {
-        .topic_id = consumer->_topic_id,
-        .partitions.items =
-            ARENA_ARRAY(&consumer->_arena, struct share_request_partition, (size_t)consumer->assigned_count)};
-    if (topic.partitions.items == NULL)
+    struct share_topics topics;
+    if (!share_topics_init(&topics, &consumer->_arena, consumer->assigned_count))
         return KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
     share_choose_leader(consumer);
-    for (int32_t i = 0; i < consumer->assigned_count; i++)
-        if (consumer->_leaders[i] == consumer->_session->node)
-            topic.partitions.items[topic.partitions.count++] = consumer->_assigned[i];
+    for (int32_t i = 0; consumer->_session->epoch == 0 && i < consumer->assigned_count; i++) {
+        const struct share_assigned *assigned = &consumer->_assigned[i];
+        if (assigned->leader == consumer->_session->node)
+            share_topics_add(&topics, assigned->topic_id,
+                             (struct share_request_partition){.partition_index = assigned->partition});
+    }
     struct share_fetch_request request = {
         .group_id = consumer->group_id,
         .member_id = slice_from_string(consumer->_member_id),
@@ -227,20 +307,19 @@ static int16_t share_fetch(struct share_consumer *consumer, int64_t max_records)
         .max_records = (int32_t)(max_records < 0 || max_records > POLL_RECORDS ? POLL_RECORDS : max_records),
         .batch_size = POLL_RECORDS,
         .share_acquire_mode = (int8_t)(max_records < 0 ? 0 : MODE_RECORD_LIMIT),
-        .topics = {&topic, consumer->_session->epoch == 0}};
+        .topics = {topics.items, topics.count}};
     struct share_fetch_response response;
     int16_t error = share_call(consumer, consumer->_session->node, API_SHARE_FETCH, &request, &response);
     if (error == KAFKA_ERROR_NONE)
         error = response.error_code;
     if (share_after_request(consumer, error) != KAFKA_ERROR_NONE || response.responses.count <= 0)
         return error;
-    return share_take_records(consumer, response.responses.items);
+    return share_take_records(consumer, &response);
 }
 
 static void share_forget_records(struct share_consumer *consumer)
 {
-    consumer->_got.partitions.count = consumer->_acknowledged.partitions.count = 0;
-    consumer->_partition_at = 0;
+    consumer->_acquired_count = consumer->_partition_at = 0;
     consumer->_next_offset = -1;
     fetched_fini(&consumer->_fetched);
     arena_reset(&consumer->_arena);
@@ -268,8 +347,7 @@ int16_t share_consumer_poll(struct share_consumer *consumer, int64_t max_records
  * the batch that contains the offset, or NULL if it was not acquired. */
 static struct share_acknowledgement_batch *share_advance(struct share_consumer *consumer, int64_t offset)
 {
-    const struct share_request_partition *partition =
-        &consumer->_acknowledged.partitions.items[consumer->_partition_at];
+    const struct share_request_partition *partition = &consumer->_acquired[consumer->_partition_at].acknowledged;
     for (; consumer->_range_at < partition->acknowledgement_batches.count; consumer->_range_at++) {
         struct share_acknowledgement_batch *batch = &partition->acknowledgement_batches.items[consumer->_range_at];
         int64_t at = MAX(consumer->_next_offset, batch->first_offset);
@@ -283,13 +361,14 @@ static struct share_acknowledgement_batch *share_advance(struct share_consumer *
 
 enum err share_consumer_next(struct share_consumer *consumer, struct share_record *record)
 {
-    while (consumer->_partition_at < consumer->_got.partitions.count) {
-        const struct share_fetch_response_partition *got = &consumer->_got.partitions.items[consumer->_partition_at];
+    while (consumer->_partition_at < consumer->_acquired_count) {
+        const struct share_fetch_response_partition *got = consumer->_acquired[consumer->_partition_at].got;
         if (consumer->_next_offset < 0) {
             consumer->_next_offset = consumer->_range_at = 0;
             fetched_begin(&consumer->_fetched, &(struct fetch_response_partition_data){.records = got->records}, 0,
                           INT64_MAX);
         }
+        record->topic = consumer->_acquired[consumer->_partition_at].topic;
         record->partition = got->partition_index;
         enum err err = fetched_next(&consumer->_fetched, &record->data);
         if (err == ERR_NOT_FOUND) {
@@ -313,14 +392,13 @@ enum err share_consumer_next(struct share_consumer *consumer, struct share_recor
 
 /* ---- acknowledging and leaving ----------------------------------------------------------------------------------- */
 
-static int16_t share_send_acknowledgements(struct share_consumer *consumer, int32_t epoch,
+static int16_t share_send_acknowledgements(struct share_consumer *consumer, int32_t epoch, struct share_topics topics,
                                            struct share_acknowledge_response *response)
 {
-    struct share_acknowledge_request request = {
-        .group_id = consumer->group_id,
-        .member_id = slice_from_string(consumer->_member_id),
-        .share_session_epoch = epoch,
-        .topics = {&consumer->_acknowledged, consumer->_acknowledged.partitions.count > 0}};
+    struct share_acknowledge_request request = {.group_id = consumer->group_id,
+                                                .member_id = slice_from_string(consumer->_member_id),
+                                                .share_session_epoch = epoch,
+                                                .topics = {topics.items, topics.count}};
     int16_t error = share_call(consumer, consumer->_session->node, API_SHARE_ACKNOWLEDGE, &request, response);
     if (error != KAFKA_ERROR_NONE)
         return error;
@@ -329,18 +407,18 @@ static int16_t share_send_acknowledgements(struct share_consumer *consumer, int3
 
 int16_t share_consumer_commit(struct share_consumer *consumer)
 {
-    struct share_request_topic *topic = &consumer->_acknowledged;
+    struct share_topics topics;
     struct share_acknowledge_response response;
-    int32_t kept = 0;
-    for (int32_t i = 0; i < topic->partitions.count; i++)
-        if (topic->partitions.items[i].acknowledgement_batches.count > 0)
-            topic->partitions.items[kept++] = topic->partitions.items[i];
-    topic->partitions.count = kept;
     int16_t error = KAFKA_ERROR_NONE;
-    if (kept > 0)
-        error =
-            share_after_request(consumer, share_send_acknowledgements(consumer, consumer->_session->epoch, &response));
-    for (int32_t t = 0; kept > 0 && error == KAFKA_ERROR_NONE && t < response.responses.count; t++)
+    if (!share_topics_init(&topics, &consumer->_arena, consumer->_acquired_count))
+        error = KAFKA_ERROR_UNKNOWN_SERVER_ERROR;
+    for (int32_t i = 0; error == KAFKA_ERROR_NONE && i < consumer->_acquired_count; i++)
+        if (consumer->_acquired[i].acknowledged.acknowledgement_batches.count > 0)
+            share_topics_add(&topics, consumer->_acquired[i].topic_id, consumer->_acquired[i].acknowledged);
+    if (topics.count > 0)
+        error = share_after_request(
+            consumer, share_send_acknowledgements(consumer, consumer->_session->epoch, topics, &response));
+    for (int32_t t = 0; topics.count > 0 && error == KAFKA_ERROR_NONE && t < response.responses.count; t++)
         for (int32_t p = 0; error == KAFKA_ERROR_NONE && p < response.responses.items[t].partitions.count; p++)
             error = response.responses.items[t].partitions.items[p].error_code;
     share_forget_records(consumer);
@@ -356,7 +434,7 @@ void share_consumer_leave(struct share_consumer *consumer)
     for (int i = 0; i < consumer->_session_count; i++) {
         consumer->_session = &consumer->_sessions[i];
         if (consumer->_session->epoch > 0)
-            share_send_acknowledgements(consumer, EPOCH_LEAVE, &closed);
+            share_send_acknowledgements(consumer, EPOCH_LEAVE, (struct share_topics){0}, &closed);
         consumer->_session->epoch = 0;
     }
     int16_t error;

@@ -1,4 +1,4 @@
-/* net/client/consume/share_consumer.h -- a member of a share group that reads one topic as a queue (KIP-932).
+/* net/client/consume/share_consumer.h -- a member of a share group that reads topics as a queue (KIP-932).
  *
  *   share_consumer_poll -> share_consumer_next ... (set each record's `type`) -> share_consumer_commit -> again
  *
@@ -19,37 +19,43 @@
 
 struct share_record {
     struct fetched_record data;
+    struct slice topic;
     int32_t partition;
     int16_t delivery_count;
     int8_t
         *type; /* how it will be acknowledged: SHARE_RELEASE, until the caller sets another. Valid until the commit */
 };
 
+struct share_assigned;
+struct share_acquired;
+
 struct share_consumer {
     /* Set by the caller before share_consumer_open: */
     struct client *client;
-    struct slice group_id, topic;
+    struct slice group_id;
+    const struct slice *topics; /* each once; they stay until share_consumer_close */
+    int32_t topic_count;
     int32_t max_wait_ms; /* of a round of fetches from all leaders */
 
     int32_t leader_count;   /* 0: no partition is assigned yet, or none has a leader */
     int32_t assigned_count; /* of partitions */
     int32_t offline_count;  /* of those, without a leader */
+    bool awaits_topics;     /* it has just joined, and the group may still be initializing the topics that it lacks */
 
     char _member_id[UUID_TEXT_SIZE];
     int32_t _coordinator, _member_epoch;
-    int64_t _heartbeat_due_ns;
-    struct uuid _topic_id;
+    int64_t _heartbeat_due_ns, _joined_ns;
+    int32_t _assigned_topic_count;
     struct arena _assignment, _arena;
-    struct share_request_partition *_assigned;
-    int32_t *_leaders; /* of those; -1: none */
+    struct share_assigned *_assigned; /* those of a topic are adjacent */
     bool _knows_leaders;
     struct share_consumer_session {
         int32_t node, epoch;
         bool is_leader;
     } _sessions[CLIENT_LINKS_MAX], *_session;
     int _session_count;
-    struct share_fetch_response_topic _got;   /* of the last poll */
-    struct share_request_topic _acknowledged; /* the same partitions and ranges */
+    struct share_acquired *_acquired; /* the partitions of the last poll */
+    int32_t _acquired_count;
     int32_t _partition_at, _range_at;
     int64_t _next_offset; /* in that range; -1: the partition has not been begun */
     struct fetched _fetched;

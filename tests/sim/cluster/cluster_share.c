@@ -70,8 +70,12 @@ static bool share_configure(struct cluster_share *share)
 bool cluster_share_open(struct cluster_share *share, struct cluster_txns *txns, uint64_t seed, int64_t until_ns)
 {
     share->txns = txns;
-    share->consumer = (struct share_consumer){
-        .client = txns->client, .group_id = SLICE_LITERAL("xs"), .topic = SLICE_LITERAL("x"), .max_wait_ms = WAIT_MS};
+    static const struct slice topic = SLICE_LITERAL("x");
+    share->consumer = (struct share_consumer){.client = txns->client,
+                                              .group_id = SLICE_LITERAL("xs"),
+                                              .topics = &topic,
+                                              .topic_count = 1,
+                                              .max_wait_ms = WAIT_MS};
     prng_seed(&share->prng, seed);
     share_consumer_open(&share->consumer);
     while (!share_create_queue(share) || !share_configure(share)) {

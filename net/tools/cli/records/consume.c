@@ -1,82 +1,14 @@
-/* ringmain consume TOPIC: prints records, from where it is told, until it is told to stop. */
+/* ringmain consume TOPIC...: prints records, from where it is told, until it is told to stop. */
 #include "core/wire/error.h"
 #include "core/wire/internal_topics.h"
 #include "io/base/duration.h"
 #include "io/base/words.h"
 #include "net/tools/cli/records/consume_share.h"
+#include "net/tools/cli/records/consume_until.h"
 #include "net/tools/cli/records/consumer.h"
 #include "net/tools/cli/print.h"
 
 enum { FETCH_BYTES = 8 << 20, MEMORY_BYTES = 128 << 20, PAUSE_MS = 200, LONG_ROUND_MS = 1000, METADATA_MS = 30000 };
-
-static void consumer_refresh_topic_done(struct network_call *call)
-{
-    ASSERT(!network_is_in_flight(call)); /* which the caller waits for */
-}
-
-/* Updates partition_count from any known broker, because those in --bootstrap may have stopped. It prints nothing. */
-static bool consumer_refresh_topic(struct consumer *consumer)
-{
-    struct client *client = &consumer->cli->client;
-    struct network *network = client_network(client);
-    bool is_found = false, should_send = network != NULL;
-    for (int attempt = 0; should_send && attempt < 2; attempt++) {
-        struct network_call call = {.done = consumer_refresh_topic_done};
-        if (network_send_metadata(network, &call, &consumer->topic, 1, false) != ERR_OK)
-            return false;
-        while (network_is_in_flight(&call) && client->interrupts == 0)
-            client->turn(client);
-        const struct metadata_response *response = network_is_in_flight(&call) ? NULL : call.response;
-        is_found =
-            response != NULL && response->topics.count == 1 && response->topics.items[0].error_code == KAFKA_ERROR_NONE;
-        if (is_found)
-            consumer->partition_count = response->topics.items[0].partitions.count;
-        should_send = call.err != ERR_OK && call.was_sent;
-        network_release(&call);
-    }
-    return is_found;
-}
-
-/* A cluster that has responded before may be down for as long as --timeout. */
-bool consumer_find_leaders(struct consumer *consumer)
-{
-    struct metadata_response response;
-    struct cli *cli = consumer->cli;
-    struct client *client = &cli->client;
-    int64_t until_ns = io_now_ns(client->io) + client->timeout_ms * NS_PER_MS;
-    for (;;) {
-        arena_reset(&cli->arena);
-        if (consumer->partition_count > 0 && (consumer_refresh_topic(consumer) || client->interrupts > 0))
-            return true;
-        if (client_metadata(client, &consumer->topic, 1, false, &response, &cli->arena) == ERR_OK)
-            break;
-        if (consumer->partition_count == 0 || client_gives_up(client, until_ns))
-            return cli_error("%s", client->why);
-        client_retry(client, PAUSE_MS, until_ns, KAFKA_ERROR_NONE);
-    }
-    const struct metadata_response_metadata_response_topic *topic = &response.topics.items[0];
-    if (response.topics.count != 1 || topic->error_code != KAFKA_ERROR_NONE)
-        return cli_refused("Cannot consume topic", consumer->topic,
-                           response.topics.count == 1 ? topic->error_code : KAFKA_ERROR_UNKNOWN_TOPIC_OR_PARTITION,
-                           SLICE_NULL);
-    consumer->partition_count = topic->partitions.count;
-    return true;
-}
-
-static bool take_all_partitions(struct consumer *consumer)
-{
-    if (!consumer_find_leaders(consumer))
-        return false;
-    consumer->positions = ARENA_ARRAY(&consumer->kept, struct position, (size_t)consumer->partition_count + 1);
-    if (consumer->positions == NULL)
-        return cli_out_of_memory();
-    for (int32_t i = 0; i < consumer->partition_count; i++)
-        if (consumer->only < 0 || consumer->only == i)
-            consumer->positions[consumer->position_count++].partition = i;
-    if (consumer->position_count == 0)
-        cli_error("Topic %.*s has no partition %lld.", SLICE_ARG(consumer->topic), (long long)consumer->only);
-    return consumer->position_count > 0;
-}
 
 /* ---- where to begin ---------------------------------------------------------------------------------------------- */
 
@@ -86,14 +18,15 @@ static bool list_offsets(struct consumer *consumer, const struct position *posit
 {
     for (size_t i = 0; i < query->count; i++)
         query->items[i] =
-            (struct offsets_item){consumer->topic, positions[i].partition, .timestamp = timestamp};
+            (struct offsets_item){positions[i].topic, positions[i].partition, .timestamp = timestamp};
     if (offsets_wait(query, &consumer->cli->client))
         return true;
     if (consumer->cli->client.interrupts > 0)
         return false;
     for (size_t i = 0; i < query->count && query->err == ERR_OK; i++)
         if (query->items[i].error != KAFKA_ERROR_NONE)
-            return cli_refused("Cannot list the offsets of topic", consumer->topic, query->items[i].error, SLICE_NULL);
+            return cli_refused("Cannot list the offsets of topic", positions[i].topic, query->items[i].error,
+                               SLICE_NULL);
     return query->err == ERR_NO_MEMORY ? cli_out_of_memory() : cli_error("%s", consumer->cli->client.why);
 }
 
@@ -144,7 +77,7 @@ static bool find_offsets(struct consumer *consumer)
     for (size_t i = 0; i < count; i++) {
         struct position *position = &consumer->positions[i];
         if (consumer->exit_at_end && consumer_is_beyond_log(consumer, position, consumer->offset))
-            return cli_refused("Cannot fetch from topic", consumer->topic, KAFKA_ERROR_OFFSET_OUT_OF_RANGE, SLICE_NULL);
+            return cli_refused("Cannot fetch from topic", position->topic, KAFKA_ERROR_OFFSET_OUT_OF_RANGE, SLICE_NULL);
         position->next = consumer->offset >= 0 ? consumer->offset : query.items[i].offset;
         if (consumer->last_count > 0)
             position->next = MAX(position->next, position->stop - consumer->last_count);
@@ -189,9 +122,10 @@ static bool give_positions_to_reader(struct consumer *consumer)
     consumer->range_count = -1;
     for (int32_t i = 0; i < consumer->position_count; i++) {
         struct position *position = &consumer->positions[i];
-        position->range = reader_add(&consumer->reader, consumer->topic, position->partition,
+        bool has_end = consumer->exit_at_end || position->has_reached_until;
+        position->range = reader_add(&consumer->reader, position->topic, position->partition,
                                      position->next < 0 ? OFFSETS_EARLIEST : position->next,
-                                     consumer->exit_at_end ? position->stop : READER_NO_END);
+                                     has_end ? position->stop : READER_NO_END);
         if (position->range == NULL)
             return cli_out_of_memory();
         reader_set_leader_epoch(position->range, position->next_epoch);
@@ -213,8 +147,9 @@ static bool consumer_decode_internal(struct consumer *consumer, const struct for
     if (err == ERR_OK)
         *bytes = json_writer_text(json);
     else if (err != ERR_NOT_FOUND)
-        cli_error("The %s at offset %lld of partition %d is printed as it is: %s.", registry_part_name(part),
-                  (long long)record->offset, record->partition, internal_error_text(err));
+        cli_error("The %s at offset %lld of %s is printed as it is: %s.", registry_part_name(part),
+                  (long long)record->offset, consumer_name_partition(consumer, record->topic, record->partition),
+                  internal_error_text(err));
     return true;
 }
 
@@ -231,8 +166,9 @@ static bool consumer_decode(struct consumer *consumer, const struct format_recor
         return true;
     consumer->bad_record_count += result == REGISTRY_BAD_RECORD;
     if (result != REGISTRY_DONE)
-        return cli_error("Cannot decode the %s at offset %lld of partition %d: %s.", registry_part_name(part),
-                         (long long)record->offset, record->partition, value.why);
+        return cli_error("Cannot decode the %s at offset %lld of %s: %s.", registry_part_name(part),
+                         (long long)record->offset,
+                         consumer_name_partition(consumer, record->topic, record->partition), value.why);
     json_writer_reset(json);
     json_write_json(json, value.json);
     *bytes = json_writer_text(json);
@@ -240,11 +176,11 @@ static bool consumer_decode(struct consumer *consumer, const struct format_recor
     return !json->buffer.failed || cli_out_of_memory();
 }
 
-bool consumer_print(struct consumer *consumer, int32_t partition, const struct fetched_record *data)
+bool consumer_print(struct consumer *consumer, struct slice topic, int32_t partition, const struct fetched_record *data)
 {
     struct batch_record content = {
         .key = data->key, .value = data->value, .header_count = data->header_count, .headers = data->headers};
-    struct format_record one = {.topic = consumer->topic,
+    struct format_record one = {.topic = topic,
                                       .partition = partition,
                                       .offset = data->offset,
                                       .timestamp = data->timestamp,
@@ -288,27 +224,29 @@ static bool report_failure(struct consumer *consumer)
     const struct reader_failure *failure = &consumer->reader.failure;
     if (failure->range == NULL || failure->err == ERR_NO_MEMORY)
         return cli_out_of_memory();
+    struct slice topic = failure->range->topic;
     if (failure->is_truncated) {
         cli_error("%s Continuing at offset %lld.", failure->why, (long long)failure->truncation_offset);
         return rewind_after_truncation(consumer, failure->range, failure->truncation_offset);
     }
     if (failure->error == KAFKA_ERROR_NONE)
-        return cli_error("Cannot read partition %d at offset %lld: %s.", failure->range->partition,
+        return cli_error("Cannot read %s at offset %lld: %s.",
+                         consumer_name_partition(consumer, topic, failure->range->partition),
                          (long long)failure->range->next_offset, err_text(failure->err));
     if (failure->error == KAFKA_ERROR_OFFSET_OUT_OF_RANGE && consumer->group != NULL)
         return cli_error("Cannot fetch from topic '%.*s': OFFSET_OUT_OF_RANGE: partition %d does not have the group's "
                          "offset. To continue at the nearest one, run `ringmain group reset-offsets GROUP --topic %.*s "
                          "--partition %d --to-offset %lld`.",
-                         SLICE_ARG(consumer->topic), failure->range->partition, SLICE_ARG(consumer->topic),
+                         SLICE_ARG(topic), failure->range->partition, SLICE_ARG(topic),
                          failure->range->partition, (long long)failure->range->next_offset);
     if (failure->error == KAFKA_ERROR_OFFSET_OUT_OF_RANGE && failure->range->next_offset != consumer->offset)
         return cli_error("Cannot fetch from topic '%.*s': OFFSET_OUT_OF_RANGE: partition %d no longer has offset %lld. "
                          "Retention or DeleteRecords has probably deleted records that had not been read yet.",
-                         SLICE_ARG(consumer->topic), failure->range->partition, (long long)failure->range->next_offset);
+                         SLICE_ARG(topic), failure->range->partition, (long long)failure->range->next_offset);
     if (failure->err != ERR_OK)
         cli_error("%s", failure->why);
     else
-        cli_refused("Cannot fetch from topic", consumer->topic, failure->error, SLICE_NULL);
+        cli_refused("Cannot fetch from topic", topic, failure->error, SLICE_NULL);
     return failure->is_retriable && !consumer->exit_at_end;
 }
 
@@ -328,7 +266,10 @@ static bool print_fetched(struct consumer *consumer)
     while (!consumer_finished(consumer) && client->interrupts == 0) {
         struct reader_record record;
         enum reader_result result = reader_next(reader, &record);
-        if (result == READER_RECORD && !consumer_print(consumer, record.range->partition, &record.data)) {
+        if (result == READER_RECORD && consume_until_ends_partition(consumer, &record))
+            continue;
+        if (result == READER_RECORD &&
+            !consumer_print(consumer, record.range->topic, record.range->partition, &record.data)) {
             reader_unread(reader);
             return false;
         }
@@ -336,7 +277,8 @@ static bool print_fetched(struct consumer *consumer)
             break;
         if (result == READER_FAILED)
             return report_failure(consumer);
-        if (result == READER_END && consumer->position_count == 0) /* a group's member may have no partition */
+        /* A group's member may have no partition, and all of them may end before the time of --until has come. */
+        if (result == READER_END && (consumer->position_count == 0 || !consumer->exit_at_end))
             client_pause(client, PAUSE_MS);
         bool has_news =
             reader->fetch_count != fetch_count || consumer->printed != printed || reader->retried_error != 0;
@@ -389,35 +331,18 @@ bool consumer_round(struct consumer *consumer)
     return ok && check_trouble(consumer);
 }
 
-/* All records of an added partition are new, so it is read from its beginning. Without metadata, the next call tries
- * again. */
-static bool consumer_take_added_partitions(struct consumer *consumer)
-{
-    if (!consumer_refresh_topic(consumer) || consumer->partition_count <= consumer->position_count)
-        return true;
-    int32_t count = consumer->partition_count;
-    struct position *all = ARENA_ARRAY(&consumer->kept, struct position, (size_t)count);
-    if (all == NULL)
-        return cli_out_of_memory();
-    consumer->positions = memcpy(all, consumer->positions, (size_t)consumer->position_count * sizeof *all);
-    for (int32_t i = consumer->position_count; i < count; i++) /* the reader finds the offset, also after an outage */
-        all[i] = (struct position){.partition = i, .next = -1, .next_epoch = -1, .written_epoch = -1};
-    consumer->position_count = count;
-    return true;
-}
-
 static bool run(struct consumer *consumer)
 {
     struct io *io = consumer->cli->client.io;
     int64_t metadata_ns = io_now_ns(io);
-    bool follows_topic = consumer->only < 0 && !consumer->exit_at_end;
-    bool ok = take_all_partitions(consumer) && find_offsets(consumer);
+    bool ok = consumer_take_all_partitions(consumer) && find_offsets(consumer);
     while (ok && !consumer_finished(consumer) && !(consumer->exit_at_end && consumer_at_end(consumer))) {
-        if (follows_topic && io_now_ns(io) - metadata_ns >= METADATA_MS * NS_PER_MS) {
+        bool follows_topics = consumer->only < 0 && !consumer->exit_at_end, is_due = consume_until_is_due(consumer);
+        if (follows_topics && (is_due || io_now_ns(io) - metadata_ns >= METADATA_MS * NS_PER_MS)) {
             ok = consumer_take_added_partitions(consumer);
             metadata_ns = io_now_ns(io);
         }
-        ok = ok && consumer_round(consumer);
+        ok = ok && (is_due ? consume_until_set_stops(consumer) : consumer_round(consumer));
     }
     return ok;
 }
@@ -462,10 +387,14 @@ static bool choose(struct consumer *consumer, const char *const *texts)
     if (!cli_number_in("--partition", texts[0], 0, INT32_MAX, &consumer->only) ||
         !consume_choose_range(consumer, texts[1]) ||
         !cli_time_parse("--timestamp", texts[2], &consumer->start) ||
+        !cli_time_parse("--until", texts[6], &consumer->until) ||
         !cli_number_in("--count", texts[3], 0, INT64_MAX, &consumer->count) ||
         !cli_number_in("--last", texts[5], 1, INT64_MAX, &consumer->last_count) ||
         !formatter_init(&consumer->formatter, consumer->properties, consumer->property_count))
         return false;
+    consumer->has_until = texts[6] != NULL;
+    if (consumer->topic_count > 1 && (consumer->offset >= 0 || consumer->end_offset != INT64_MAX))
+        return cli_error("--offset needs a single topic. For several, use --timestamp, --until or --last.");
     if (consumer->property_count > 0 && (consumer->format != NULL || consumer->cli->json))
         return cli_error("The formatter's properties exclude --format and --json.");
     if (consumer->format == NULL)
@@ -511,7 +440,10 @@ static int consume_connect(struct consumer *consumer, const char *group, const c
     if (share == NULL && !consume_use_file(consumer))
         return cli_finish(cli, false);
     cli->client.reports_silent_brokers = true; /* otherwise one looks like a topic without new records */
-    consumer->timestamp = cli_time_ms(consumer->start, io_wall_ms(cli->client.io));
+    int64_t now_ms = io_wall_ms(cli->client.io);
+    consumer->timestamp = cli_time_ms(consumer->start, now_ms);
+    if (!consume_until_begin(consumer, now_ms))
+        return cli_finish_with(cli, CLI_USAGE);
     for (int part = 0; part < FRAME_PART_COUNT; part++)
         json_writer_init(&consumer->decoded[part], cli->client.mem, SIZE_MAX / 2);
     bool ok = (!consumer->decodes || cli_registry_open(&consumer->registry, cli)) &&
@@ -527,14 +459,24 @@ static int consume_connect(struct consumer *consumer, const char *group, const c
 static const char consume_examples[] =
     "  ringmain consume greetings --exit\n"
     "  ringmain consume orders --last 10 --exit\n"
+    "  ringmain consume orders payments --timestamp 2h --until 1h --format '%t %v\\n'\n"
     "  ringmain consume orders --format '%p:%o %k=%v\\n' --partition 0 --offset 100 --count 10\n"
     "  ringmain consume orders --group billing      # Ctrl-C leaves the group\n"
     "  ringmain consume jobs --share workers        # a queue: each record goes to one member\n"
     "  ringmain consume orders --json      # each record is a line of JSON\n";
 
+static const char consume_until_help[] =
+    "End each partition before its first record at or after this time, or else at its end,\n"
+    "and exit. If the time is in the future, print new records until then.";
+
+static const char consume_format_help[] =
+    "Print each record in this format (default '%v\\n'): %k key, %v or %s value,\n"
+    "%K key length, %S value length, %t topic, %p partition, %o offset,\n"
+    "%T timestamp, %h headers, %% percent sign, and \\n \\t \\r \\xHH.";
+
 int consume_command(int argc, char **argv)
 {
-    const char *texts[6] = {0};
+    const char *texts[7] = {0};
     const char *group = NULL, *instance = NULL, *share = NULL;
     bool beginning = false, end = false, reject = false;
     struct consumer consumer = {.only = -1, .offset = -1, .end_offset = INT64_MAX, .count = -1};
@@ -544,11 +486,14 @@ int consume_command(int argc, char **argv)
         {"--offset", "N", "Start at offset N. With N:M, exit before offset M, or at the end if that comes first.",
          .texts = &texts[1]},
         {"--timestamp", "TIME", "Start at the first record at or after this time.", .texts = &texts[2]},
+        {"--until", "TIME", consume_until_help, .texts = &texts[6]},
         {"--last", "N", "Start N offsets before the end of each partition.", .texts = &texts[5]},
         {"--partition", "N", "Read only partition N.", .texts = &texts[0]},
-        {"--group", "ID", "Join this consumer group and commit the offsets of the printed records.", .texts = &group},
+        {"--group", "GROUP", "Join this consumer group and commit the offsets of the printed records.",
+         .texts = &group},
         {"--instance", "ID", "Join as a static member with this group.instance.id.", .texts = &instance},
-        {"--share", "ID", "Join this share group, and accept each record that has been printed.", .texts = &share},
+        {"--share", "GROUP", "Join this share group, and accept each record that has been printed.",
+         .texts = &share},
         {"--reject", NULL, "With --share: reject the records, which sends them to the group's dead-letter queue.",
          .flag = &reject},
         {"--count", "N", "Exit after N records.", .texts = &texts[3]},
@@ -559,11 +504,7 @@ int consume_command(int argc, char **argv)
         {"--isolation", "LEVEL",
          "With committed, skip aborted transactions and stop before open ones (default uncommitted).",
          .texts = &texts[4]},
-        {"--format", "TEXT",
-         "Print each record in this format (default '%v\\n'): %k key, %v or %s value,\n"
-         "%K key length, %S value length, %t topic, %p partition, %o offset,\n"
-         "%T timestamp, %h headers, %% percent sign, and \\n \\t \\r \\xHH.",
-         .texts = &consumer.format},
+        {"--format", "TEXT", consume_format_help, .texts = &consumer.format},
         {"--formatter-property", "KEY=VALUE",
          "Print as Kafka's console consumer does, with a property such as print.key=true.\nMay be repeated.",
          .texts = consumer.properties, .count = &consumer.property_count},
@@ -571,12 +512,13 @@ int consume_command(int argc, char **argv)
          .flag = &consumer.decodes},
         CLI_REGISTRY_OPTIONS(consumer.registry),
     };
-    struct cli cli = {.usage = "ringmain consume TOPIC [OPTION]...",
+    struct cli cli = {.usage = "ringmain consume TOPIC... [OPTION]...",
                       .examples = consume_examples,
                       .json_help = "Print each record as a JSON document on its own line.",
                       CLI_OPTIONS(options),
                       .rules = {{RULE_AT_MOST_ONE, "--beginning --end --offset --last --timestamp", NULL},
                                 {RULE_EXCLUDES, "--group", "--share --partition --offset --last --timestamp"},
+                                {RULE_EXCLUDES, "--until", "--share"},
                                 {RULE_NEEDS, "--instance", "--group"},
                                 {RULE_NEEDS, "--reject", "--share"},
                                 {RULE_NEEDS, "--schema-registry --schema-context", "--decode"}}};
@@ -595,7 +537,7 @@ int consume_command(int argc, char **argv)
     consumer.start.ms = end ? FROM_END : FROM_BEGINNING;
     consumer.cli = &cli;
     consumer.group = group;
-    consumer.topic = slice_from_string(cli.words[0]);
+    consumer_take_topics(&consumer);
     if (!choose(&consumer, texts))
         return CLI_USAGE;
     return consume_connect(&consumer, group, instance, share, reject ? SHARE_REJECT : SHARE_ACCEPT);

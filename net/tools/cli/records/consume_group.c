@@ -3,6 +3,7 @@
  * The member sends nothing while a write to standard output blocks, so a slow reader can cost it its session. */
 #include "core/wire/error.h"
 #include "io/base/duration.h"
+#include "net/tools/cli/records/consume_until.h"
 #include "net/tools/cli/records/consumer.h"
 #include "net/client/consume/member.h"
 
@@ -71,13 +72,17 @@ static bool consume_group_take_partitions(struct consumer *consumer, struct memb
         return cli_out_of_memory();
     for (int32_t i = 0; i < member->partition_count; i++) {
         const struct group_position *assigned = &member->partitions[i];
-        if (!slice_equal(assigned->topic, consumer->topic))
+        int32_t t = 0;
+        while (t < consumer->topic_count && !slice_equal(assigned->topic, consumer->topics[t]))
+            t++;
+        if (t == consumer->topic_count)
             continue;
-        next[count] = (struct position){.partition = assigned->partition, .stop = -1, .committed = assigned->offset};
+        next[count] = (struct position){
+            .topic = consumer->topics[t], .partition = assigned->partition, .stop = -1, .committed = assigned->offset};
         next[count].next_epoch = next[count].written_epoch = assigned->offset < 0 ? -1 : group_position_epoch(assigned);
         /* After a lost session, what has been printed is not printed again unless somebody has moved the offset. */
         for (int32_t k = 0; k < consumer->position_count; k++)
-            if (consumer->positions[k].partition == assigned->partition &&
+            if (position_is_in(&consumer->positions[k], assigned->topic, assigned->partition) &&
                 (!member->progress[i].is_new || consumer->positions[k].committed == assigned->offset))
                 next[count] = consumer->positions[k];
         member->progress[i].is_new = false;
@@ -96,7 +101,7 @@ static bool consume_group_take_partitions(struct consumer *consumer, struct memb
 static void consume_group_note_progress(struct consumer *consumer, struct member *member)
 {
     for (int32_t i = 0; i < consumer->position_count; i++) {
-        int32_t index = member_find(member, consumer->topic, consumer->positions[i].partition);
+        int32_t index = member_find(member, consumer->positions[i].topic, consumer->positions[i].partition);
         if (index < 0 || member->progress[index].is_new)
             continue;
         group_position_move(&member->partitions[index], consumer->positions[i].written,
@@ -142,25 +147,27 @@ static void consume_group_keep_alive(struct client *client, const struct member 
 
 static bool consume_group_begin_standby(struct consumer *consumer, struct consume_group_standby *standby)
 {
-    standby->count = consumer->partition_count;
+    struct position *all = consumer_new_positions(consumer, &standby->count);
     standby->committed = ARENA_ARRAY(&consumer->kept, struct group_position, (size_t)standby->count);
     standby->starts = ARENA_ARRAY(&consumer->kept, int64_t, (size_t)standby->count);
     standby->ends = ARENA_ARRAY(&consumer->kept, int64_t, (size_t)standby->count);
-    struct position *all = ARENA_ARRAY(&consumer->kept, struct position, (size_t)standby->count);
     if (consumer->kept.failed)
         return cli_out_of_memory();
-    for (int32_t i = 0; i < standby->count; i++) {
-        all[i].partition = i;
-        standby->committed[i] = (struct group_position){.topic = consumer->topic, .partition = i};
-    }
+    for (int32_t i = 0; i < standby->count; i++)
+        standby->committed[i] = (struct group_position){.topic = all[i].topic, .partition = all[i].partition};
     const struct offsets_item *ends = consumer_ask_offsets(consumer, all, standby->count, FROM_END);
     const struct offsets_item *starts =
         ends == NULL ? NULL : consumer_ask_offsets(consumer, all, standby->count, consumer->timestamp);
-    for (int32_t i = 0; starts != NULL && i < standby->count; i++) {
-        standby->ends[i] = ends[i].offset;
+    if (starts == NULL)
+        return false;
+    /* With --until, the other members commit at least the offset of the first record at or after that time. */
+    const struct offsets_item *stops =
+        consumer->has_until ? consumer_ask_offsets(consumer, all, standby->count, consumer->until_ms) : ends;
+    for (int32_t i = 0; stops != NULL && i < standby->count; i++) {
+        standby->ends[i] = stops[i].offset < 0 ? ends[i].offset : MIN(stops[i].offset, ends[i].offset);
         standby->starts[i] = starts[i].offset;
     }
-    return starts != NULL;
+    return stops != NULL;
 }
 
 static void consume_group_count_unread_done(struct group_client_call *call)
@@ -199,9 +206,9 @@ static bool consume_group_stand_by(struct consumer *consumer, struct member *mem
         standby->until_ns = now_ns + ((int64_t)client->timeout_ms + CONSUME_GROUP_SESSION_MS) * NS_PER_MS;
     standby->unread_count = unread_count;
     return now_ns < standby->until_ns ||
-           cli_error("Topic %.*s may have more records: other members of the group have all of its partitions, and "
+           cli_error("%s may have more records: other members of the group have all of its partitions, and "
                      "their offsets do not advance. See `ringmain group describe GROUP`.",
-                     SLICE_ARG(consumer->topic));
+                     consumer_name_topics(consumer));
 }
 
 static bool consume_group_read(struct consumer *consumer, struct member *member)
@@ -215,6 +222,8 @@ static bool consume_group_read(struct consumer *consumer, struct member *member)
                 return false;
             continue;
         }
+        if (consume_until_is_due(consumer) && !consume_until_set_stops(consumer))
+            return false;
         if (consumer->exit_at_end && consumer->position_count == 0 &&
             !consume_group_stand_by(consumer, member, &standby))
             return false;
@@ -255,7 +264,7 @@ bool consume_group(struct consumer *consumer, const char *group, const char *ins
     if (network == NULL)
         return cli_out_of_memory();
     member_init(&member, network, &options);
-    bool is_ok = member_subscribe(&member, &consumer->topic, 1) == ERR_OK || cli_out_of_memory();
+    bool is_ok = member_subscribe(&member, consumer->topics, consumer->topic_count) == ERR_OK || cli_out_of_memory();
     if (is_ok) {
         is_ok = consume_group_read(consumer, &member) || client->interrupts > 0;
         is_ok = consume_group_leave(client, &member) && is_ok;

@@ -16,7 +16,7 @@ static bool share_print_records(struct consumer *consumer, struct share_consumer
     bool has_failed = false;
     while (!has_failed && !consumer_finished(consumer) && (err = share_consumer_next(member, &record)) == ERR_OK) {
         int64_t bad_record_count = consumer->bad_record_count;
-        if (consumer_print(consumer, record.partition, &record.data))
+        if (consumer_print(consumer, record.topic, record.partition, &record.data))
             *record.type = (int8_t)type;
         else
             has_failed = consumer->bad_record_count == bad_record_count;
@@ -31,7 +31,8 @@ static bool share_print_records(struct consumer *consumer, struct share_consumer
         cli_error("The acknowledgement failed with %s, so some records may be delivered again.",
                   kafka_error_name(error) != NULL ? kafka_error_name(error) : "an unknown error");
     if (err != ERR_OK && err != ERR_NOT_FOUND)
-        return cli_error("Cannot read a batch of partition %d: %s.", (int)record.partition, err_text(err));
+        return cli_error("Cannot read a batch of %s: %s.",
+                         consumer_name_partition(consumer, record.topic, record.partition), err_text(err));
     return !has_failed && consumer->bad_record_count == 0;
 }
 
@@ -55,9 +56,9 @@ static bool share_retry(struct share_consumer *member, int16_t error, int64_t si
 }
 
 /* With --exit, when some partition could not be read for --timeout. */
-static bool share_fail_incomplete(const struct share_consumer *member)
+static bool share_fail_incomplete(struct consumer *consumer, const struct share_consumer *member)
 {
-    return cli_error("Topic %.*s may have more records: %s.", SLICE_ARG(member->topic),
+    return cli_error("%s may have more records: %s.", consumer_name_topics(consumer),
                      member->assigned_count == 0 ? "the group has assigned no partition"
                      : member->offline_count > 0 ? "a partition is offline"
                                                  : "a partition's leader cannot be read");
@@ -95,11 +96,11 @@ static bool share_run(struct consumer *consumer, struct share_consumer *member, 
         bool is_incomplete = error != KAFKA_ERROR_NONE || member->leader_count == 0 || member->offline_count > 0;
         if (consumer->printed != printed)
             busy_ns = printed_ns = now_ns;
-        if (is_incomplete)
+        if (is_incomplete || member->awaits_topics)
             busy_ns = now_ns;
         if (consumer->exit_at_end && is_incomplete && client->interrupts == 0 &&
             client_gives_up(client, printed_ns + client->timeout_ms * NS_PER_MS))
-            return share_fail_incomplete(member);
+            return share_fail_incomplete(consumer, member);
         if (consumer->exit_at_end && now_ns - busy_ns >= EXIT_AFTER_MS * NS_PER_MS)
             return true;
     }
@@ -110,7 +111,8 @@ bool consume_share(struct consumer *consumer, const char *group, enum share_ackn
 {
     struct share_consumer member = {.client = &consumer->cli->client,
                                     .group_id = slice_from_string(group),
-                                    .topic = consumer->topic,
+                                    .topics = consumer->topics,
+                                    .topic_count = consumer->topic_count,
                                     .max_wait_ms = WAIT_MS};
     if (!consumer_find_leaders(consumer))
         return false;

@@ -1,4 +1,4 @@
-/* net/tools/cli/records/consume_share.h -- `ringmain consume TOPIC --share GROUP`: reads the topic as a queue. */
+/* net/tools/cli/records/consume_share.h -- `ringmain consume TOPIC... --share GROUP`: reads topics as a queue. */
 #ifndef RINGMAIN_NET_TOOLS_CLI_RECORDS_CONSUME_SHARE_H
 #define RINGMAIN_NET_TOOLS_CLI_RECORDS_CONSUME_SHARE_H
 

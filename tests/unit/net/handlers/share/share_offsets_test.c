@@ -30,8 +30,11 @@ static int open_broker(void **state)
     arena_init(&handler.arena, test_mem(), 64 << 20);
     topic = handler_topic("t", 1, NULL);
     share_test_produce(&topic, 0, 10, NULL);
-    consumer = (struct share_consumer){
-        .client = &handler.client, .group_id = SLICE_LITERAL("g"), .topic = topic.name, .max_wait_ms = 100};
+    consumer = (struct share_consumer){.client = &handler.client,
+                                       .group_id = SLICE_LITERAL("g"),
+                                       .topics = &topic.name,
+                                       .topic_count = 1,
+                                       .max_wait_ms = 100};
     share_consumer_open(&consumer);
     assert_int_equal(client_find_coordinator(&handler.client, CLIENT_COORDINATOR_GROUP, consumer.group_id,
                                              &handler.arena, &node, &error),
