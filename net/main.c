@@ -7,6 +7,7 @@
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/apply/command.h"
 #include "net/tools/cli/cli.h"
+#include "net/tools/cli/completion_names.h"
 #include "net/tools/cli/mirror/command.h"
 #include "net/tools/cli/options/parser.h"
 #include "net/tools/cli/options/spellings.h"
@@ -163,6 +164,8 @@ static int main_run(int argc, char **argv)
     const char *name = argv[at];
     if (strcmp(name, "help") == 0 || strcmp(name, "--help") == 0 || strcmp(name, "-h") == 0)
         return main_help(argc - at, argv + at);
+    if (strcmp(name, "__complete") == 0) /* only for completion.bash, so the help does not list it */
+        return completion_names_command(argc - at, argv + at);
     const struct command *command = main_find(name);
     if (command == NULL)
         return main_report_unknown(name);

@@ -141,12 +141,12 @@ def completion():
     """What the shell offers is what --help lists, of every command."""
     script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../net/tools/cli/completion.bash")
     def offered(*words):
-        line = "COMP_WORDS=(%s %s); COMP_CWORD=%d; _ringmain; printf '%%s\\n' \"${COMPREPLY[@]}\"" % (ringmain, " ".join(words), len(words))
-        return set(sh("source %s; %s" % (script, line)).stdout.split())
+        line = "COMP_LINE='%s %s'; COMP_POINT=${#COMP_LINE}; _ringmain ringmain '%s'" % (ringmain, " ".join(words), words[-1])
+        return set(sh("source %s; %s; printf '%%s\\n' \"${COMPREPLY[@]}\"" % (script, line)).stdout.split())
     def told(*words):
         return subprocess.run([ringmain, *words, "--help"], capture_output=True, text=True).stdout
     commands = set(re.findall(r"^  (\w[\w-]*)  ", told(), re.M))
-    check("completion: commands", len(commands) > 10 and offered("''") == commands, offered("''") ^ commands)
+    check("completion: commands", len(commands) > 10 and offered("") == commands, offered("") ^ commands)
     for command in sorted(commands):
         options = set(re.findall(r"^  (?:-\w, )?(--[\w-]+)", told(command), re.M)) | {"--help"}
         check("completion: options of " + command, offered(command, "--") == options, offered(command, "--") ^ options)
@@ -155,14 +155,14 @@ def completion():
     check("completion: a subcommand's options", offered("cluster", "elect", "--un") == {"--unclean"}, offered("cluster", "elect", "--un"))
     check("completion: a file as a value", offered("format", "--config", "tod") == {"today.txt"}, offered("format", "--config", "tod"))
     check("completion: no other subcommand's options", offered("topic", "create", "--d") == {"--dry-run"}, offered("topic", "create", "--d"))
-    after_options = offered("-b", "h", ":", "1", "--timeout", "=", "5", "topic", "--json", "cr")
+    after_options = offered("-b", "h:1", "--timeout=5", "topic", "--json", "cr")
     check("completion: after options", after_options == {"create"}, after_options)
     check("completion: a short option's file", offered("tier", "test", "-c", "tod") == {"today.txt"}, offered("tier", "test", "-c", "tod"))
     os.environ["XDG_CONFIG_HOME"] = place + "/config"
     sh("%s profile create site-a -b 127.0.0.1:1" % ringmain)
     for words in (("topic", "list", "--profile", "s"), ("profile", "use", "s")):
         check("completion: a profile's name", offered(*words) == {"site-a"}, offered(*words))
-    check("completion: files", "today.txt" in offered("produce", "to"), offered("produce", "to"))
+    check("completion: files", "today.txt" in offered("produce", "t", "to"), offered("produce", "t", "to"))
 
 # ---- what the shell cannot show otherwise --------------------------------------------------------------------------------
 
