@@ -138,7 +138,7 @@ const struct alias aliases[] = {
     {"consume", CONSUMER_PROPERTY, "*",
      REFUSED("Use --isolation or --instance, and --command-config for TLS and SASL.")},
     {"consume", "--timeout-ms", NULL, REFUSED("Use --exit to stop at the end of the topic.")},
-    {"consume", "--include --whitelist", NULL, REFUSED("Give one topic, or read several with `ringmain sql`.")},
+    {"consume", "--include --whitelist", NULL, REFUSED("Name the topics, as in `ringmain consume orders payments`.")},
     {"consume", "--formatter --formatter-config --key-deserializer --value-deserializer --skip-message-on-error -J -K",
      NULL, REFUSED("Use --format or --json, and --decode for schemas and internal topics.")},
     {"consume", "-C", NULL, NOTED},
