@@ -119,6 +119,8 @@ def offsets_are_saved_and_put_back(cluster: Cluster) -> list[str]:
     rows = json.loads(reset(cluster, f"--from-file {path} --json"))
     require_equal("the changes", [(row["group"], row["was"], row["is"]) for row in rows], [("a", 7, 3), ("a", 2, 4), ("b", 5, 5)])
     require_equal("the restored offsets", saved(cluster, "a", "b"), SAVED)
+    must(cluster, "group", "--reset-offsets", "--group", "d", "--from-file", "-", "--execute", text="orders,0,1\n")
+    require_equal("a file needs no --all-topics in Kafka's form", saved(cluster, "d"), "orders,0,1\n")
     path.write_text(SAVED, "utf-16")
     refused(cluster, f"--from-file {path}", "save it as UTF-8")
     reset(cluster, "workers --type share --from-file -", "orders,0,99\norders,1,0\n")

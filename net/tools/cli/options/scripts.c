@@ -119,7 +119,7 @@ static bool scripts_group(struct parser *parser)
     bool executes = scripts_uses(parser, "--execute"), is_dry_run = parser_has_any(parser, "--dry-run");
     if (executes && is_dry_run)
         return cli_error("Give only one of --execute and --dry-run.");
-    if (scripts_uses(parser, "--reset-offsets --all-topics") &&
+    if (scripts_uses(parser, "--reset-offsets --all-topics") && !parser_has_any(parser, "--from-file --to-group") &&
         scripts_uses(parser, "--all-topics") == parser_has_any(parser, "--topic"))
         return cli_error("Give either --topic or --all-topics.");
     if (!scripts_uses(parser, "--reset-offsets") || executes || is_dry_run)
