@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import random
 import subprocess
 
@@ -40,4 +41,25 @@ def produce_chooses_the_partitions_of_librdkafka(cluster: Cluster) -> list[str]:
     for options in (["--partitioner", "sticky"], ["--partitioner", "random", "--partition", "0"]):
         done = cluster.run("produce", "t", *options, text="")
         require(done.returncode == 2 and "--partitioner" in done.stderr, f"{options} is refused: {done}")
+    return []
+
+
+@scenario(Tier.CI, nodes="Rbc", settings=sql.ONE_BROKER)
+def produce_gives_a_fixed_key_to_lines_without_one(cluster: Cluster) -> list[str]:
+    sql.create(cluster, "t", 7)
+    must(cluster, "produce", "t", "--key", "k", text="a\nb\n")
+    done = cluster.run("produce", "t", "-k", "k", "--key-separator", ":", text="c\nown:d\n")
+    require_equal("the exit code and the warnings", (done.returncode, done.stderr), (0, ""))
+    must(cluster, "produce", "t", "--key-separator", ":", "--null", "-", text="k:-\n")
+    must(cluster, "produce", "t", "--key", "", text="e\n")
+    records = [json.loads(line) for line in must(cluster, "consume", "t", "--exit", "--json").splitlines()]
+    require_equal("the keys", {each["value"]: each["key"] for each in records}, {"a": "k", "b": "k", "c": "k", "d": "own", None: "k", "e": ""})
+    require_equal("the partitions of one key", len({each["partition"] for each in records if each["key"] == "k"}), 1)
+    require_equal("with --input json", cluster.run("produce", "t", "--key", "k", "--input", "json", text="").returncode, 2)
+
+    sql.create(cluster, "typed")
+    for subject, schema in (("typed-key", '"string"'), ("typed-value", '"int"')):
+        must(cluster, "schema", "register", subject, "-", "--type", "avro", text=schema)
+    must(cluster, "produce", "typed", "--key", "k", "--encode", text="1\n2\n")
+    require_equal("encoded keys", must(cluster, "consume", "typed", "--exit", "--decode", "--format", "%k=%v "), '"k"=1 "k"=2 ')
     return []

@@ -69,7 +69,6 @@ const struct alias aliases[] = {
     {"produce", "--acks", "-1", OPTION("--acks"), .value = "all"},
     {"produce", "-H", "*:*", REFUSED("Use --header KEY=VALUE.")},
     {"produce", "-H", "*", OPTION("--header")},
-    {"produce", "-k --key", NULL, REFUSED("Begin each line with its key, and use --key-separator.")},
     {"consume", "-f --format", "json", OPTION("--json")},
     {"consume", "-g", "*", OPTION("--group")},
     {"consume", "-n --num", "0", NOTED}, /* no limit */
@@ -148,6 +147,7 @@ const struct alias aliases[] = {
     {"consume", "-o", "beginning", OPTION("--beginning")},
     {"consume", "-o", "end", OPTION("--end")},
     {"consume", "-o", "s@*", OPTION("--timestamp")},
+    {"consume", "-o", "e@*", OPTION("--until")},
     {"consume", "-o", "-*", OPTION("--last")},
     {"consume", "-o", "*", OPTION("--offset")},
 

@@ -32,6 +32,7 @@ struct produce {
     struct transaction transaction;
     char separator[SEPARATOR_MAX]; /* its escapes as in consume's --format */
     size_t separator_length;       /* 0: none */
+    const char *key;               /* --key: of the lines that have none of their own */
     bool requires_key;             /* --require-key */
     const char *null;              /* --null: what stands for no data */
     uint8_t headers[4096];
@@ -72,7 +73,7 @@ static const char *produce_refusal_hint(const struct produce *produce, const str
     if (refusal->error == KAFKA_ERROR_MESSAGE_TOO_LARGE && strstr(refusal->message, "max.message.bytes") == NULL)
         return " (See the topic's max.message.bytes.)";
     if (strstr(refusal->message, "without key") != NULL && !produce->reads_json)
-        return " (Each line needs a key, followed by the text of --key-separator.)";
+        return " (Each line needs a key, followed by the text of --key-separator, or use --key.)";
     return "";
 }
 
@@ -232,6 +233,7 @@ static bool add_line(struct produce *produce, struct slice line)
     if (produce->reads_json)
         return produce_add_json(produce, line);
     struct sender_record record = {.timestamp_ms = io_wall_ms(produce->cli->client.io),
+                                   .key = slice_from_string(produce->key),
                                    .value = line,
                                    .headers = slice_of(produce->headers, produce->headers_length),
                                    .header_count = produce->header_count,
@@ -243,7 +245,7 @@ static bool add_line(struct produce *produce, struct slice line)
     if (at != NULL) {
         record.key = slice_of(line.data, (size_t)(at - line.data));
         record.value = slice_of(at + width, line.length - record.key.length - width);
-    } else if (width > 0 && line.length > 0 && !produce->has_missed_separator) {
+    } else if (width > 0 && line.length > 0 && produce->key == NULL && !produce->has_missed_separator) {
         produce->has_missed_separator = true;
         cli_error("Warning: %s, line %lld: The key separator is missing. Such lines are sent without a key.",
                   name_of(produce, produce->input), (long long)(produce->line_count - produce->lines[produce->input]));
@@ -454,12 +456,17 @@ static bool open_sender(struct produce *produce)
                      (long long)produce->forced);
 }
 
+static bool produce_has_keys(const struct produce *produce)
+{
+    return produce->separator_length > 0 || produce->key != NULL;
+}
+
 static bool produce_choose_schema(struct produce *produce, enum frame_part part)
 {
     struct registry_encoder *encoder = &produce->encoders[part];
     bool is_named = registry_encoder_is_named(encoder);
     const char *why;
-    if (!is_named && (!produce->encoding.uses_topic_subjects || (part == FRAME_KEY && produce->separator_length == 0)))
+    if (!is_named && (!produce->encoding.uses_topic_subjects || (part == FRAME_KEY && !produce_has_keys(produce))))
         return true;
     if (produce->registry.client == NULL && !cli_registry_open(&produce->registry, produce->cli))
         return false;
@@ -474,7 +481,7 @@ static bool produce_check_encoding(struct produce *produce)
     if (!cli_encoding_read(&produce->encoding, produce->encoders))
         return false;
     if (registry_encoder_is_named(&produce->encoders[FRAME_KEY]))
-        return produce->separator_length > 0 || cli_error("A schema for keys needs --key-separator.");
+        return produce_has_keys(produce) || cli_error("A schema for keys needs --key-separator or --key.");
     if (produce->encoding.uses_topic_subjects || registry_encoder_is_named(&produce->encoders[FRAME_VALUE]))
         return true;
     if (produce->registry.options.url != NULL)
@@ -496,8 +503,8 @@ static bool produce_choose_input(struct produce *produce, const char *input)
                cli_error("--keep-partition and --keep-timestamp need --input json.");
     if (produce->keeps_partition && produce->forced >= 0)
         return cli_error("--keep-partition excludes --partition.");
-    if (produce->separator_length > 0 || produce->null != NULL)
-        return cli_error("--input json excludes --key-separator and --null.");
+    if (produce_has_keys(produce) || produce->null != NULL)
+        return cli_error("--input json excludes --key, --key-separator and --null.");
     bool names_schema = registry_encoder_is_named(&produce->encoders[FRAME_KEY]) ||
                         registry_encoder_is_named(&produce->encoders[FRAME_VALUE]);
     if (names_schema || produce->encoding.uses_topic_subjects)
@@ -581,6 +588,8 @@ int produce_command(int argc, char **argv)
          .flag = &produce.keeps_partition},
         {"--keep-timestamp", NULL, "With --input json: use the line's timestamp instead of the present time.",
          .flag = &produce.keeps_timestamp},
+        {"-k, --key", "TEXT", "Give every record this key, unless --key-separator finds one in its line.",
+         .texts = &produce.key},
         {"--key-separator", "TEXT", "Split each line into key and value at TEXT, which may contain \\t \\r \\xHH.",
          .texts = &separator},
         {"--require-key", NULL, "Fail at a line that lacks the key separator.", .flag = &produce.requires_key},
