@@ -1,5 +1,7 @@
 #include "core/clients/client_summary.h"
 
+#include "core/clients/client_quota.h"
+
 #include <stdlib.h>
 
 enum {
@@ -9,7 +11,7 @@ enum {
 };
 
 /* The unit of the score is about a millisecond of a core per second. What the cluster has to keep weighs far more than
- * its request, because it uses up a budget. */
+ * its request, because it uses up a budget. Errors weigh nothing, because the victims of a flood get most of them. */
 const struct client_column_info client_columns[CLIENT_COLUMN_COUNT] = {
     [CLIENT_SCORE] = {"score", "score", 0},
     [CLIENT_CONNECTIONS] = {"connections", "connections", 0.2},
@@ -19,7 +21,7 @@ const struct client_column_info client_columns[CLIENT_COLUMN_COUNT] = {
     [CLIENT_BYTES_OUT] = {"out", "bytes_out_per_second", 1e-6},
     [CLIENT_REQUESTS] = {"requests", "requests_per_second", 0.01},
     [CLIENT_NEW_CONNECTIONS] = {"new-connections", "new_connections", 1},
-    [CLIENT_ERRORS] = {"errors", "errors", 1},
+    [CLIENT_ERRORS] = {"errors", "errors", 0},
     [CLIENT_PRODUCER_IDS] = {"producer-ids", "new_producer_ids", 10},
     [CLIENT_CREATED] = {"created", "created", 10},
 };
@@ -100,8 +102,13 @@ static void client_row_add(struct client_row *sum, const struct client_row *row)
         client_key_share_prefix(&sum->key, row->key.client_id);
     if (sum->software.name[0] == '\0' && sum->key.address[0] != '\0')
         sum->software = row->software;
-    for (int i = 0; i < CLIENT_COLUMN_COUNT; i++)
+    for (int i = 0; i < CLIENT_COLUMN_COUNT; i++) {
         sum->values[i] += row->values[i];
+        sum->load.rates[i] += row->load.rates[i];
+    }
+    sum->load.sent_bytes += row->load.sent_bytes;
+    sum->load.fetched_bytes += row->load.fetched_bytes;
+    sum->load.produces |= row->load.produces;
 }
 
 /* Leaves the rows in the order of their keys. */
@@ -191,18 +198,35 @@ static void client_summary_write_text(struct json_writer *json, const char *name
     json_put_string(json, name, text[0] == '\0' ? SLICE_NULL : slice_from_string(text));
 }
 
+void client_key_write(const struct client_key *key, const struct client_software *software, struct json_writer *json)
+{
+    client_summary_write_text(json, "user", key->user);
+    client_summary_write_text(json, "client_id", key->client_id);
+    client_summary_write_text(json, "address", key->address);
+    client_summary_write_text(json, "software_name", software->name);
+    client_summary_write_text(json, "software_version", software->version);
+    json_put_bool(json, "is_merged", key->is_merged);
+    json_put_bool(json, "is_node", key->is_node);
+}
+
+static void client_summary_write_quota(const struct client_load *load, struct json_writer *json)
+{
+    const struct client_quota quota = client_quota_for(load);
+    if (quota.count == 0)
+        return;
+    json_put_open(json, "suggested_quota", '{');
+    for (int i = 0; i < quota.count; i++)
+        json_put_rounded(json, quota.items[i].key, quota.items[i].value);
+    json_write_close(json, '}');
+}
+
 void client_summary_write(const struct client_summary *summary, struct json_writer *json)
 {
     json_put_open(json, "clients", '[');
     for (const struct client_row *row = summary->rows; row < summary->rows + summary->count; row++) {
         json_write_open(json, '{');
-        client_summary_write_text(json, "user", row->key.user);
-        client_summary_write_text(json, "client_id", row->key.client_id);
-        client_summary_write_text(json, "address", row->key.address);
-        client_summary_write_text(json, "software_name", row->software.name);
-        client_summary_write_text(json, "software_version", row->software.version);
-        json_put_bool(json, "is_merged", row->key.is_merged);
-        json_put_bool(json, "is_node", row->key.is_node);
+        client_key_write(&row->key, &row->software, json);
+        client_summary_write_quota(&row->load, json);
         for (int i = 0; i < CLIENT_COLUMN_COUNT; i++)
             if (i == CLIENT_SCORE || (i >= CLIENT_BYTES_IN && i <= CLIENT_REQUESTS))
                 json_put_rounded(json, client_columns[i].json_key, row->values[i]);

@@ -50,10 +50,18 @@ struct client_column_info {
 extern const struct client_column_info client_columns[CLIENT_COLUMN_COUNT];
 bool client_column_parse(struct slice name, enum client_column *column) MUST_CHECK;
 
+/* What the score comes from (client_quota.h). Only a broker's own rows have it. */
+struct client_load {
+    double rates[CLIENT_COLUMN_COUNT]; /* or what is held */
+    double sent_bytes, fetched_bytes;  /* per second in the last minute: of all responses, and of their records */
+    bool produces;
+};
+
 struct client_row {
     struct client_key key;
     struct client_software software;
     double values[CLIENT_COLUMN_COUNT];
+    struct client_load load;
     double _rank;
 };
 
@@ -70,6 +78,8 @@ void client_summary_add(struct client_summary *summary, const struct client_row 
 void client_summary_finish(struct client_summary *summary, int most);
 /* Adds the array "clients" to an open object. */
 void client_summary_write(const struct client_summary *summary, struct json_writer *json);
+/* Adds the members that name a client to an open object. */
+void client_key_write(const struct client_key *key, const struct client_software *software, struct json_writer *json);
 
 /* Fills a text of a key, or of a client_software. */
 void client_text_set(char *text, size_t size, struct slice value);

@@ -1,8 +1,16 @@
 #include "core/clients/client_table.h"
 
+static void client_entry_init(struct client_entry *entry, const struct client_key *key)
+{
+    *entry = (struct client_entry){.key = *key};
+    traffic_client_init(&entry->traffic, &entry->key, &entry->software);
+}
+
 void client_table_init(struct client_table *table, struct mem *mem, uint64_t seed)
 {
-    *table = (struct client_table){._seed = seed, ._others.key.is_merged = true};
+    *table = (struct client_table){._seed = seed};
+    client_entry_init(&table->_others, &(struct client_key){.is_merged = true});
+    traffic_table_init(&table->traffic, mem, seed, &table->_others.traffic);
     map_init(&table->_by_key, mem);
     list_init(&table->_open.list);
     list_init(&table->_closed.list);
@@ -12,6 +20,7 @@ void client_table_init(struct client_table *table, struct mem *mem, uint64_t see
 void client_table_fini(struct client_table *table)
 {
     ASSERT(table->_open.count == 0 && table->_others._holder_count == 0);
+    traffic_table_fini(&table->traffic);
     MAP_EACH (i, &table->_by_key)
         mem_free(table->_by_key.mem, table->_by_key.entries[i].value, sizeof(struct client_entry));
     map_fini(&table->_by_key);
@@ -19,14 +28,9 @@ void client_table_fini(struct client_table *table)
 
 /* ---- periods ----------------------------------------------------------------------------------------------------- */
 
-/* All entries have the same periods, so that they can be added up. */
 void client_entry_begin_period(struct client_entry *entry, int64_t now_ns)
 {
-    int64_t end_ns = (now_ns / CLIENT_PERIOD_NS + 1) * CLIENT_PERIOD_NS;
-    size_t passed = MIN((size_t)((end_ns - entry->_period_end_ns) / CLIENT_PERIOD_NS), CLIENT_PERIOD_COUNT);
-    memmove(entry->_periods + passed, entry->_periods, (CLIENT_PERIOD_COUNT - passed) * sizeof entry->_periods[0]);
-    memset(entry->_periods, 0, passed * sizeof entry->_periods[0]);
-    entry->_period_end_ns = end_ns;
+    periods_shift(entry->_periods, sizeof entry->_periods, &entry->_period_end_ns, now_ns);
 }
 
 static bool client_entry_has_counts(struct client_entry *entry, int64_t now_ns)
@@ -36,8 +40,10 @@ static bool client_entry_has_counts(struct client_entry *entry, int64_t now_ns)
     return memcmp(entry->_periods, unused._periods, sizeof unused._periods) != 0;
 }
 
-static void client_entry_add(struct client_entry *sum, struct client_entry *entry, int64_t now_ns)
+static void client_table_add_entry(struct client_table *table, struct client_entry *sum, struct client_entry *entry,
+                                   int64_t now_ns)
 {
+    traffic_table_merge(&table->traffic, &sum->traffic, &entry->traffic, now_ns);
     client_entry_advance(sum, now_ns);
     client_entry_advance(entry, now_ns);
     for (int period = 0; period < CLIENT_PERIOD_COUNT; period++)
@@ -86,6 +92,13 @@ static void client_table_remove(struct client_table *table, struct client_entrie
     map_remove(&table->_by_key, client_table_hash(table, &entry->key), client_entry_has_key, &entry->key);
 }
 
+static void client_table_free(struct client_table *table, struct client_entries *entries, struct client_entry *entry)
+{
+    client_table_remove(table, entries, entry);
+    traffic_table_forget(&table->traffic, &entry->traffic);
+    MEM_DELETE(table->_by_key.mem, entry);
+}
+
 /* For an entry that has just left the map, which therefore has room for it. */
 static void client_table_put_back(struct client_table *table, struct client_entry *entry)
 {
@@ -98,8 +111,10 @@ static struct client_entry *client_table_merge_closed(struct client_table *table
 {
     struct client_entry *entry = client_entries_oldest(&table->_closed);
     client_table_remove(table, &table->_closed, entry);
-    if (!client_entry_has_counts(entry, now_ns))
+    if (!client_entry_has_counts(entry, now_ns)) {
+        traffic_table_forget(&table->traffic, &entry->traffic);
         return entry;
+    }
     entry->key.is_merged = true;
     struct client_entry *merged = client_table_find(table, &entry->key);
     if (merged == NULL) {
@@ -108,7 +123,7 @@ static struct client_entry *client_table_merge_closed(struct client_table *table
         return NULL;
     }
     client_key_share_prefix(&merged->key, entry->key.client_id);
-    client_entry_add(merged, entry, now_ns);
+    client_table_add_entry(table, merged, entry, now_ns);
     client_entries_remove(&table->_merged, merged);
     client_entries_push(&table->_merged, merged);
     return entry;
@@ -119,7 +134,7 @@ static struct client_entry *client_table_forget_merged(struct client_table *tabl
 {
     struct client_entry *entry = client_entries_oldest(&table->_merged);
     client_table_remove(table, &table->_merged, entry);
-    client_entry_add(&table->_others, entry, now_ns);
+    client_table_add_entry(table, &table->_others, entry, now_ns);
     return entry;
 }
 
@@ -129,7 +144,7 @@ static struct client_entry *client_table_insert(struct client_table *table, cons
 {
     struct client_entry *entry = MEM_NEW(table->_by_key.mem, struct client_entry);
     if (entry != NULL && map_put(&table->_by_key, client_table_hash(table, key), entry)) {
-        entry->key = *key;
+        client_entry_init(entry, key);
         return entry;
     }
     MEM_DELETE(table->_by_key.mem, entry);
@@ -139,7 +154,7 @@ static struct client_entry *client_table_insert(struct client_table *table, cons
     if (entry == NULL && table->_merged.count > 0)
         entry = client_table_forget_merged(table, now_ns);
     if (entry != NULL) {
-        *entry = (struct client_entry){.key = *key};
+        client_entry_init(entry, key);
         client_table_put_back(table, entry);
     }
     return entry;
@@ -168,8 +183,7 @@ void client_table_release(struct client_table *table, struct client_entry *entry
     if (--entry->_holder_count > 0 || entry == &table->_others)
         return;
     if (!client_entry_has_counts(entry, now_ns)) {
-        client_table_remove(table, &table->_open, entry);
-        MEM_DELETE(mem, entry);
+        client_table_free(table, &table->_open, entry);
         return;
     }
     client_entries_remove(&table->_open, entry);
@@ -188,14 +202,16 @@ static void client_entry_read_counter(const struct client_entry *entry, int colu
                                       struct client_row *row)
 {
     const int counter = column - CLIENT_COUNTER_FIRST;
-    const double period_s = (double)CLIENT_PERIOD_NS / 1e9, left_s = (double)(entry->_period_end_ns - now_ns) / 1e9;
     double total = 0;
     for (int period = 0; period < CLIENT_PERIOD_COUNT; period++)
         total += (double)entry->_periods[period][counter];
-    double rate = (double)(entry->_periods[0][counter] + entry->_periods[1][counter]) / (2 * period_s - left_s);
-    double minute_rate = total / (CLIENT_PERIOD_COUNT * period_s - left_s);
+    double rate = (double)(entry->_periods[0][counter] + entry->_periods[1][counter]) /
+                  periods_seconds(2, entry->_period_end_ns, now_ns);
+    double minute_rate = total / periods_seconds(CLIENT_PERIOD_COUNT, entry->_period_end_ns, now_ns);
     row->values[column] = column <= CLIENT_REQUESTS ? rate : total;
-    row->values[CLIENT_SCORE] += client_columns[column].weight * (MAX(rate, minute_rate));
+    row->load.rates[column] = MAX(rate, minute_rate);
+    if (column == CLIENT_BYTES_OUT)
+        row->load.sent_bytes = minute_rate;
 }
 
 /* False: the entry has nothing to show. */
@@ -209,9 +225,14 @@ static bool client_entry_collect(struct client_entry *entry, int64_t now_ns, str
                                         [CLIENT_MEMORY] = (double)entry->memory_bytes,
                                         [CLIENT_UNSENT] = (double)entry->unsent_bytes}};
     for (int column = CLIENT_SCORE + 1; column < CLIENT_COUNTER_FIRST; column++)
-        row.values[CLIENT_SCORE] += client_columns[column].weight * row.values[column];
+        row.load.rates[column] = row.values[column];
     for (int column = CLIENT_COUNTER_FIRST; column < CLIENT_COLUMN_COUNT; column++)
         client_entry_read_counter(entry, column, now_ns, &row);
+    for (int column = CLIENT_SCORE + 1; column < CLIENT_COLUMN_COUNT; column++)
+        row.values[CLIENT_SCORE] += client_columns[column].weight * row.load.rates[column];
+    double fetched_bytes = traffic_client_rate(&entry->traffic, TRAFFIC_FETCH, now_ns);
+    row.load.fetched_bytes = MAX(fetched_bytes, 0);
+    row.load.produces = traffic_client_rate(&entry->traffic, TRAFFIC_PRODUCE, now_ns) >= 0;
     entry->memory_bytes = entry->unsent_bytes = 0;
     client_summary_add(summary, &row);
     return true;
@@ -221,11 +242,8 @@ void client_table_collect(struct client_table *table, int64_t now_ns, struct cli
 {
     struct client_entries *const all[] = {&table->_open, &table->_closed, &table->_merged};
     for (size_t i = 0; i < COUNT_OF(all); i++)
-        LIST_EACH_ENTRY (struct client_entry, entry, &all[i]->list, _link) {
-            if (client_entry_collect(entry, now_ns, summary))
-                continue;
-            client_table_remove(table, all[i], entry);
-            MEM_DELETE(table->_by_key.mem, entry);
-        }
+        LIST_EACH_ENTRY (struct client_entry, entry, &all[i]->list, _link)
+            if (!client_entry_collect(entry, now_ns, summary))
+                client_table_free(table, all[i], entry);
     client_entry_collect(&table->_others, now_ns, summary);
 }

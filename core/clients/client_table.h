@@ -6,7 +6,8 @@
  *                     all other clients <------------------------------------- merged, by user and address <---'
  *                                          more than CLIENT_TABLE_CLOSED_MAX
  *
- * A connection holds its client's entry, so counting a request needs no look-up.
+ * A connection holds its client's entry, so counting a request needs no look-up. An entry takes its traffic by topic
+ * (traffic_table.h) along.
  *
  * Invariants: there is at most one entry for each open connection, and twice CLIENT_TABLE_CLOSED_MAX others. No
  * count of the last minute is lost when an entry is removed.
@@ -16,22 +17,20 @@
 #ifndef RINGMAIN_CORE_CLIENTS_CLIENT_TABLE_H
 #define RINGMAIN_CORE_CLIENTS_CLIENT_TABLE_H
 
-#include "core/clients/client_summary.h"
-#include "io/base/duration.h"
+#include "core/clients/traffic_table.h"
 #include "io/base/hash.h"
 #include "io/base/list.h"
 
 enum {
     CLIENT_TABLE_CLOSED_MAX = 256,
-    CLIENT_PERIOD_COUNT = 12,
     CLIENT_COUNTER_FIRST = CLIENT_BYTES_IN, /* the columns from this one on are counted in periods */
     CLIENT_COUNTER_COUNT = CLIENT_COLUMN_COUNT - CLIENT_COUNTER_FIRST,
 };
-#define CLIENT_PERIOD_NS (5 * NS_PER_SECOND)
 
 struct client_entry {
     int64_t _period_end_ns;
     uint64_t _periods[CLIENT_PERIOD_COUNT][CLIENT_COUNTER_COUNT]; /* the current one is first */
+    struct traffic_client traffic;
     struct client_key key;
     struct client_software software;     /* of the newest connection that has named it */
     uint64_t memory_bytes, unsent_bytes; /* the holders add theirs before each client_table_collect */
@@ -49,6 +48,7 @@ struct client_table {
     uint64_t _seed;
     struct client_entries _open, _closed, _merged;
     struct client_entry _others;
+    struct traffic_table traffic;
 };
 
 void client_table_init(struct client_table *table, struct mem *mem, uint64_t seed);

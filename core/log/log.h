@@ -255,6 +255,7 @@ struct log_read {
     size_t first_batch_bytes;
     bool hot;
     bool is_in_older_segment; /* a later segment has batches before `below`, or ends_with_empty left some out */
+    int32_t offset_count;     /* in the range, from `offset` on; estimated if max_bytes has ended it */
     /* Private: */
     struct io_op _op;
     struct log_index_waiter _index;
@@ -267,6 +268,15 @@ struct log_read {
     bool _met_damage;
     int64_t _passed_offset; /* behind the last batch that was passed on the way */
 };
+/* Estimates the offsets in the first `length` of `all_length` bytes. */
+static inline int32_t log_scale_offsets(int64_t offset_count, int64_t length, int64_t all_length)
+{
+    double count = (double)offset_count;
+    if (length < all_length)
+        count = count * (double)length / (double)all_length + 0.5;
+    return (int32_t)MAX(1, MIN(count, INT32_MAX));
+}
+
 /* By its cleanup.policy, or by the one that it had before it was opened. */
 bool log_may_be_compacted(const struct log *log, int64_t offset);
 /* True: answered. False: the place had to be looked up on the device; done() will be called. */

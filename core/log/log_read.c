@@ -137,6 +137,8 @@ static bool found(struct log_read *read, int64_t pos, size_t batch_bytes)
         }
         pos = end == NULL ? segment->size : end->pos;
     }
+    int64_t offset_count = MIN(read->below, segment->end_offset) - MAX(read->offset, segment->base_offset);
+    int64_t available_bytes = pos - read->pos;
     const struct log_damage *damage = log_damage_behind(read->_log, segment, read->pos);
     if (damage != NULL && damage->pos < pos) /* what cannot be read ends the answer */
         pos = damage->pos;
@@ -148,9 +150,19 @@ static bool found(struct log_read *read, int64_t pos, size_t batch_bytes)
         read->ref = NULL;
         return true;
     }
+    read->offset_count = log_scale_offsets(offset_count, (int64_t)read->length, available_bytes);
     ASSERT_SLOW(read->pos >= 0 && read->pos + (int64_t)read->length <= segment->size);
     read_hold_range(read);
     return true;
+}
+
+/* The range ends with this batch, although more could be read. */
+static bool read_end_after(struct log_read *read, const struct batch_header *header, int64_t end_pos)
+{
+    bool is_complete = found(read, end_pos, 0);
+    read->offset_count =
+        log_scale_offsets(batch_last_offset(header) + 1 - read->offset, (int64_t)read->length, end_pos - read->pos);
+    return is_complete;
 }
 
 static bool pass_segment_end(struct log_read *read);
@@ -254,7 +266,7 @@ static bool scan_buffer(struct log_read *read, const uint8_t *bytes, size_t leng
             (end_pos - read->pos >= read->max_bytes ||
              (read_is_empty_batch(&header) && !read_has_records_at(bytes, length, at + header.size)))) {
             read->is_in_older_segment = read_is_empty_batch(&header) && batch_last_offset(&header) + 1 < read->below;
-            return found(read, end_pos, 0);
+            return read_end_after(read, &header, end_pos);
         }
         at += header.size;
         read->_passed_offset = batch_last_offset(&header) + 1;

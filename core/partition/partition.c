@@ -245,6 +245,7 @@ static void take_over(struct partition_read *read)
     read->file = found->file;
     read->pos = found->pos;
     read->length = found->length;
+    read->offset_count = found->offset_count;
     read->first_batch_bytes = found->first_batch_bytes;
     read->hot = found->hot;
     read->is_in_older_segment = found->is_in_older_segment;

@@ -247,6 +247,7 @@ struct partition_read {
     bool is_called;
     bool lacks_nothing; /* with bytes, for the check of a repair: their gaps are from compaction */
     bool is_unverified; /* the bytes that are sent have to be read again with `verifies` */
+    int32_t offset_count; /* with bytes: as in struct log_read */
     int64_t high_watermark, last_stable_offset, log_start_offset; /* -1 on error */
     int32_t leader_epoch;
     int32_t diverging_epoch; /* -1: none */

@@ -4,10 +4,6 @@
 #include "net/conn/authentication.h"
 #include "net/conn/conn.h"
 
-#ifndef RINGMAIN_CLIENTS
-#define RINGMAIN_CLIENTS 1
-#endif
-
 /* NULL: no memory. */
 static struct client_table *conn_clients_table(struct conn_server *server)
 {
@@ -75,6 +71,16 @@ static bool conn_clients_has_id(const struct conn_client *client, struct slice i
 
 /* ---- counting ---------------------------------------------------------------------------------------------------- */
 
+static void conn_clients_count_traffic(struct conn *conn, const struct request *request)
+{
+    struct traffic_pair_key key = {.client = &conn->client.entry->traffic,
+                                   .api = request->header.api_key == API_PRODUCE ? TRAFFIC_PRODUCE : TRAFFIC_FETCH};
+    for (const struct request_traffic *traffic = &request->traffic; traffic != NULL; traffic = traffic->earlier) {
+        key.topic_id = traffic->topic_id;
+        traffic_table_count(&conn->server->_clients->traffic, &key, &traffic->counts, request->_answered_ns);
+    }
+}
+
 void conn_clients_count_request(struct conn *conn, struct request *request)
 {
     enum { FIRST_WITH_LEADER_HINT = 10 };
@@ -97,6 +103,8 @@ void conn_clients_count_request(struct conn *conn, struct request *request)
     client_entry_count(entry, CLIENT_ERRORS, request->_told || request->_error > 0);
     client_entry_count(entry, CLIENT_CREATED, request->created_count);
     client->is_counted = true;
+    if (request->traffic.is_used)
+        conn_clients_count_traffic(conn, request);
     if (UNLIKELY(request->header.api_key == API_INIT_PRODUCER_ID)) {
         client_entry_count(entry, CLIENT_PRODUCER_IDS, 1);
         client->unused_id_count++;
@@ -180,6 +188,13 @@ void conn_clients_collect(struct conn_server *server, struct client_summary *sum
         client_table_collect(server->_clients, io_now_ns(server->io), summary);
 }
 
+void conn_clients_collect_traffic(struct conn_server *server, const struct traffic_query *query,
+                                  struct traffic_summary *summary)
+{
+    if (server->_clients != NULL)
+        traffic_table_collect(&server->_clients->traffic, query, summary);
+}
+
 bool conn_clients_are_connected(struct conn_server *server)
 {
     LIST_EACH_ENTRY (struct conn, conn, &server->_conns, link) {
@@ -199,16 +214,10 @@ void conn_clients_close_old_producers(struct conn_server *server)
             conn_close(conn);
 }
 
-static bool conn_clients_id_matches(const char *id, struct slice wanted)
-{
-    bool is_prefix = wanted.data[wanted.length - 1] == '*';
-    size_t length = MIN(wanted.length - is_prefix, CLIENT_ID_SIZE - 1);
-    return memcmp(id, wanted.data, length) == 0 && (is_prefix || id[length] == '\0');
-}
-
 static bool conn_clients_is_selected(struct conn *conn, const struct conn_selection *selection)
 {
     static const struct client_key unknown;
+    const struct client_selection *clients = &selection->clients;
     const struct io_address *peer = &conn->session.peer;
     const struct client_key *key = conn_clients_entry(conn) != NULL ? &conn->client.entry->key : &unknown;
     char address[IO_ADDRESS_TEXT_SIZE];
@@ -217,12 +226,11 @@ static bool conn_clients_is_selected(struct conn *conn, const struct conn_select
     if (conn->closing || key->is_node || is_spared)
         return false;
     io_address_format(peer, address);
-    if (selection->address.length > 0 && !slice_equal_string(selection->address, address))
+    if (clients->address.length > 0 && !slice_equal_string(clients->address, address))
         return false;
-    if (selection->user.length > 0 &&
-        (conn->awaits_login || !slice_equal(selection->user, conn->session.principal.name)))
+    if (clients->user.length > 0 && (conn->awaits_login || !slice_equal(clients->user, conn->session.principal.name)))
         return false;
-    return selection->client_id.length == 0 || conn_clients_id_matches(key->client_id, selection->client_id);
+    return client_selection_has_id(clients, key);
 }
 
 int32_t conn_clients_disconnect(struct conn_server *server, const struct conn_selection *selection)

@@ -9,7 +9,7 @@
 #ifndef RINGMAIN_NET_CONN_CONN_CLIENTS_H
 #define RINGMAIN_NET_CONN_CONN_CLIENTS_H
 
-#include "core/clients/client_summary.h"
+#include "core/clients/traffic_table.h"
 #include "net/conn/server.h"
 
 /* A connection's part. */
@@ -34,15 +34,16 @@ void conn_clients_note_software(const struct request *request, struct slice name
 void conn_clients_note_first_batch(const struct request *request, int64_t producer_id); /* its sequence is 0 */
 
 void conn_clients_collect(struct conn_server *server, struct client_summary *summary);
+void conn_clients_collect_traffic(struct conn_server *server, const struct traffic_query *query,
+                                  struct traffic_summary *summary);
 /* Whether a broker listener has a connection that is not another node's. */
 bool conn_clients_are_connected(struct conn_server *server);
 /* After a handover: closes the idle connections of producers that get no leader hint (KIP-951). librdkafka then asks
  * for metadata at once, but only 250 ms after an error. */
 void conn_clients_close_old_producers(struct conn_server *server);
 
-/* A connection must match each part that is not empty. A client id that ends with * is a prefix. */
 struct conn_selection {
-    struct slice user, client_id, address;
+    struct client_selection clients;
     const struct io_address *spared; /* the peer of a connection that stays open, with its port */
 };
 /* Closes the selected connections, but none of a node. Returns their number. */

@@ -20,6 +20,7 @@
 #include "core/wire/wire.h"
 #include "io/reactor/io.h"
 #include "net/conn/request_hooks.h"
+#include "net/conn/request_traffic.h"
 #include "net/conn/session.h"
 
 struct conn;
@@ -62,6 +63,7 @@ struct request {
     void *handler_state;       /* the handler's own, in the arena; typed at its one use */
     const int32_t *speaks_for; /* set by a handler: the connection carries this broker's heartbeats */
     uint32_t created_count;    /* set by a handler: how many topics, partitions or groups it asks to create */
+    struct request_traffic traffic;
 
     struct conn *_conn; /* NULL: a local request, or a copy on another shard */
     /* Without a connection: takes the finished request. */

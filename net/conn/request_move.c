@@ -183,6 +183,7 @@ static void move_complete(struct move *move)
     original->_told |= copy->_told;
     original->speaks_for = copy->speaks_for;
     original->created_count += copy->created_count;
+    original->traffic = copy->traffic;
     request_complete(original, copy->_outcome);
 }
 

@@ -411,6 +411,7 @@ static const struct api_route {
     {"/api/group", api_report, "group"},
     {"/slow", api_report, "slow"},
     {"/api/clients", api_report, "clients"},
+    {"/api/traffic", api_report, "traffic"},
     {"/api/problems", api_problems, NULL},
     {"/api/acls", api_acls, NULL},
     {"/api/configs", api_configs, NULL},

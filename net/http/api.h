@@ -12,6 +12,7 @@
  *   /api/group?name=[&node=]                          a group at its coordinator        report.h
  *   /api/balancer, /api/balancer/dry-run              the balancer's status; a plan     report.h
  *   /api/clients[?node=][&name=COLUMN]                a node's clients                  report.h
+ *   /api/traffic[?node=][&name=TOPIC]                 their traffic by topic            report.h
  *   /slow[?node=]                                     slow requests                     report.h
  *   /api/records?name=&partition=[&before=][&count=]  records                           records.h
  *       [&from=|&time=][&decode=1]

@@ -41,6 +41,7 @@
     X(schemas, "/schemas.js",  "schemas.js",  SCRIPT)               \
     X(acls,    "/acls.js",     "acls.js",     SCRIPT)               \
     X(clients, "/clients.js",  "clients.js",  SCRIPT)               \
+    X(traffic, "/traffic.js",  "traffic.js",  SCRIPT)               \
     X(balancer, "/balancer.js", "balancer.js", SCRIPT)              \
     X(actions, "/actions.js", "actions.js", SCRIPT)                 \
     X(dialog, "/dialog.js", "dialog.js", SCRIPT)                    \

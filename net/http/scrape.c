@@ -17,6 +17,7 @@
 #include "net/http/status/lag.h"
 #include "net/http/status/mirrors.h"
 #include "net/http/process_stats.h"
+#include "net/http/scrape_traffic.h"
 #include "net/http/status/racks.h"
 #include "replication/tier/segments/tiering.h"
 
@@ -60,6 +61,7 @@ struct scrape {
     struct standing standing;
     enum journal_bypass bypasses[LOG_DIRS_MAX];
     struct metrics_reading reading;
+    struct scrape_traffic traffic;
 
     /* Made from it. */
     struct io_job job;
@@ -153,6 +155,9 @@ static void home(struct io_msg *msg, struct io *io);
 static void begin_round(struct scrape *scrape)
 {
     metrics_reading_clear(&scrape->reading);
+    LIST_EACH_ENTRY (struct scrape_request, request, &scrape->served, _link)
+        if (request->look == NULL && scrape->control->shard->image->config->ringmain_metrics_partitions)
+            scrape_traffic_begin(&scrape->traffic, &scrape->memory.mem, scrape->reading.shard_count - 1);
     scrape->slow.count = 0;
     scrape->standing = (struct standing){0};
     scrape->rounds++;
@@ -258,6 +263,7 @@ static void visit(struct io_msg *msg, struct io *io)
         scrape->bypasses[dir] = journal_read_bypass(shard_data_context(shard->data)->journals[dir]);
     gauges_of_shard(shard);
     standing_add_shard(&scrape->standing, shard);
+    scrape_traffic_visit(&scrape->traffic, shard);
     metrics_read(&shard->metrics, &scrape->reading, shard->index);
     if (shard->metrics.slow != NULL)
         slow_log_merge(&scrape->slow, shard->metrics.slow, io_wall_ms(io));
@@ -437,6 +443,7 @@ static void omit_series(struct scrape *scrape)
     own_values(scrape)[METRIC_OMITTED_GROUPS] += (uint64_t)view->group_count;
     view->topic_count = view->group_count = view->lag_count = scrape->reading.partition_count = 0;
     scrape->quotas.count = 0;
+    scrape->traffic.is_shown = false;
     scrape->series_bytes = 0;
 }
 
@@ -476,6 +483,7 @@ static void choose_series(struct scrape *scrape, const struct image *image)
     struct metrics_view *view = &scrape->view;
     uint64_t *values = own_values(scrape);
     view->group_count = view->lag_count = 0;
+    size_t traffic_bytes = scrape_traffic_choose(&scrape->traffic, io_now_ns(scrape->io));
     bool has_names = copy_names(scrape, image);
     size_t limit = scrape->memory.mem.limit, room = (limit - MIN(limit, io_mem(scrape->io)->monitoring)) / 2;
     room = has_names ? room : 0;
@@ -487,7 +495,7 @@ static void choose_series(struct scrape *scrape, const struct image *image)
         reserve_groups(scrape, values);
         values[METRIC_OMITTED_GROUPS] = (uint64_t)copy_groups(scrape, image);
     }
-    scrape->series_bytes = room - scrape->room_bytes;
+    scrape->series_bytes = room - scrape->room_bytes + traffic_bytes;
     if (has_names)
         scrape_renew_totals(scrape, image);
     else
@@ -548,6 +556,8 @@ static void write_text(struct io_job *job, struct fs *fs)
     scrape->length = metrics_text(&scrape->view, scrape->text->data, scrape->text->capacity);
     size_t pos = MIN(scrape->length, scrape->text->capacity);
     scrape->length += quota_metrics_text(&scrape->quotas, scrape->text->data + pos, scrape->text->capacity - pos);
+    pos = MIN(scrape->length, scrape->text->capacity);
+    scrape->length += scrape_traffic_text(&scrape->traffic, scrape->text->data + pos, scrape->text->capacity - pos);
 }
 
 static struct scrape_text *make_text(struct scrape *scrape, size_t capacity)
@@ -782,6 +792,7 @@ void scrape_close(struct scrape *scrape)
             if (scrape->bases[i].apis[key] != NULL)
                 MEM_DELETE(&scrape->memory.mem, scrape->bases[i].apis[key]);
     scrape_text_release(scrape->spare);
+    scrape_traffic_fini(&scrape->traffic);
     arena_fini(&scrape->totals_arena);
     metrics_reading_fini(&scrape->reading);
     MEM_DELETE(mem, scrape);

@@ -72,6 +72,8 @@ bool mirror_run_validate(struct partition_append *append)
             return mirror_fail(append, KAFKA_ERROR_INVALID_RECORD,
                                "A mirrored batch does not begin where the previous one ends.");
         next_offset = batch_last_offset(&header) + 1;
+        run->total_bytes += header.size;
+        run->record_count += (uint64_t)header.record_count;
     }
     return true;
 }

@@ -22,6 +22,7 @@ struct mirror_run {
     uint8_t *batches;          /* those that remain to be written */
     size_t length;             /* 0 from the start: the response has the log end offset, once that is committed */
     int64_t base_offset;       /* of the first batch; set by mirror_run_validate */
+    uint64_t total_bytes, record_count; /* likewise, of all batches */
     struct partition_append *_others;
     int _other_count;
     struct mem *_mem;

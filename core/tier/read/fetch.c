@@ -235,6 +235,7 @@ static enum err remote_fetch_serve(struct remote_fetch *fetch, struct remote_ite
     read->file = IO_NONE;
     read->data = batches.data;
     read->length = batches.length;
+    read->offset_count = (int32_t)MIN(next_offset - fetch->offset, INT32_MAX);
     remote_stream_note(fetch, item);
     return ERR_OK;
 }

@@ -22,6 +22,7 @@ static const struct cluster_view_row cluster_view_rows[] = {
     {"tier", "`tier status`", NEEDS(DESCRIBE, CLUSTER)},
     {"problems", "the node's standing problems", NEEDS(DESCRIBE, CLUSTER), .is_relayed = true, .is_new = true},
     {"clients", "`client list`", NEEDS(DESCRIBE, CLUSTER), .is_relayed = true},
+    {"traffic", "`client list --topics`; a topic also needs Describe", NEEDS(DESCRIBE, CLUSTER)},
     {"balancer", "the balancer's status", NEEDS(DESCRIBE, CLUSTER)},
     {"balancer-dry-run", "a new plan of the balancer", NEEDS(DESCRIBE, CLUSTER)},
     {"in-sync", "`cluster wait`", NEEDS(DESCRIBE, CLUSTER), .is_relayed = true},

@@ -51,16 +51,6 @@ static void disconnect_clients_close_done(struct io_call *call)
     disconnect_clients_respond(request, KAFKA_ERROR_NONE, state->closed_count);
 }
 
-static bool disconnect_clients_take_line(struct slice *text, struct slice *line)
-{
-    const uint8_t *end = text->length > 0 ? memchr(text->data, '\n', text->length) : NULL;
-    if (end == NULL)
-        return false;
-    *line = slice_of(text->data, (size_t)(end - text->data));
-    *text = slice_of(end + 1, text->length - line->length - 1);
-    return true;
-}
-
 static void disconnect_clients_add_option(struct disconnect_clients *state, const char *option, struct slice value)
 {
     char quotable[CLIENT_USER_SIZE];
@@ -73,16 +63,14 @@ static void disconnect_clients_add_option(struct disconnect_clients *state, cons
 /* False: it is malformed, or selects every client. */
 static bool disconnect_clients_parse(struct disconnect_clients *state, struct slice subject)
 {
-    struct conn_selection *selection = &state->selection;
-    if (!disconnect_clients_take_line(&subject, &selection->address) ||
-        !disconnect_clients_take_line(&subject, &selection->user))
+    struct client_selection *selection = &state->selection.clients;
+    if (!client_selection_parse(selection, subject))
         return false;
-    selection->client_id = subject;
-    selection->spared = &state->request->session->peer;
+    state->selection.spared = &state->request->session->peer;
     disconnect_clients_add_option(state, "--user", selection->user);
     disconnect_clients_add_option(state, "--client-id", selection->client_id);
     disconnect_clients_add_option(state, "--ip", selection->address);
-    return selection->address.length + selection->user.length + selection->client_id.length > 0;
+    return !client_selection_is_empty(selection);
 }
 
 void disconnect_clients_handle(const struct cluster_view_call *call)

@@ -6,6 +6,7 @@
 #include "net/conn/request_client.h"
 #include "net/broker/endpoints.h"
 #include "net/broker/quotas.h"
+#include "net/broker/traffic.h"
 #include "net/handlers/authorize.h"
 #include "net/handlers/data/fetch.h"
 
@@ -242,6 +243,23 @@ static void count_parts(const struct fetch *fetch)
     io_measure_ns(fetch->request->io);
 }
 
+/* While the session is there, because it has the names. */
+static void fetch_count_traffic(const struct fetch *fetch)
+{
+    struct request *request = fetch->request;
+    for (const struct fetch_part *part = fetch->parts; part != fetch->parts + fetch->count; part++) {
+        struct traffic_counts counts = {.bytes = part->take};
+        if (UNLIKELY(part->read.error != KAFKA_ERROR_NONE)) {
+            traffic_count_error(request, part->position.topic_id, part->position.topic);
+            continue;
+        }
+        if (part->take > 0)
+            counts.records = (uint64_t)log_scale_offsets(part->read.offset_count, (int64_t)part->take,
+                                                         (int64_t)part->read.length);
+        request_traffic_add(&request->traffic, &request->arena, part->topic_id, counts);
+    }
+}
+
 static bool fetch_is_stranded(const struct fetch *fetch)
 {
     for (int32_t i = 0; i < fetch->count; i++)
@@ -296,6 +314,8 @@ void fetch_answer(struct fetch *fetch)
         response.error_code = fetch->error = KAFKA_ERROR_INVALID_FETCH_SESSION_EPOCH;
     bool filled = fetch->error != KAFKA_ERROR_NONE || is_throttled || fill_topics(fetch, &response);
     tell_refusals(fetch);
+    if (RINGMAIN_CLIENTS && fetch->replica_id < 0 && fetch->error == KAFKA_ERROR_NONE)
+        fetch_count_traffic(fetch);
     bool moves = fetch_affinity_moves(fetch);
     if (fetch->session != NULL) {
         bool is_kept = keep_session(fetch);

@@ -17,6 +17,7 @@
  */
 #include "core/clients/out_of_memory.h"
 #include "core/partition/leader/lead.h"
+#include "core/partition/leader/mirror_append.h"
 #include "core/partition/producer_budget.h"
 #include "core/wire/error.h"
 #include "core/wire/messages.h"
@@ -39,6 +40,7 @@
 #include "net/handlers/data/produce_schemas.h"
 #include "net/handlers/data/produce_verify.h"
 #include "net/broker/shard.h"
+#include "net/broker/traffic.h"
 
 typedef struct produce_response_partition_produce_response partition_answer;
 typedef struct produce_response_topic_produce_response topic_answer;
@@ -618,6 +620,18 @@ static void produce_explain_wait(struct produce *produce)
                                            topic->name, (int)blamed->index);
 }
 
+static void produce_count_traffic(struct request *request, const struct produce_part *part)
+{
+    const struct partition_append *append = &part->append;
+    struct traffic_counts counts = {.bytes = append->length, .records = (uint32_t)append->header.record_count};
+    if (UNLIKELY(append->run != NULL))
+        counts = (struct traffic_counts){.bytes = append->run->total_bytes, .records = append->run->record_count};
+    if (UNLIKELY(append->error != KAFKA_ERROR_NONE))
+        traffic_count_error(request, part->topic_id, part->topic);
+    else
+        request_traffic_add(&request->traffic, &request->arena, part->topic_id, counts);
+}
+
 static void produce_count(struct produce *produce)
 {
     struct request *request = produce->request;
@@ -632,6 +646,7 @@ static void produce_count(struct produce *produce)
             produce_mirror_explain(request, produce->parts[i].topic_id, &produce->parts[i].append);
         metrics_error(metrics, API_PRODUCE, append->error, 1);
         produce_count_refused(metrics, append);
+        produce_count_traffic(request, &produce->parts[i]);
         if (append->error != KAFKA_ERROR_NONE)
             produce_note_refusal(produce, &refusals, &produce->parts[i]);
         if (append->waits_ns > request->waits_ns)

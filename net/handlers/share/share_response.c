@@ -5,6 +5,7 @@
 #include "core/wire/schema/share/share_acknowledge.h"
 #include "net/broker/endpoints.h"
 #include "net/broker/quotas.h"
+#include "net/broker/traffic.h"
 #include "net/handlers/share/share_call.h"
 
 static void response_release_there(struct io_call *call)
@@ -147,6 +148,21 @@ static int32_t response_throttle_ms(const struct share_call *call)
     return bytes > 0 && quotas_are_set(call->request) ? quotas_count_fetch(call->request, bytes) : call->throttle_ms;
 }
 
+static void response_count_traffic(const struct share_call *call)
+{
+    struct request *request = call->request;
+    for (const struct share_part *part = call->parts; part != call->parts + call->count; part++) {
+        const struct share_acquired *acquired = &part->acquired;
+        struct traffic_counts counts = {.bytes = acquired->range_count > 0 ? acquired->records.length : 0};
+        for (int32_t i = 0; i < acquired->range_count; i++)
+            counts.records += (uint64_t)(acquired->ranges[i].last_offset - acquired->ranges[i].first_offset + 1);
+        if (acquired->error != KAFKA_ERROR_NONE)
+            traffic_count_error(request, part->id.topic_id, SLICE_NULL);
+        else if (part->is_fetched)
+            request_traffic_add(&request->traffic, &request->arena, part->id.topic_id, counts);
+    }
+}
+
 void share_respond(struct share_call *call, int16_t error, const char *message)
 {
     struct request *request = call->request;
@@ -164,6 +180,8 @@ void share_respond(struct share_call *call, int16_t error, const char *message)
     bool is_fetch = request->header.api_key == API_SHARE_FETCH;
     if (is_fetch) /* request_move counts the writing of acknowledgements as a wait, but that can be slow */
         request->waits_ns = call->wait_ns;
+    if (is_fetch)
+        response_count_traffic(call);
     if (!response_topics(call, &response) ||
         (!is_fetch && !response_as_acknowledge(&request->arena, &response, &acknowledged)))
         request_close(request);

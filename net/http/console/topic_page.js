@@ -10,6 +10,7 @@ import {RecordList} from "./records.js";
 import {settingsTable} from "./settings.js";
 import {settingButton} from "./topic_dialog.js";
 import {copyBadge, healthOf, mirrorAge, replicaBadges} from "./topics.js";
+import {trafficTable} from "./traffic.js";
 import {Table, badge, h, link, notice, numberColumn, patch, tabs, tile, title} from "./widgets.js";
 
 const partitionTable = () => new Table({heading: "Partitions", pageSize: 25, columns: [
@@ -102,6 +103,15 @@ function groupsTab(name) {
   };
 }
 
+function clientsTab(name) {
+  const traffic = trafficTable(name), notices = h(".notices");
+  return {
+    cards: [notices, traffic.element],
+    commands: {"List the clients": ["client", "list", "--topic", {name}]},
+    refresh: async (_, cluster) => patch(notices, await traffic.load(cluster)),
+  };
+}
+
 // A change of a copy's settings could delete records or end the mirroring.
 function settingsTab(name) {
   let isCopy = false;
@@ -131,6 +141,7 @@ const TABS = [
   {label: "Records", open: recordsTab},
   {path: "partitions", label: "Partitions", open: partitionsTab},
   {path: "groups", label: "Groups", open: groupsTab},
+  {path: "clients", label: "Clients", open: clientsTab},
   {path: "config", label: "Settings", open: settingsTab},
 ];
 

@@ -23,6 +23,7 @@ static const struct report_view views[] = {
     {"tier", .write = report_tier},
     {"problems", .start = report_problems},
     {"clients", .start = report_clients},
+    {"traffic", .start = report_traffic},
     {"balancer", .start = report_balancer},
     {"balancer-dry-run", .start = report_dry_run},
     {IN_SYNC_VIEW, .start = report_in_sync},

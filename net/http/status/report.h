@@ -14,6 +14,8 @@
  *   slow                slow requests
  *   problems            the standing problems, as in the view node, but also without metrics
  *   clients   [column]  the table of clients, sorted by that column, also without metrics
+ *   traffic   [a topic] what each client produces to each topic and fetches from it, also without metrics; further
+ *                       lines may have a column, "nodes" or nothing, and a client_selection
  *   tier                the tiered partitions that this node leads, and whether it can use the bucket
  *   metrics             the text of /metrics, not JSON
  *   balancer            the balancer's status, which any node gets from the active controller, also without metrics
@@ -78,6 +80,7 @@ void report_tier(struct report *report, const struct scrape_facts *facts); /* re
 bool report_balancer(struct report *report); /* report_balancer.c */
 bool report_dry_run(struct report *report);
 bool report_clients(struct report *report);  /* report_clients.c */
+bool report_traffic(struct report *report);  /* report_traffic.c */
 bool report_problems(struct report *report); /* report_problems.c */
 bool report_in_sync(struct report *report);  /* report_in_sync.c */
 bool report_reachable(struct report *report);

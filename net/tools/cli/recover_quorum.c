@@ -1,5 +1,5 @@
 /* `ringmain recover-quorum DIR`: inspects or changes the metadata log of a stopped node after a majority of the
- * controllers was lost. The procedure is in docs/troubleshooting.md. */
+ * controllers was lost. The procedure is in docs/lost-controllers.md. */
 #include "core/dirs/checkpoint.h"
 #include "core/dirs/log_dirs.h"
 #include "io/real/ownership.h"

@@ -1,11 +1,13 @@
 #include "net/tools/cli/topic_describe.h"
 
+#include "core/meta/acl.h"
 #include "core/wire/error.h"
 #include "io/base/duration.h"
 #include "net/client/configs.h"
 #include "net/client/leaders.h"
 #include "net/tools/cli/cluster/cluster_health.h"
 #include "net/tools/cli/table.h"
+#include "net/tools/cli/top/traffic.h"
 #include "net/tools/cli/topic_offsets.h"
 
 typedef struct metadata_response_metadata_response_topic describe_topic;
@@ -127,15 +129,51 @@ static struct json *describe_one(struct cli *cli, const describe_topic *topic, c
                            {"partitions", describe_partitions_json(topic, bounds)});
 }
 
+/* The brokers would log each refused request as a denied access. */
+static bool describe_may_list_clients(struct cli *cli)
+{
+    struct describe_cluster_request request = cli_cluster_request(NULL);
+    struct describe_cluster_response response;
+    request.include_cluster_authorized_operations = true;
+    return client_call(&cli->client, CLIENT_ANY_BROKER, API_DESCRIBE_CLUSTER, &request, &response, &cli->arena) ==
+               ERR_OK &&
+           (response.cluster_authorized_operations & 1 << ACL_DESCRIBE) != 0;
+}
+
+/* Prints the topic's heaviest clients, or adds them to its JSON. False: the error has been printed. */
+static bool describe_clients(struct traffic *traffic, const describe_topic *topic, struct json *description)
+{
+    enum { ROW_COUNT = 10 };
+    const struct traffic_choice choice = {.topic =
+                                              arena_string(&traffic->cli->arena, topic->name.data, topic->name.length),
+                                          .replicas_of = topic,
+                                          .most = ROW_COUNT};
+    if (!traffic_read(traffic, &choice))
+        return false;
+    if (!traffic->cli->json)
+        traffic_print_for_topic(traffic);
+    else if (traffic_has_report(traffic))
+        json_set(description, "clients",
+                 CLI_JSON_OBJECT({"traffic", traffic_rows_json(traffic)},
+                                 {"not_reporting", traffic_problems_json(traffic)}));
+    return true;
+}
+
 int topic_describe(struct cli *cli)
 {
     struct metadata_response response;
     struct topic_offsets offsets;
+    struct traffic traffic;
     int64_t began_ns = io_now_ns(cli->client.io);
     if (!topic_fetch_metadata(cli, &response))
         return CLI_FAILED;
     leaders_sort_topics(&response);
-    if (!topic_offsets_read(&offsets, cli, &response, (io_now_ns(cli->client.io) - began_ns) / NS_PER_MS))
+    int64_t metadata_ms = (io_now_ns(cli->client.io) - began_ns) / NS_PER_MS;
+    if (!topic_offsets_read(&offsets, cli, &response, metadata_ms))
+        return CLI_FAILED;
+    /* Each topic costs a request to each of its brokers, so the description of all topics has no clients. */
+    bool has_clients = cli->word_count > 1 && describe_may_list_clients(cli);
+    if (has_clients && !traffic_open(&traffic, cli, &response, topic_offsets_wait_ms(cli, metadata_ms)))
         return CLI_FAILED;
     bool ok = true;
     struct json *topics = cli_json_array();
@@ -146,7 +184,9 @@ int topic_describe(struct cli *cli)
             ok = cli_refused("Cannot describe topic", topic->name, topic->error_code, SLICE_NULL);
             continue;
         }
-        json_push(topics, describe_one(cli, topic, bounds, &ok));
+        struct json *description = describe_one(cli, topic, bounds, &ok);
+        ok &= !has_clients || describe_clients(&traffic, topic, description);
+        json_push(topics, description);
         bounds += topic->partitions.count;
     }
     if (ok && cli->arena.failed)

@@ -36,7 +36,7 @@ static void topic_offsets_expire(struct io_timer *timer)
 
 /* Scripts poll the command to see a failover, so a leader that hangs gets only a part of the timeout. The lookup opens
  * two connections in a row, and each takes about as long as the one for the metadata did. */
-static int32_t topic_offsets_wait_ms(const struct cli *cli, int64_t metadata_ms)
+int32_t topic_offsets_wait_ms(const struct cli *cli, int64_t metadata_ms)
 {
     enum { TIMEOUT_DIVISOR = 4, METADATA_FACTOR = 4 };
     int64_t timeout_ms = cli_status_timeout_ms(cli);

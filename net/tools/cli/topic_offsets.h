@@ -24,5 +24,7 @@ bool topic_offsets_read(struct topic_offsets *offsets, struct cli *cli, const st
                         int64_t metadata_ms) MUST_CHECK;
 /* Prints one line to standard error if any offset is unknown. */
 void topic_offsets_warn(const struct topic_offsets *offsets);
+/* How long a broker may take for a part of the description, if the metadata has taken metadata_ms. */
+int32_t topic_offsets_wait_ms(const struct cli *cli, int64_t metadata_ms);
 
 #endif

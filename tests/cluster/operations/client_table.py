@@ -6,7 +6,6 @@ import contextlib
 import json
 import re
 import shlex
-import socket
 import struct
 import subprocess
 import time
@@ -17,52 +16,16 @@ from tests.harness import frames, programs
 from tests.harness.browser import Browser
 from tests.harness.checks import must, require, require_equal, wait_until
 from tests.harness.monitoring import MARKUP, SMALL, commit_offset, open_metrics_ports, url_of
+from tests.harness.named_client import Client
 from tests.harness.nodes import STABLE_LEADERS, Cluster, Node
 from tests.harness.programs import TOP
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.secure import PASSWORDS, secure
 
-OFFSET_COMMIT, SASL_HANDSHAKE, INIT_PRODUCER_ID, SASL_AUTHENTICATE = 8, 17, 22, 36
+OFFSET_COMMIT = 8
 SETTINGS = SMALL | STABLE_LEADERS | {"ringmain.shards": "2"}
 HARNESS_IDS = {None, "x", "ringmain"}
 Row = dict[str, Any]
-
-
-class Client:
-    def __init__(self, node: Node, client_id: str, source: str = "127.0.0.1") -> None:
-        self.id = client_id
-        self.socket = socket.create_connection((node.host, node.port), 60, (source, 0))
-
-    def send(self, key: int, version: int, body: bytes) -> None:
-        frames.send(self.socket, struct.pack(">hhi", key, version, 1) + frames.string(self.id) + body)
-
-    def call(self, key: int, version: int, body: bytes) -> bytes:
-        self.send(key, version, body)
-        return frames.receive(self.socket)
-
-    def greet(self) -> Client:
-        self.call(frames.API_VERSIONS, 3, b"\0\x05tool\x041.2\0")
-        return self
-
-    def log_in(self, user: str, password: str) -> Client:
-        self.call(SASL_HANDSHAKE, 1, frames.string("PLAIN"))
-        message = f"\0{user}\0{password}".encode()
-        self.call(SASL_AUTHENTICATE, 0, struct.pack(">i", len(message)) + message)
-        return self
-
-    def init_producer_id(self) -> None:
-        self.call(INIT_PRODUCER_ID, 0, struct.pack(">hi", -1, 60000))
-
-    def produce(self, batch: bytes) -> bytes:
-        body = struct.pack(">hhii", -1, 1, 60000, 1) + frames.string("orders") + struct.pack(">iii", 1, 0, len(batch))
-        return self.call(frames.PRODUCE, 7, body + batch)
-
-    def is_closed(self) -> bool:
-        try:
-            self.greet()
-        except ConnectionError:
-            return True
-        return False
 
 
 def listed(cluster: Cluster, *options: str) -> list[Row]:
@@ -294,14 +257,15 @@ def client_list_names_an_older_release(cluster: Cluster) -> list[str]:
 def troubleshooting_leads_to_the_client_and_its_quota(cluster: Cluster) -> list[str]:
     section = (TOP / "docs/troubleshooting.md").read_text().split("## The cluster is slow\n")[1].split("\n## ")[0]
     commands = [shlex.split(line, comments=True)[1:] for line in re.findall(r"^ringmain .*", section, re.M)]
-    require_equal("the number of commands", len(commands), 3)
+    require_equal("the number of commands", len(commands), 4)
     cluster.assign("orders", [1])
     culprit, batch = Client(cluster.node(1), "backfill", "127.0.9.1"), frames.random_batch(500_000)
     for _ in range(200):
         culprit.produce(batch)
     must(cluster, *commands[0])
     require_equal("the first row", must(cluster, *commands[1]).splitlines()[1].split()[:3], ["ANONYMOUS", "backfill", "127.0.9.1"])
-    must(cluster, *commands[2])
+    require(" orders " in " " + must(cluster, *commands[2]).splitlines()[1], "its topic is named")
+    must(cluster, *["ANONYMOUS" if word == "alice" else word for word in commands[3]])
     deadline = time.monotonic() + 60
     while struct.unpack(">i", culprit.produce(batch)[-4:])[0] == 0:
         require(time.monotonic() < deadline, "the client is throttled")
@@ -322,6 +286,10 @@ def the_console_adds_up_the_clients_of_all_brokers(cluster: Cluster) -> list[str
         require("fetcher" not in browser.text(), "nodes are left out")
         browser.click("label input")
         browser.wait_for_text("fetcher")
+        marked[0].produce(frames.batch())
+        browser.wait_for_text("Produce")
+        browser.open(f"{url_of(cluster.node(2))}#/topics/orders/clients")
+        browser.wait_for_text("Producers and consumers", MARKUP, "127.0.9.2", "client list --topic orders")
         errors = browser.errors
     words = ["top", "--metrics", url_of(cluster.node(1)).rstrip("/"), "--count", "1", "--interval", "10", "--timeout", "60000", "--json"]
     rows = json.loads(subprocess.run([cluster.binary, *words], capture_output=True, check=True).stdout)["clients"]

@@ -37,6 +37,7 @@ PAGES = [
     ("record", "topics/orders/0/0", "customer"),
     ("topic-partitions", "topics/orders/partitions", "Node 1"),
     ("topic-groups", "topics/orders/groups", "billing"),
+    ("topic-clients", "topics/clickstream/clients", "records"),
     ("topic-config", "topics/orders/config", "retention.ms"),
     ("partitions", "partitions", "Check the cluster"),
     ("groups", "groups", "fraud-check"),

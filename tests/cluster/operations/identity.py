@@ -321,7 +321,7 @@ def identity_two_static_survivors_continue_as_the_manual_says(cluster: Cluster) 
     for node in lost:
         node.lose_disk()
     require(recover_quorum(forced, "--force-voter").returncode == 0, "a survivor becomes the only voter")
-    printed = overrides_of("troubleshooting.md", "A majority is lost for good")
+    printed = overrides_of("lost-controllers.md", "A majority is lost for good")
     other.settings = {key: value.replace("kafka1", other.host).replace("kafka2", forced.host) for key, value in printed.items()}
     forced.settings = {"controller.quorum.voters": other.settings["controller.quorum.voters"]}
     start([forced, other])

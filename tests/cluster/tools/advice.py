@@ -19,7 +19,7 @@ from tests.harness.scenario import Need, Tier, scenario
 CLIENTS = ("topic", "config", "produce", "consume", "sql", "schema", "group", "txn", "user", "acl", "token", "cluster",
            "log-dirs", "features", "client", "quota", "top", "slow", "scrub")
 OTHERS = ("start", "setup", "demo", "secure", "format", "rest", "tier", "tune", "bench", "dump", "bundle", "recover")
-RUNBOOKS = ("docs/monitoring.md", "docs/troubleshooting.md")
+RUNBOOKS = ("docs/monitoring.md", "docs/troubleshooting.md", "docs/lost-controllers.md")
 USAGE_ERROR = 2
 STRING = r'"(?:[^"\\\n]|\\.)*"'
 QUOTED = r"`(?:sudo (?:-u \S+ )?)?ringmain\s+([^`]+?)\\?`"
@@ -31,6 +31,7 @@ PLACEHOLDER = r"%[.*l]*[sdu]|\$\{.*?\}|\{\{.*?\}\}|\$\w+|(?<![\w-])(?:N|ID|NODE|
 CONSOLE_SAMPLES = {
     "`--${permission}-principal`": "--deny-principal", "`--${permission}-host`": "--deny-host", "acl.principal": "User:a",
     "camelCase(acl.operation)": "Read", "...(acl.resource": "--topic a", "acl.pattern": "literal", "...entity": "--user a",
+    "...limits": "--set producer_byte_rate=1",
     "...user": "--user a", "...id": "--client-id a", "row.address": "127.0.0.1", "...file": "FILE --type avro",
     "decoding": "--decode", "...form.options": "--to-earliest", "...(resets.checked": "--delete retention.ms",
 }

@@ -2,13 +2,13 @@
 
 #include "core/wire/error.h"
 #include "core/wire/text.h"
-#include "net/tools/cli/table.h"
 #include "net/client/http.h"
 #include "net/client/relayed.h"
+#include "net/tools/cli/top/client_rows.h"
+#include "net/tools/cli/top/traffic.h"
 
-enum { ROWS_MAX = 16384, TEXT_SIZE = CLIENT_USER_SIZE + 16 };
+enum { ROWS_MAX = 16384 };
 
-static const char unsupported[] = "It is Apache Kafka or an older Ringmain.";
 static const char no_relay[] = "Every broker is Apache Kafka or an older Ringmain, so none can query it.";
 
 /* ---- the brokers ------------------------------------------------------------------------------------------------- */
@@ -82,7 +82,7 @@ static struct json *clients_note_problem(struct clients *clients, struct clients
 {
     const char *copy = arena_printf(clients->arena, "%s", problem);
     broker->problem = copy != NULL ? copy : "Out of memory.";
-    broker->is_unsupported = problem == unsupported;
+    broker->is_unsupported = problem == client_rows_unsupported;
     return NULL;
 }
 
@@ -120,12 +120,13 @@ static struct json *clients_request(struct clients *clients, struct clients_brok
     request.ringmain_subject = slice_from_string(subject);
     enum err err = client_call(clients->client, broker->id, API_DESCRIBE_CLUSTER, &request, &response, clients->arena);
     if (err != ERR_OK)
-        return clients_note_problem(clients, broker, err == ERR_UNSUPPORTED ? unsupported : clients->client->why);
+        return clients_note_problem(clients, broker,
+                                    err == ERR_UNSUPPORTED ? client_rows_unsupported : clients->client->why);
     broker->error = response.error_code;
     if (broker->error != KAFKA_ERROR_NONE && broker->error != KAFKA_ERROR_INVALID_REQUEST)
         return clients_note_problem(clients, broker, kafka_error_text(broker->error));
     if (slice_is_null(response.ringmain_report)) /* older releases refuse a view that they do not know */
-        return clients_note_problem(clients, broker, unsupported);
+        return clients_note_problem(clients, broker, client_rows_unsupported);
     return clients_parse(clients, broker, response.ringmain_report);
 }
 
@@ -138,20 +139,10 @@ static struct json *clients_request_http(struct clients *clients, struct clients
                          : clients_note_problem(clients, broker, clients->client->why);
 }
 
-static void clients_take_text(char *text, size_t size, const struct json *row, const char *key)
-{
-    client_text_set(text, size, json_get_slice(row, key));
-}
-
 static void clients_add_row(struct clients *clients, const struct json *json)
 {
-    struct client_row row = {
-        .key = {.is_node = json_get_bool(json, "is_node"), .is_merged = json_get_bool(json, "is_merged")}};
-    clients_take_text(row.key.user, sizeof row.key.user, json, "user");
-    clients_take_text(row.key.client_id, sizeof row.key.client_id, json, "client_id");
-    clients_take_text(row.key.address, sizeof row.key.address, json, "address");
-    clients_take_text(row.software.name, sizeof row.software.name, json, "software_name");
-    clients_take_text(row.software.version, sizeof row.software.version, json, "software_version");
+    struct client_row row = {0};
+    client_rows_read_name(json, &row.key, &row.software);
     for (int i = 0; i < CLIENT_COLUMN_COUNT; i++)
         row.values[i] = json_as_double(json_get(json, client_columns[i].json_key));
     client_summary_add(&clients->summary, &row);
@@ -205,41 +196,33 @@ void clients_to_json(const struct clients *clients, int most, struct json *objec
     json_writer_fini(&writer);
 }
 
-enum clients_text { TEXT_USER, TEXT_CLIENT_ID, TEXT_ADDRESS, TEXT_SOFTWARE, TEXT_COUNT };
-
-static const char *const clients_text_headings[TEXT_COUNT] = {"USER", "CLIENT ID", "ADDRESS", "SOFTWARE"};
 static const char *const clients_headings[CLIENT_COLUMN_COUNT] = {
     "SCORE", "CONN", "MEMORY", "UNSENT", "IN/S", "OUT/S", "REQ/S", "NEWCONN", "ERRORS", "PIDS", "CREATED"};
 
-static const char *clients_text(const struct client_row *row, int which, char text[TEXT_SIZE])
+static const char *clients_text(const struct client_row *row, int which, char text[CLI_CELL_SIZE])
 {
-    const struct client_key *key = &row->key;
-    const char *const texts[TEXT_COUNT] = {
-        key->user, CLI_CELL("%s%s%s", key->client_id, key->is_merged ? "*" : "", key->is_node ? " (node)" : ""),
-        key->address[0] != '\0' ? key->address : "(all others)",
-        row->software.name[0] != '\0' ? CLI_CELL("%s/%s", row->software.name, row->software.version) : ""};
-    return text_printable(slice_from_string(texts[which][0] != '\0' ? texts[which] : "-"), text, TEXT_SIZE);
+    return client_rows_text(&row->key, &row->software, which, text);
 }
 
 /* A width of 0 leaves a column out, and a text that is wider than its column is shortened. */
 struct clients_layout {
-    int text_widths[TEXT_COUNT], widths[CLIENT_COLUMN_COUNT];
+    int text_widths[CLIENT_TEXT_COUNT], widths[CLIENT_COLUMN_COUNT];
     int gap;
 };
 
 /* row: NULL for the headings. */
 static void clients_print_row(const struct clients_layout *layout, const struct client_row *row)
 {
-    char text[CLI_CELL_SIZE], shortened[TEXT_SIZE];
-    for (int i = 0; i < TEXT_COUNT; i++) {
+    char text[CLI_CELL_SIZE], shortened[CLI_CELL_SIZE];
+    for (int i = 0; i < CLIENT_TEXT_COUNT; i++) {
         int width = layout->text_widths[i];
-        const char *cell = row == NULL ? clients_text_headings[i] : clients_text(row, i, text);
+        const char *cell = row == NULL ? client_rows_headings[i] : clients_text(row, i, text);
         if (width == 0)
             continue;
         if ((int)text_width(slice_from_string(cell)) > width)
             cell = cli_table_cell(text, "%s..", text_printable(slice_from_string(cell), shortened, (size_t)width - 1));
         printf("%s%*s", cell, width - (int)text_width(slice_from_string(cell)), "");
-        if (i + 1 < TEXT_COUNT && layout->text_widths[i + 1] > 0)
+        if (i + 1 < CLIENT_TEXT_COUNT && layout->text_widths[i + 1] > 0)
             printf("%*s", layout->gap, "");
     }
     for (int i = 0; i < CLIENT_COLUMN_COUNT; i++)
@@ -276,9 +259,9 @@ void clients_print_narrow(const struct clients *clients, int most)
 static void clients_print_wide(const struct clients *clients, int most)
 {
     struct clients_layout layout = {.gap = 2};
-    char text[TEXT_SIZE];
-    for (int k = 0; k < TEXT_COUNT; k++) {
-        size_t width = strlen(clients_text_headings[k]);
+    char text[CLI_CELL_SIZE];
+    for (int k = 0; k < CLIENT_TEXT_COUNT; k++) {
+        size_t width = strlen(client_rows_headings[k]);
         for (int i = 0; i < clients->summary.count && i < most; i++)
             width = MAX(width, text_width(slice_from_string(clients_text(&clients->summary.rows[i], k, text))));
         layout.text_widths[k] = (int)width;
@@ -293,9 +276,10 @@ static void clients_print_wide(const struct clients *clients, int most)
 struct clients_command {
     struct cli cli;
     struct clients clients;
-    const char *sort, *count, *user, *client_id, *address;
-    bool shows_nodes;
+    const char *sort, *count, *topic, *user, *client_id, *address;
+    bool shows_nodes, shows_topics;
     int64_t most;
+    enum traffic_column traffic_order;
     char canonical_address[IO_ADDRESS_TEXT_SIZE];
 };
 
@@ -315,10 +299,34 @@ static void clients_warn_of_unlisted(const struct clients *clients)
         cli_error("Warning: the controllers could not be listed, so any that is not a broker was left out.");
 }
 
+static bool clients_find_nodes(struct clients_command *command)
+{
+    command->clients.client = &command->cli.client;
+    command->clients.arena = &command->cli.arena;
+    command->clients.wants_controllers = true;
+    return clients_open(&command->clients) || cli_error("%s", command->cli.client.why);
+}
+
+static bool clients_list_topics(struct clients_command *command)
+{
+    const struct traffic_choice choice = {.topic = command->topic,
+                                          .user = command->user,
+                                          .client_id = command->client_id,
+                                          .address = command->canonical_address,
+                                          .wants_nodes = command->shows_nodes,
+                                          .order = command->traffic_order,
+                                          .most = (int)command->most};
+    return traffic_list(&command->cli, &choice);
+}
+
 static bool clients_list(struct clients_command *command)
 {
     struct clients *clients = &command->clients;
     bool has_report = false, has_failure = false;
+    if (command->shows_topics)
+        return clients_list_topics(command);
+    if (!clients_find_nodes(command))
+        return false;
     clients_read(clients);
     if (!clients_is_authorized(clients, "Cannot list the clients", "This needs Describe on the cluster."))
         return false;
@@ -347,6 +355,8 @@ static bool clients_list(struct clients_command *command)
 static bool clients_disconnect(struct clients_command *command)
 {
     struct clients *clients = &command->clients;
+    if (!clients_find_nodes(command))
+        return false;
     const char *subject =
         arena_printf(clients->arena, "%s\n%s\n%s", command->canonical_address,
                      command->user != NULL ? command->user : "", command->client_id != NULL ? command->client_id : "");
@@ -379,23 +389,15 @@ static bool clients_disconnect(struct clients_command *command)
     return !has_failure;
 }
 
-static bool clients_check_list(struct clients_command *command)
-{
-    command->most = 20;
-    if (command->sort != NULL &&
-        !client_column_parse(slice_from_string(command->sort), &command->clients.summary.order))
-        return cli_error("There is no column '%s'.", command->sort);
-    return cli_number_in("--count", command->count, 1, ROWS_MAX, &command->most);
-}
-
 /* An empty value would select more than was meant, as when a shell variable is not set. */
-static bool clients_check_disconnect(struct clients_command *command)
+static bool clients_check_selection(struct clients_command *command)
 {
-    const char *const values[] = {command->user, command->client_id, command->address};
+    const char *const values[] = {command->topic, command->user, command->client_id, command->address};
     struct io_address address;
     for (size_t i = 0; i < COUNT_OF(values); i++)
         if (values[i] != NULL && (values[i][0] == '\0' || strchr(values[i], '\n') != NULL))
-            return cli_error("The values of --user, --client-id and --ip cannot be empty or have several lines.");
+            return cli_error(
+                "The values of --topic, --user, --client-id and --ip cannot be empty or have several lines.");
     if (command->address == NULL)
         return true;
     if (!io_address_parse(command->address, 0, &address))
@@ -404,20 +406,38 @@ static bool clients_check_disconnect(struct clients_command *command)
     return true;
 }
 
+static bool clients_check_list(struct clients_command *command)
+{
+    struct slice sort = slice_from_string(command->sort != NULL ? command->sort : "score");
+    command->shows_topics |=
+        command->topic != NULL || command->user != NULL || command->client_id != NULL || command->address != NULL;
+    if (command->shows_topics && !traffic_column_parse(sort, &command->traffic_order))
+        return cli_error("The table of topics has no column '%s'. Use score, bytes, records, errors or total.",
+                         command->sort);
+    if (!command->shows_topics && !client_column_parse(sort, &command->clients.summary.order))
+        return cli_error("There is no column '%s'.", command->sort);
+    command->most = 20;
+    return clients_check_selection(command) && cli_number_in("--count", command->count, 1, ROWS_MAX, &command->most);
+}
+
 static const struct {
     struct cli_subcommand row;
     bool (*check)(struct clients_command *command);
     bool (*run)(struct clients_command *command);
 } clients_subcommands[] = {
-    {{"list", "", "List the clients of all nodes.", "--sort --count --nodes", .synonyms = "ls",
+    {{"list", "", "List the clients of all nodes, or their traffic by topic.",
+      "--topics --topic --user --client-id --ip --sort --count --nodes", .synonyms = "ls",
       .description = "The first row is the client that burdens the cluster most. CONN, MEMORY and UNSENT (bytes\n"
                      "of responses) are current. NEWCONN, ERRORS, PIDS (new producer ids) and CREATED (topics,\n"
-                     "partitions and groups) count the last minute. A client id with * stands for many."},
+                     "partitions and groups) count the last minute. A client id with * stands for many.\n"
+                     "With --topics or a selection, each row is what one client produces to one topic or fetches\n"
+                     "from it. ERRORS counts the last minute, and TOTAL the bytes from SINCE on. IDLE is the time\n"
+                     "since the last record. What has no row of its own is in (all others)."},
      clients_check_list,
      clients_list},
     {{"disconnect", "", "Close the connections that match all selections.", "--user --client-id --ip",
       .rules = {{RULE_AT_LEAST_ONE, "--user --client-id --ip", NULL}}, .changes = true},
-     clients_check_disconnect,
+     clients_check_selection,
      clients_disconnect},
 };
 
@@ -426,21 +446,25 @@ int clients_command(int argc, char **argv)
     struct clients_command command = {0};
     struct cli *cli = &command.cli;
     const struct cli_option options[] = {
+        {"--topics", NULL, "list: show what each client produces to each topic and fetches from it.",
+         .flag = &command.shows_topics},
+        {"--topic", "TOPIC", "list: show who produces to this topic and fetches from it.", .texts = &command.topic},
         {"--sort", "COLUMN",
          "list: sort by score (default), connections, memory, unsent, in, out, requests,\nnew-connections, errors, "
-         "producer-ids or created.",
+         "producer-ids or created. With topics: score,\nbytes, records, errors or total.",
          .texts = &command.sort},
         {"--count", "N", "list: show the first N rows (default 20).", .texts = &command.count},
         {"--nodes", NULL, "list: also show the connections between nodes, after all clients.",
          .flag = &command.shows_nodes},
-        {"--user", "NAME", "disconnect: select this user, without User:.", .texts = &command.user},
-        {"--client-id", "ID", "disconnect: select this client id, or with a final * this prefix.",
-         .texts = &command.client_id},
-        {"--ip", "ADDRESS", "disconnect: select this IP address.", .texts = &command.address},
+        {"--user", "NAME", "Select this user, without User:.", .texts = &command.user},
+        {"--client-id", "ID", "Select this client id, or with a final * this prefix.", .texts = &command.client_id},
+        {"--ip", "ADDRESS", "Select this IP address.", .texts = &command.address},
     };
     *cli = (struct cli){.usage = "ringmain client SUBCOMMAND [OPTION]...",
                         .timeout_help = "Wait at most MS milliseconds for each broker (default 10000).",
                         .examples = "  ringmain client list\n"
+                                    "  ringmain client list --topic orders\n"
+                                    "  ringmain client list --client-id backfill\n"
                                     "  ringmain client list --sort producer-ids --count 5 --json\n"
                                     "  ringmain client disconnect --user alice --ip 10.1.2.3\n",
                         CLI_OPTIONS(options),
@@ -453,10 +477,5 @@ int clients_command(int argc, char **argv)
     cli->timeout = cli->timeout != NULL ? cli->timeout : "10000";
     if (!cli_connect(cli))
         return CLI_FAILED;
-    command.clients.client = &cli->client;
-    command.clients.arena = &cli->arena;
-    command.clients.wants_controllers = true;
-    if (!clients_open(&command.clients))
-        return cli_finish(cli, cli_error("%s", cli->client.why));
     return cli_finish(cli, clients_subcommands[cli->subcommand].run(&command));
 }

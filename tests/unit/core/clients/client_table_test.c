@@ -152,10 +152,18 @@ static void a_new_client_is_named_without_memory(void **state)
     visit("10.0.0.2", "second", 0, CLIENT_ERRORS, 2);
     test_mem_fail_at(mem, 1);
     visit("10.0.0.3", "flood", 0, CLIENT_ERRORS, 100);
-    collect(CLIENT_SCORE);
+    collect(CLIENT_ERRORS);
     assert_string_equal(rows[0].key.client_id, "flood");
     assert_string_equal(rows[1].key.address, "");
     assert_int_equal(total(CLIENT_ERRORS), 103);
+}
+
+static void refused_clients_do_not_rank_above_a_flood(void **state)
+{
+    visit("10.0.0.1", "victim", 0, CLIENT_ERRORS, 3000);
+    visit("10.0.0.2", "flood", 0, CLIENT_BYTES_IN, 16000000);
+    collect(CLIENT_SCORE);
+    assert_string_equal(rows[0].key.client_id, "flood");
 }
 
 static void nodes_come_after_all_clients(void **state)
@@ -184,6 +192,7 @@ int main(void)
         TABLE_TEST(many_addresses_fit_into_650_kib_and_do_not_hide_a_flood),
         TABLE_TEST(open_connections_with_random_ids_are_one_row_beside_a_heavy_id),
         TABLE_TEST(a_new_client_is_named_without_memory),
+        TABLE_TEST(refused_clients_do_not_rank_above_a_flood),
         TABLE_TEST(nodes_come_after_all_clients),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
