@@ -427,6 +427,7 @@ static void count_appended(struct partition *partition, uint64_t bytes, uint64_t
 {
     struct metrics *metrics = partition->_context->metrics;
     partition->counts.bytes_in += bytes;
+    partition_counts_add_recent(&partition->counts, bytes, io_now_ns(partition_io(partition)));
     partition->counts.records_in += records;
     partition->counts.produce_count += batches;
     metrics_add(metrics, METRIC_BYTES_IN, bytes);

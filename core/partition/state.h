@@ -2,12 +2,32 @@
 #ifndef RINGMAIN_CORE_PARTITION_STATE_H
 #define RINGMAIN_CORE_PARTITION_STATE_H
 
+#include "core/clients/periods.h"
 #include "core/log/log.h"
 #include "core/partition/permits.h"
 
 struct partition_counts { /* for metrics, since the log was opened here */
     uint64_t bytes_in, records_in, bytes_out, produce_count, fetch_count;
+    int64_t period_end_ns;
+    uint64_t recent_bytes_in[CLIENT_PERIOD_COUNT];
 };
+
+static inline void partition_counts_add_recent(struct partition_counts *counts, uint64_t bytes, int64_t now_ns)
+{
+    if (UNLIKELY(now_ns >= counts->period_end_ns))
+        periods_shift(counts->recent_bytes_in, sizeof counts->recent_bytes_in, &counts->period_end_ns, now_ns);
+    counts->recent_bytes_in[0] += bytes;
+}
+
+/* Bytes per second in the last minute, rounded up. */
+static inline int64_t partition_counts_rate(struct partition_counts counts, int64_t now_ns)
+{
+    double bytes = 0;
+    partition_counts_add_recent(&counts, 0, now_ns);
+    for (int i = 0; i < CLIENT_PERIOD_COUNT; i++)
+        bytes += (double)counts.recent_bytes_in[i];
+    return bytes == 0 ? 0 : 1 + (int64_t)(bytes / periods_seconds(CLIENT_PERIOD_COUNT, counts.period_end_ns, now_ns));
+}
 
 struct partition_tiered {          /* remote_log.c, replication/tier */
     struct metrics_remote *counts; /* NULL until the first is counted */

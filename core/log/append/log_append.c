@@ -35,6 +35,14 @@ static bool log_postpones_roll(const struct log *log, const struct segment *segm
     return true;
 }
 
+/* DeleteRecords has passed most of the segment. Its space is freed only if new records do not keep it. The least size
+ * is that of segment.bytes, so a client that deletes each record causes no more rolls than that setting can. */
+static bool is_mostly_deleted(const struct log *log, const struct segment *segment, int64_t end_offset)
+{
+    enum { LEAST_BYTES = 1 << 20 };
+    return log->start_offset - segment->base_offset > end_offset - log->start_offset && segment->size >= LEAST_BYTES;
+}
+
 static bool must_roll(const struct log *log, const struct segment *segment, const struct batch_header *header,
                       int64_t base_offset, int64_t now_ms)
 {
@@ -48,6 +56,8 @@ static bool must_roll(const struct log *log, const struct segment *segment, cons
         segment->first_timestamp >= 0 ? newest_ms - segment->first_timestamp : now_ms - segment->created_ms;
     if (segment->size + (int64_t)header->size > log_phase_limit_bytes(log, config->segment_bytes) ||
         last_offset - segment->base_offset >= INT32_MAX) /* recovery takes a wider span for a jump */
+        return true;
+    if (UNLIKELY(log->start_offset > segment->base_offset) && is_mostly_deleted(log, segment, base_offset))
         return true;
     bool is_due =
         waited_ms > segment_ms(log) ||

@@ -27,7 +27,8 @@ struct found {
     int32_t partition;
     int dir;
     int64_t size_bytes, lag;
-    int64_t bytes_in, bytes_out; /* 0 unless the request asks for them */
+    int64_t bytes_in, bytes_out, bytes_in_rate; /* these and the next are 0 unless the request asks for them */
+    int32_t segment_count;
     bool is_future; /* a copy that moves here */
 };
 
@@ -106,8 +107,11 @@ static void listing_make(struct io_call *call)
                                                           .size_bytes = log_size_bytes(partition->log),
                                                           .lag = partition->leads ? 0 : partition->lag};
         if (gather->asked.ringmain_with_traffic) {
-            listing->items[listing->count - 1].bytes_in = (int64_t)partition->counts.bytes_in;
-            listing->items[listing->count - 1].bytes_out = (int64_t)partition->counts.bytes_out;
+            struct found *found = &listing->items[listing->count - 1];
+            found->bytes_in = (int64_t)partition->counts.bytes_in;
+            found->bytes_out = (int64_t)partition->counts.bytes_out;
+            found->bytes_in_rate = partition_counts_rate(partition->counts, io_now_ns(call->io));
+            found->segment_count = log_segment_count(partition->log);
         }
         if (partition_copy_of(partition, &copy))
             listing->items[listing->count++] = (struct found){.topic = slice_of(name, topic.length),
@@ -190,7 +194,9 @@ static bool fill_dir(struct gather *gather, dir_answer *dir, int index)
                                    .offset_lag = found->lag,
                                    .is_future_key = found->is_future,
                                    .ringmain_bytes_in = found->bytes_in,
-                                   .ringmain_bytes_out = found->bytes_out};
+                                   .ringmain_bytes_out = found->bytes_out,
+                                   .ringmain_bytes_in_rate = found->bytes_in_rate,
+                                   .ringmain_segment_count = found->segment_count};
         }
     }
     return true;

@@ -48,6 +48,7 @@ struct loss_partition {
     struct loss_limits limits;          /* only those that the change lowers */
     int64_t offsets[LOSS_OFFSET_COUNT]; /* -1: unknown */
     int64_t size_bytes;                 /* on the leader's disk; -1: unknown */
+    int32_t segment_count;              /* likewise; 0: unknown */
     int64_t segment_bytes, segment_ms;  /* before the change; -1: unknown */
 };
 
@@ -396,6 +397,7 @@ static void loss_take_sizes(struct loss_survey *survey, int32_t node, const stru
             bsearch(&wanted, survey->partitions, (size_t)survey->partition_count, sizeof wanted, loss_by_place);
         if (partition != NULL && partition->leader == node && !log->is_future_key) {
             partition->size_bytes = log->partition_size;
+            partition->segment_count = log->ringmain_segment_count;
             partition->is_led_by_ringmain = response->ringmain_has_traffic;
         }
     }
@@ -454,7 +456,7 @@ static bool loss_lacks_size(const struct loss_partition *partition)
 
 static bool loss_fits_in_segment(const struct loss_partition *partition)
 {
-    return loss_exceeds_in_part(partition) && partition->size_bytes > 0 &&
+    return loss_exceeds_in_part(partition) && partition->segment_count == 0 && partition->size_bytes > 0 &&
            partition->size_bytes <= partition->segment_bytes && partition->segment_ms > 0;
 }
 
@@ -470,8 +472,8 @@ static void loss_add_unfreed(struct retention_unfreed *unfreed, const struct los
     unfreed->largest_bytes = partition->size_bytes;
 }
 
-/* Kafka's protocol has no number of segments. A partition is taken to have one if it is not larger than segment.bytes
- * and its first record is not older than segment.ms. A failure here leaves the counts of records complete. */
+/* Only Ringmain reports the number of segments. Elsewhere a partition is taken to have one if it is not larger than
+ * segment.bytes and its first record is not older than segment.ms. A failure leaves the counts of records complete. */
 static void loss_find_unfreed(struct loss_survey *survey, struct offsets_item *items)
 {
     struct retention_unfreed *unfreed = &survey->loss.unfreed;
@@ -487,15 +489,16 @@ static void loss_find_unfreed(struct loss_survey *survey, struct offsets_item *i
         const struct loss_partition *partition = &survey->partitions[i];
         const int64_t *offsets = partition->offsets;
         empty_count += offsets[LOSS_START] >= 0 && offsets[LOSS_START] == offsets[LOSS_END];
+        if (partition->segment_count == 1 && loss_exceeds_in_part(partition))
+            loss_add_unfreed(unfreed, partition);
         if (loss_fits_in_segment(partition))
             items[query.count++] = (struct offsets_item){.topic = partition->topic,
                                                          .partition = partition->index,
                                                          .timestamp = MAX(now_ms - partition->segment_ms, 0),
                                                          .error = KAFKA_ERROR_LEADER_NOT_AVAILABLE};
     }
-    if (query.count == 0 || !offsets_wait(&query, &survey->cli->client))
-        return;
-    for (int32_t i = 0; i < survey->partition_count; i++) {
+    bool has_offsets = query.count > 0 && offsets_wait(&query, &survey->cli->client);
+    for (int32_t i = 0; has_offsets && i < survey->partition_count; i++) {
         const struct loss_partition *partition = &survey->partitions[i];
         const struct offsets_item *item = loss_fits_in_segment(partition) ? items++ : NULL;
         if (item != NULL && item->error == KAFKA_ERROR_NONE && item->offset >= 0 &&

@@ -352,15 +352,16 @@ static const struct {
       "--partitions --replication-factor --replica-assignment --config --if-not-exists --dry-run --validate",
       .ignored = "--throttle --force --yes", .changes = true},
      create},
-    {{"list", "[NAME]...", "List the topics with their numbers of partitions and their sizes.",
-      "--sort --growth --deleted --if-exists", .ignored = "--throttle --force --yes --dry-run --validate",
+    {{"list", "[NAME]...", "List the topics with their numbers of partitions, sizes and growth.",
+      "--sort --deleted --if-exists", .ignored = "--throttle --force --yes --dry-run --validate",
       .rules = {{RULE_EXCLUDES, "--deleted", "NAME"},
-                {RULE_EXCLUDES, "--sort --growth", "--deleted"},
+                {RULE_EXCLUDES, "--sort", "--deleted"},
                 {RULE_NEEDS, "--if-exists", "NAME"}},
       .synonyms = "ls",
-      .description = "A size counts all replicas on the brokers' disks, and needs Describe on the cluster. It begins\n"
-                     "with >= if a replica could not be measured. --json prints only the names, unless --sort or\n"
-                     "--growth is given.",
+      .description = "Size and growth count all replicas on the brokers' disks, and need Describe on the cluster.\n"
+                     "They begin with >= if a replica could not be measured. The growth is what was written in the\n"
+                     "last minute, without what was deleted. On Apache Kafka only --sort growth measures it, for two\n"
+                     "seconds. --json prints only the names, unless --sort is given.",
       .examples = "  ringmain topic list --sort size\n"},
      list},
     {{"describe", "[NAME]...", "Show the settings, and each partition's replicas and offsets.", "--if-exists",
@@ -428,8 +429,6 @@ int topic_command(int argc, char **argv)
          .flag = &options.if_exists},
         {"--deleted", NULL, "List the deleted topics that can be undeleted.", .flag = &options.lists_deleted},
         {"--sort", "COLUMN", "Sort by name, or by size or growth with the largest first.", .texts = &options.list.sort},
-        {"--growth", NULL, "Measure for two seconds how fast each topic is written, in all replicas.",
-         .flag = &options.list.measures_growth},
         {"--id", "ID", "Undelete the topic with this id, if several had the name.", .texts = &options.id},
         {"--before-offset", "N", "Delete the records before offset N.", .texts = &options.records.offset},
         {"--before-timestamp", "TIME", "Delete up to the first record at or after this time.",

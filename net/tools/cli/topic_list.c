@@ -8,7 +8,7 @@
 
 #include <math.h>
 
-enum list_detail { LIST_NAMES, LIST_SIZES, LIST_GROWTH };
+enum list_detail { LIST_NAMES, LIST_SIZES, LIST_MEASURED_GROWTH };
 
 /* ---- the order --------------------------------------------------------------------------------------------------- */
 
@@ -65,15 +65,12 @@ static struct json *list_json_row(const struct topic_size *size, enum list_detai
 {
     if (detail == LIST_NAMES)
         return cli_json_text(size->topic->name);
-    struct json *row = CLI_JSON_OBJECT({"name", cli_json_text(size->topic->name)},
-                                       {"partitions", cli_json_int(size->topic->partitions.count)},
-                                       {"size_bytes", list_json_amount(size->bytes)},
-                                       {"size_is_lower_bound", json_new_bool(size->bytes.is_lower_bound)});
-    if (detail == LIST_GROWTH) {
-        json_set(row, "growth_bytes_per_second", list_json_amount(size->growth));
-        json_set(row, "growth_is_lower_bound", json_new_bool(size->growth.is_lower_bound));
-    }
-    return row;
+    return CLI_JSON_OBJECT({"name", cli_json_text(size->topic->name)},
+                           {"partitions", cli_json_int(size->topic->partitions.count)},
+                           {"size_bytes", list_json_amount(size->bytes)},
+                           {"size_is_lower_bound", json_new_bool(size->bytes.is_lower_bound)},
+                           {"growth_bytes_per_second", list_json_amount(size->growth)},
+                           {"growth_is_lower_bound", json_new_bool(size->growth.is_lower_bound)});
 }
 
 static const char *list_amount_cell(char text[CLI_CELL_SIZE], struct topic_amount amount, const char *unit)
@@ -95,7 +92,7 @@ static void list_print_row(struct cli *cli, const struct cli_table *table, const
         list_amount_cell(growth, size->growth, "B/s written");
     CLI_ROW(table, cli_table_text(&cli->arena, size->topic->name),
             CLI_CELL("%d partition%s", count, count == 1 ? "" : "s"), detail >= LIST_SIZES ? bytes : NULL,
-            detail == LIST_GROWTH ? growth : NULL);
+            detail >= LIST_SIZES ? growth : NULL);
 }
 
 static struct cli_table list_table(const struct metadata_response *metadata, enum list_detail detail)
@@ -114,8 +111,8 @@ static struct cli_table list_table(const struct metadata_response *metadata, enu
 /* Scripts rely on the output of --json and of --list, so those have sizes only on request. */
 static enum list_detail list_detail_of(const struct cli *cli, const struct topic_list_options *options)
 {
-    if (options->measures_growth || list_find_order(options->sort)->compare == list_by_growth)
-        return LIST_GROWTH;
+    if (list_find_order(options->sort)->compare == list_by_growth)
+        return LIST_MEASURED_GROWTH;
     return options->sort == NULL && (cli->json || options->has_kafka_form) ? LIST_NAMES : LIST_SIZES;
 }
 
@@ -123,7 +120,8 @@ static enum list_detail list_detail_of(const struct cli *cli, const struct topic
 static struct topic_size *list_read(struct cli *cli, const struct metadata_response *metadata, enum list_detail detail)
 {
     if (detail != LIST_NAMES)
-        return detail == LIST_GROWTH ? topic_sizes_read_with_growth(cli, metadata) : topic_sizes_read(cli, metadata);
+        return detail == LIST_MEASURED_GROWTH ? topic_sizes_read_with_growth(cli, metadata)
+                                              : topic_sizes_read(cli, metadata);
     struct topic_size *sizes = ARENA_ARRAY(&cli->arena, struct topic_size, (size_t)metadata->topics.count + 1);
     if (sizes == NULL)
         cli_out_of_memory();

@@ -5,8 +5,7 @@
 #include "net/tools/cli/cli.h"
 
 struct topic_list_options {
-    const char *sort; /* NULL: not given */
-    bool measures_growth;
+    const char *sort;    /* NULL: not given */
     bool has_kafka_form; /* --list */
 };
 

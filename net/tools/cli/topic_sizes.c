@@ -19,6 +19,7 @@ struct sizes_log {
     bool is_future; /* the copy of a move to another log directory */
     bool has_counter;
     int64_t size_bytes, produced_bytes, time_ns;
+    int64_t produced_rate; /* in the last minute; negative: the broker keeps none */
 };
 
 struct sizes_broker {
@@ -35,6 +36,7 @@ struct sizes_survey {
         struct sizes_log *logs; /* sorted by sizes_by_place */
         int32_t count;
     } rounds[SIZES_ROUND_COUNT];
+    bool lacks_rate;
 };
 
 bool topic_sizes_are_allowed(struct cli *cli)
@@ -88,6 +90,8 @@ static void sizes_take_topic(struct sizes_survey *survey, enum sizes_round round
         log.is_future = reported->is_future_key;
         log.size_bytes = reported->partition_size;
         log.produced_bytes = reported->ringmain_bytes_in;
+        log.produced_rate = reported->ringmain_segment_count > 0 ? reported->ringmain_bytes_in_rate : -1;
+        survey->lacks_rate |= log.produced_rate < 0 && !log.is_future;
         if (log.size_bytes >= 0 && log.produced_bytes >= 0)
             ARRAY_APPEND(&survey->cli->arena, survey->rounds[round].logs, survey->rounds[round].count, &log);
     }
@@ -157,7 +161,9 @@ static const struct sizes_log *sizes_find(const struct sizes_survey *survey, enu
 /* What clients have written to this replica, in bytes per second. Negative: unknown. */
 static double sizes_produced_rate(const struct sizes_log *first, const struct sizes_log *second, int32_t leader)
 {
-    if (second->time_ns <= first->time_ns)
+    if (first != NULL && first->produced_rate >= 0)
+        return (double)first->produced_rate;
+    if (first == NULL || second == NULL || second->time_ns <= first->time_ns)
         return -1;
     int64_t bytes = first->has_counter        ? second->produced_bytes - first->produced_bytes
                     : first->broker == leader ? second->size_bytes - first->size_bytes
@@ -181,8 +187,7 @@ static void sizes_add_partition(const struct sizes_survey *survey, const sizes_p
         size->bytes.value += first != NULL ? (double)first->size_bytes : 0;
         size->bytes.value += future != NULL ? (double)future->size_bytes : 0;
         size->bytes.is_lower_bound |= first == NULL;
-        double produced =
-            first != NULL && second != NULL ? sizes_produced_rate(first, second, partition->leader_id) : -1;
+        double produced = sizes_produced_rate(first, second, partition->leader_id);
         rate += produced > 0 ? produced : 0;
         measured_count += produced >= 0;
     }
@@ -233,7 +238,7 @@ struct topic_size *topic_sizes_read_with_growth(struct cli *cli, const struct me
 {
     struct sizes_survey survey = {.cli = cli, .metadata = metadata};
     sizes_read_first(&survey);
-    if (survey.rounds[SIZES_FIRST].count > 0) {
+    if (survey.lacks_rate) {
         client_pause(&cli->client, SIZES_GROWTH_MS);
         sizes_read_round(&survey, SIZES_SECOND);
     }

@@ -3,8 +3,8 @@
  *   DescribeCluster, for the permission -> DescribeLogDirs to all brokers at once -> [a pause -> the same again]
  *
  * Both numbers count all replicas, and neither counts remote storage. The growth does not subtract what is deleted.
- * Ringmain reports the bytes produced to each replica. Apache Kafka does not, so there it is the change of the leader's
- * size, and is unknown for a partition that has become smaller.
+ * Ringmain reports the last minute's rate. Release 0.8 reports only a counter, so it needs a second sample. So does
+ * Apache Kafka, where the growth is the change of the leader's size, and is unknown for a partition that has shrunk.
  *
  * Thread: the command line's. Memory: cli->arena. Errors: what cannot be read makes a number a lower bound.
  */
@@ -23,8 +23,9 @@ struct topic_size {
     struct topic_amount bytes, growth; /* the growth is in bytes per second */
 };
 
-/* The result is in the order of the topics in the metadata. A growth that is not measured is
- * a lower bound of 0. Both warn of brokers that report nothing. NULL: out of memory, which has been printed. */
+/* The result is in the order of the topics in the metadata. Only the second function takes a second sample; a growth
+ * that is not known is a lower bound of 0. Both warn of brokers that report nothing. NULL: out of memory, which has
+ * been printed. */
 struct topic_size *topic_sizes_read(struct cli *cli, const struct metadata_response *metadata);
 struct topic_size *topic_sizes_read_with_growth(struct cli *cli, const struct metadata_response *metadata);
 /* Whether the user may send DescribeLogDirs, whose refusal a broker logs. True if that is not known. */

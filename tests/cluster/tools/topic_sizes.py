@@ -13,9 +13,12 @@ from typing import Any
 from tests.cluster.registry.console_actions import console_of
 from tests.cluster.registry.console_pages import run_copied
 from tests.cluster.tools.guards import HOUR_MS, produce_aged
+from tests.harness import frames
+from tests.harness.advice import advised
 from tests.harness.checks import difference, must, require, require_equal, wait_until
 from tests.harness.console_actions import ACTIONS, Dialog
 from tests.harness.monitoring import open_metrics_ports
+from tests.harness.named_client import Client, repeating
 from tests.harness.nodes import STABLE_LEADERS, Cluster
 from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.secure import secure
@@ -52,7 +55,7 @@ def writing(cluster: Cluster, topic: str) -> Iterator[None]:
 
     def write() -> None:
         while not stop.wait(0.3):
-            cluster.run("produce", topic, text=KILOBYTE)
+            cluster.run("produce", topic, text=KILOBYTE * 200)
 
     thread = threading.Thread(target=write)
     thread.start()
@@ -74,7 +77,7 @@ def check_sizes(cluster: Cluster) -> None:
 
     wait_until(is_exact, "the sizes count both replicas")
     shown = must(cluster, "topic", "list", "--timeout", "30000")
-    require(bool(re.fullmatch(r"archive +1 partition +0 B in all replicas\nbusy .*\nlarge +2 partitions +1.0 MB in all replicas\n", shown)), shown)
+    require(bool(re.fullmatch(r"archive +1 partition +0 B in all replicas .*\nbusy .*\nlarge +2 partitions +1.0 MB in all replicas .*\n", shown)), shown)
     require_equal("Kafka's form", must(cluster, "topics", "--list"), "archive  1 partition\nbusy     1 partition\nlarge    2 partitions\n")
     require_equal("the JSON without options", cluster.query("topic", "list"), ["archive", "busy", "large"])
     require_equal("a named topic", list(listed(cluster, "busy", "--sort", "name")), ["busy"])
@@ -82,7 +85,7 @@ def check_sizes(cluster: Cluster) -> None:
 
     def finds_the_writer() -> bool:
         growths = [(name, row["growth_bytes_per_second"]) for name, row in listed(cluster, "--sort", "growth").items()]
-        return growths[0][0] == "busy" and growths[0][1] > 0 and growths[1:] == [("large", 0), ("archive", 0)]
+        return growths[0][0] == "busy" and growths[0][1] > 0 and growths[2] == ("archive", 0)
 
     with writing(cluster, "busy"):
         wait_until(finds_the_writer, "the topic that is written comes first")
@@ -122,6 +125,9 @@ def check_one_segment(cluster: Cluster) -> None:
 @scenario(Tier.CI, nodes="Rbc,Rb", settings=STABLE_LEADERS)
 def topic_list_sorts_by_size_and_growth_and_outlasts_a_broker(cluster: Cluster) -> list[str]:
     check_sizes(cluster)
+    create(cluster, "burst", [600])
+    rate = listed(cluster, "burst", "--sort", "name")["burst"]["growth_bytes_per_second"]
+    require(2 * 600_000 / 60 <= rate <= 2 * 620_000 / 55, f"both replicas have grown by {rate} bytes per second in the last minute")
     other = cluster.node(2)
     cluster.assign("away", [2])
     cluster.excluded = [other]
@@ -132,10 +138,10 @@ def topic_list_sorts_by_size_and_growth_and_outlasts_a_broker(cluster: Cluster) 
         def has_bounds() -> bool:
             shown = must(cluster, "topic", "list")
             require(not re.search(r" \d[\d.]* .?B", shown), f"no size is exact: {shown}")
-            return bool(re.search(r"away +1 partition +size unknown\n.*\nlarge +2 partitions +>=5\d\d kB", shown, re.S))
+            return bool(re.search(r"away +1 partition +size unknown +growth unknown\n.*\nlarge +2 partitions +>=5\d\d kB", shown, re.S))
 
         wait_until(has_bounds, "the sizes are lower bounds")
-    away = listed(cluster, "away", "--growth")["away"]
+    away = listed(cluster, "away", "--sort", "growth")["away"]
     return difference("a topic without a broker", [away["size_bytes"], away["growth_bytes_per_second"]], [None, None])
 
 
@@ -147,7 +153,7 @@ def topic_list_works_without_describe_on_the_cluster(cluster: Cluster) -> list[s
     bob = security.client("bob", cluster.query("user", "set", "bob", "--generate-password")["password"])
     must(cluster, "acl", "add", "--allow-principal", "User:bob", "--operation", "Describe", "--topic", "orders")
     wait_until(lambda: "orders" in security.run(bob, "topic", "list").stdout, "bob sees the topic")
-    done = security.run(bob, "topic", "list", "--growth")
+    done = security.run(bob, "topic", "list")
     require(done.returncode == 0 and "Describe on the cluster" in done.stderr, done.stderr)
     require("DescribeLogDirs" not in cluster.node(1).log(), "no denied access is logged")
     return difference("the row", done.stdout.split(), "orders 1 partition size unknown growth unknown".split())
@@ -156,6 +162,22 @@ def topic_list_works_without_describe_on_the_cluster(cluster: Cluster) -> list[s
 @scenario(Tier.CI, nodes="Rbc", settings=PROMPT_RETENTION)
 def a_lower_retention_that_frees_nothing_names_the_command_that_does(cluster: Cluster) -> list[str]:
     check_one_segment(cluster)
+    create(cluster, "trimmed", [2500, 200], "--config", "segment.bytes=1048576")
+    message = cluster.run("topic", "delete-records", "trimmed", "--before-offset", "100").stderr
+    require("in trimmed-1, which has only one segment" in message, message)
+    subprocess.run([cluster.binary, *advised(message, "topic delete-records")], check=True, capture_output=True, timeout=60)
+    wait_until(lambda: stored_bytes(cluster, "trimmed-1") == 0, "the advice of delete-records frees the partition")
+    return []
+
+
+@scenario(Tier.CI, nodes="Rbc,Rb", settings=STABLE_LEADERS | PROMPT_RETENTION | {"log.retention.check.interval.ms": "1000"})
+def deleting_all_records_frees_a_single_segment_that_is_being_written(cluster: Cluster) -> list[str]:
+    create(cluster, "busy", [3000])
+    writer = Client(cluster.wait_for_leader("busy"), "writer")
+    with repeating(lambda: writer.produce(frames.batch(), "busy", acks=-1)) as counts:
+        wait_until(lambda: counts[0] > 0, "the writer has begun")
+        must(cluster, "topic", "delete-records", "busy", "--all")
+        wait_until(lambda: not any(any(node.data.glob(f"busy-0/{0:020}.log*")) for node in cluster.brokers), "both replicas free the segment")
     return []
 
 

@@ -25,7 +25,9 @@ WIRE_SCHEMA(describe_log_dirs_request, DescribeLogDirsRequest, 35, 1, 5, 2)
     ONE(M, i64, offset_lag, 0, LAST, NEVER, UNTAGGED, 0)                                 \
     ONE(M, bool, is_future_key, 0, LAST, NEVER, UNTAGGED, 0)                             \
     ONE(M, i64, ringmain_bytes_in, 2, LAST, NEVER, 1000, 0)                              \
-    ONE(M, i64, ringmain_bytes_out, 2, LAST, NEVER, 1001, 0)
+    ONE(M, i64, ringmain_bytes_out, 2, LAST, NEVER, 1001, 0)                             \
+    ONE(M, i64, ringmain_bytes_in_rate, 2, LAST, NEVER, 1002, 0)                         \
+    ONE(M, i32, ringmain_segment_count, 2, LAST, NEVER, 1003, 0)
 WIRE_STRUCT(describe_log_dirs_response_describe_log_dirs_partition, DESCRIBE_LOG_DIRS_RESPONSE_DESCRIBE_LOG_DIRS_PARTITION)
 
 #define DESCRIBE_LOG_DIRS_RESPONSE_DESCRIBE_LOG_DIRS_TOPIC(ONE, LIST, MANY, PART, M)                      \

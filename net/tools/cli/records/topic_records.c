@@ -5,17 +5,20 @@
 #include "net/tools/cli/admin_commands.h"
 #include "net/tools/cli/group/group_view.h"
 #include "net/tools/cli/options/values.h"
+#include "net/tools/cli/table.h"
+#include "net/tools/cli/topic_sizes.h"
 
 typedef struct delete_records_request_delete_records_partition records_partition;
 typedef struct delete_records_response_delete_records_partition_result records_result;
 
-enum { RECORDS_LATEST = -1, RECORDS_EARLIEST = -2, RECORDS_WINDOW_GROWTH = 8 };
+enum { RECORDS_LATEST = -1, RECORDS_EARLIEST = -2, RECORDS_WINDOW_GROWTH = 8, RECORDS_RETRY_MS = 200 };
 
 struct records_deletion {
     struct group_view view; /* `chosen` of a partition is its new log start offset */
     int64_t *old_starts;
     int16_t *errors;
     int64_t offset, timestamp; /* -1: not given */
+    bool deletes_all;          /* neither is given, and it is no dry run */
 };
 
 /* The records before a partition's new start, which are read backward in windows until one is known to be old. */
@@ -115,9 +118,14 @@ static bool records_choose(struct records_deletion *deletion)
             one->chosen = deletion->offset;
         else if (deletion->timestamp < 0 || one->chosen == GROUP_NO_RECORD)
             one->chosen = one->end;
+        /* A new leader tells no end offset until its followers have caught up, which a full disk prevents. */
+        if (deletion->deletes_all && one->end < 0 && deletion->old_starts[i] >= 0) {
+            one->chosen = RECORDS_LATEST;
+            continue;
+        }
         if (one->end < 0 || one->chosen < 0 || deletion->old_starts[i] < 0)
-            return cli_error("The offsets of %.*s-%d are unknown: it has no leader, or you may not describe it. "
-                             "Nothing was deleted.",
+            return cli_error("The offsets of %.*s-%d are unknown: it has no leader, its followers are behind a new "
+                             "leader, or you may not describe it. Nothing was deleted.",
                              SLICE_ARG(one->topic), one->partition);
         if (one->chosen > one->end)
             return cli_error("%.*s-%d ends at offset %lld, before offset %lld. Nothing was deleted.",
@@ -252,7 +260,7 @@ static void records_delete_at(struct records_deletion *deletion, int32_t leader,
     const struct delete_records_request request = {.topics = {&topic, 1}, .timeout_ms = view->cli->client.timeout_ms};
     struct delete_records_response response;
     for (int32_t i = 0; i < view->count; i++)
-        if (view->items[i].leader == leader) {
+        if (view->items[i].leader == leader && deletion->errors[i] == KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER) {
             partitions[topic.partitions.count++] =
                 (records_partition){.partition_index = view->items[i].partition, .offset = view->items[i].chosen};
             deletion->errors[i] = KAFKA_ERROR_NETWORK_EXCEPTION;
@@ -264,15 +272,98 @@ static void records_delete_at(struct records_deletion *deletion, int32_t leader,
             records_take_result(deletion, &response.topics.items[t].partitions.items[p]);
 }
 
-static bool records_delete(struct records_deletion *deletion)
+static bool records_needs_a_leader(const struct records_deletion *deletion)
 {
-    const struct group_view *view = &deletion->view;
+    for (int32_t i = 0; i < deletion->view.count; i++)
+        if (deletion->errors[i] == KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER)
+            return true;
+    return false;
+}
+
+/* Without new metadata the leaders stay as they are. */
+static void records_find_leaders(struct group_view *view)
+{
+    struct metadata_response metadata;
+    if (client_metadata(&view->cli->client, &view->items[0].topic, 1, false, &metadata, &view->cli->arena) != ERR_OK ||
+        metadata.topics.count != 1 ||
+        !uuid_equal(metadata.topics.items[0].topic_id, view->metadata.topics.items[0].topic_id))
+        return;
+    view->metadata = metadata;
+    for (int32_t p = 0; p < metadata.topics.items[0].partitions.count; p++) {
+        const struct metadata_response_metadata_response_partition *partition =
+            &metadata.topics.items[0].partitions.items[p];
+        for (int32_t i = 0; i < view->count; i++)
+            if (view->items[i].partition == partition->partition_index)
+                view->items[i].leader = partition->leader_id;
+    }
+}
+
+/* For the partitions whose error is NOT_LEADER_OR_FOLLOWER. It may come again, because a full broker hands over its
+ * partitions as soon as the deletion has made room on another one. */
+static bool records_delete_at_leaders(struct records_deletion *deletion)
+{
+    struct group_view *view = &deletion->view;
+    struct client *client = &view->cli->client;
     records_partition *partitions = ARENA_ARRAY(&view->cli->arena, records_partition, (size_t)view->count);
+    int64_t until_ns = -1;
     if (partitions == NULL)
         return cli_out_of_memory();
-    for (int32_t i = 0; i < view->metadata.brokers.count; i++)
-        records_delete_at(deletion, view->metadata.brokers.items[i].node_id, partitions);
-    return true;
+    for (;;) {
+        for (int32_t i = 0; i < view->metadata.brokers.count; i++)
+            records_delete_at(deletion, view->metadata.brokers.items[i].node_id, partitions);
+        until_ns = until_ns < 0 ? io_now_ns(client->io) + client->timeout_ms * NS_PER_MS : until_ns;
+        if (!records_needs_a_leader(deletion) || client_gives_up(client, until_ns))
+            return true;
+        client_retry(client, RECORDS_RETRY_MS, until_ns, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
+        records_find_leaders(view);
+    }
+}
+
+/* Waits for those that were not known. An end offset that stays unknown is -1. */
+static bool records_read_ends_again(struct group_view *view)
+{
+    struct client *client = &view->cli->client;
+    int64_t until_ns = io_now_ns(client->io) + client->timeout_ms * NS_PER_MS;
+    for (;;) {
+        bool knows_all = true;
+        if (!group_ask_offsets(view, RECORDS_LATEST, false))
+            return false;
+        for (int32_t i = 0; i < view->count; i++)
+            knows_all &= view->items[i].end >= 0;
+        if (knows_all || client_gives_up(client, until_ns))
+            return true;
+        client_retry(client, RECORDS_RETRY_MS, until_ns, KAFKA_ERROR_OFFSET_NOT_AVAILABLE);
+        records_find_leaders(view);
+    }
+}
+
+/* A record that was appended or not yet committed during the deletion would keep its whole segment. The replicas have
+ * now ended that segment, so one more deletion is enough. */
+static bool records_delete_newer(struct records_deletion *deletion)
+{
+    struct group_view *view = &deletion->view;
+    for (int32_t i = 0; i < view->count; i++)
+        if (deletion->errors[i] != KAFKA_ERROR_NONE)
+            return true;
+    if (!records_read_ends_again(view))
+        return false;
+    for (struct group_position *one = view->items; one < view->items + view->count; one++) {
+        if (one->end < 0)
+            cli_error("Warning: %.*s-%d has records that are not committed yet. They keep their segment, so repeat "
+                      "this command when its followers have caught up.",
+                      SLICE_ARG(one->topic), one->partition);
+        if (one->end > one->chosen)
+            deletion->errors[one - view->items] = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+        one->chosen = one->end = MAX(one->chosen, one->end);
+    }
+    return records_delete_at_leaders(deletion);
+}
+
+static bool records_delete(struct records_deletion *deletion)
+{
+    for (int32_t i = 0; i < deletion->view.count; i++)
+        deletion->errors[i] = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+    return records_delete_at_leaders(deletion) && (!deletion->deletes_all || records_delete_newer(deletion));
 }
 
 static bool records_report_error(const struct group_position *one, int16_t error)
@@ -302,7 +393,7 @@ static bool records_report(const struct records_deletion *deletion, bool is_dry_
                                 {"topic", cli_json_text(one->topic)}, {"partition", cli_json_int(one->partition)},
                                 {"old_start", cli_json_int(deletion->old_starts[i])},
                                 {"new_start", has_failed ? json_new_null() : cli_json_int(one->chosen)},
-                                {"end", cli_json_int(one->end)},
+                                {"end", cli_json_known(one->end)},
                                 {"error", cli_json_word(has_failed ? kafka_error_name(deletion->errors[i]) : NULL)}));
         else if (!has_failed)
             printf("  %9d  %12lld  %12lld  %12lld\n", one->partition, (long long)deletion->old_starts[i],
@@ -315,6 +406,70 @@ static bool records_report(const struct records_deletion *deletion, bool is_dry_
     return ok;
 }
 
+struct records_unfreed {
+    int32_t count;
+    int32_t partition; /* one of them */
+};
+
+static bool records_deletes_a_part(const struct records_deletion *deletion, int32_t i)
+{
+    const struct group_position *one = &deletion->view.items[i];
+    return one->chosen > deletion->old_starts[i] && one->chosen < one->end;
+}
+
+/* Adds the partitions of this leader that have one segment, and keep some of its records. Only Ringmain tells that. */
+static void records_find_unfreed(const struct records_deletion *deletion, int32_t leader,
+                                 struct records_unfreed *unfreed)
+{
+    const struct group_view *view = &deletion->view;
+    struct arena *arena = &view->cli->arena;
+    struct describe_log_dirs_request_describable_log_dir_topic topic = {.topic = view->items[0].topic};
+    const struct describe_log_dirs_request request = {.topics = {&topic, 1}, .ringmain_with_traffic = true};
+    struct describe_log_dirs_response response;
+    for (int32_t i = 0; i < view->count; i++)
+        if (view->items[i].leader == leader && records_deletes_a_part(deletion, i))
+            ARRAY_APPEND(arena, topic.partitions.items, topic.partitions.count, &view->items[i].partition);
+    if (topic.partitions.count == 0 ||
+        client_call(&view->cli->client, leader, API_DESCRIBE_LOG_DIRS, &request, &response, arena) != ERR_OK)
+        return;
+    for (int32_t d = 0; d < response.results.count; d++)
+        for (int32_t t = 0; t < response.results.items[d].topics.count; t++) {
+            const struct describe_log_dirs_response_describe_log_dirs_topic *logs =
+                &response.results.items[d].topics.items[t];
+            for (int32_t p = 0; p < logs->partitions.count; p++)
+                if (logs->partitions.items[p].ringmain_segment_count == 1 && unfreed->count++ == 0)
+                    unfreed->partition = logs->partitions.items[p].partition_index;
+        }
+}
+
+/* Before the deletion, after which a partition with several segments may have only one left. */
+static struct records_unfreed records_count_unfreed(const struct records_deletion *deletion)
+{
+    const struct group_view *view = &deletion->view;
+    struct records_unfreed unfreed = {0};
+    bool deletes_a_part = false;
+    for (int32_t i = 0; i < view->count; i++)
+        deletes_a_part |= records_deletes_a_part(deletion, i);
+    if (!deletes_a_part || !topic_sizes_are_allowed(view->cli))
+        return unfreed;
+    for (int32_t i = 0; i < view->metadata.brokers.count; i++)
+        records_find_unfreed(deletion, view->metadata.brokers.items[i].node_id, &unfreed);
+    return unfreed;
+}
+
+static void records_warn_of_unfreed(const char *topic, struct records_unfreed unfreed)
+{
+    if (unfreed.count == 0)
+        return;
+    fflush(stdout);
+    cli_error("Warning: This frees no local space for now in %s-%d%s only one segment. A segment is deleted only with "
+              "all of its records. `ringmain topic delete-records %s --partition %d --all` deletes all records of that "
+              "partition.",
+              topic, unfreed.partition,
+              unfreed.count == 1 ? ", which has" : CLI_CELL(" and %d more, which have", unfreed.count - 1), topic,
+              unfreed.partition);
+}
+
 int topic_delete_records(struct cli *cli, const struct delete_records_options *options, bool is_dry_run)
 {
     struct records_deletion deletion = {.view.cli = cli, .offset = -1};
@@ -325,8 +480,15 @@ int topic_delete_records(struct cli *cli, const struct delete_records_options *o
         !cli_time_parse("--before-timestamp", options->timestamp, &before))
         return CLI_USAGE;
     deletion.timestamp = cli_time_ms(before, io_wall_ms(cli->client.io));
+    deletion.deletes_all = options->offset == NULL && options->timestamp == NULL && !is_dry_run;
     bool ok = records_read_partitions(&deletion, cli->words[1], (int32_t)partition) && records_choose(&deletion) &&
-              (deletion.timestamp < 0 || records_keep_tails(&deletion)) && (is_dry_run || records_delete(&deletion)) &&
-              records_report(&deletion, is_dry_run);
-    return ok ? CLI_OK : CLI_FAILED;
+              (deletion.timestamp < 0 || records_keep_tails(&deletion));
+    if (!ok)
+        return CLI_FAILED;
+    struct records_unfreed unfreed = records_count_unfreed(&deletion);
+    ok = is_dry_run || records_delete(&deletion);
+    if (!records_report(&deletion, is_dry_run) || !ok)
+        return CLI_FAILED;
+    records_warn_of_unfreed(cli->words[1], unfreed);
+    return CLI_OK;
 }

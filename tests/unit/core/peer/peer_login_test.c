@@ -8,6 +8,7 @@
 #include "core/peer/node_link.h"
 #include "core/peer/token_renewal.h"
 #include "core/wire/messages.h"
+#include "io/base/duration.h"
 #include "io/real/http/http_direct.h"
 #include "tests/support/marks.h"
 #include "tests/support/sim_broker.h"
@@ -22,7 +23,7 @@
 
 #define MODULES "org.apache.kafka.common.security."
 
-enum { SESSION_MS = 3000, TOKEN_MS = 100000, CALLS = 3, NS_PER_MS = 1000000 };
+enum { SESSION_MS = 3000, TOKEN_MS = 100000, CALLS = 3 };
 
 struct test_call {
     struct peer_call call;
