@@ -334,7 +334,7 @@ static void expect_honesty(const struct command *command)
     bool must_fail = fault.kind == FAULT_WRITE || fault.kind == FAULT_READ;
     if (got->code == CLI_OK && must_fail)
         wrong = "says success";
-    else if (got->code == CLI_OK && !is_same_output() && strstr(got->out, " size unknown\n") == NULL)
+    else if (got->code == CLI_OK && !is_same_output() && strstr(got->out, " size unknown ") == NULL)
         wrong = "says success, and its output is another one";
     else if (got->code != CLI_OK && fault.kind == FAULT_SHORT_WRITE)
         wrong = "gives up where it could go on";
