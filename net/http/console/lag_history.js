@@ -24,25 +24,30 @@ export class StuckPartitions {
   static BESIDE_MS = 6000;
   static ALONE_MS = 65000;
   static COMMITS = 3;
+  static SMALL_LAG = 10;
   previous = new Map(); // by topic and partition
 
   // offsets: the rows of api/group. Returns them with stuckMs, which is null unless the partition is stuck.
   add(offsets, nowMs) {
-    const {BESIDE_MS, ALONE_MS, COMMITS} = StuckPartitions, current = new Map(), commitsMs = new Map();
+    const {BESIDE_MS, ALONE_MS, COMMITS, SMALL_LAG} = StuckPartitions, current = new Map(), commitsMs = new Map();
     const keyOf = row => `${row.topic} ${row.partition}`;
     for (const row of offsets.filter(each => each.lag !== null && !each.unread_copy)) {
       const offset = row.end_offset - row.lag, hasLag = row.lag > 1, earlier = this.previous.get(keyOf(row));
       const hasCommitted = earlier !== undefined && earlier.offset !== offset;
       const commitsAfterMs = [...(hasCommitted ? [earlier.timeMs] : []), ...earlier?.commitsAfterMs ?? []].slice(0, COMMITS);
       const sinceMs = hasLag && earlier?.hasLag && !hasCommitted ? earlier.sinceMs : nowMs;
-      current.set(keyOf(row), {offset, hasLag, sinceMs, commitsAfterMs, timeMs: nowMs});
+      const isBehind = hasCommitted && (row.lag - SMALL_LAG) / 2 > offset - earlier.offset;
+      const backlogCommits = isBehind ? COMMITS : Math.max(0, (earlier?.backlogCommits ?? 0) - hasCommitted);
+      current.set(keyOf(row), {offset, hasLag, sinceMs, commitsAfterMs, backlogCommits, timeMs: nowMs});
       if (commitsAfterMs.length === COMMITS) commitsMs.set(row.topic, Math.min(nowMs - commitsAfterMs.at(-1), commitsMs.get(row.topic) ?? Infinity));
     }
     this.previous = current;
-    return offsets.map(row => {
+    const stalledMs = row => {
       const waitedMs = nowMs - (current.get(keyOf(row))?.sinceMs ?? nowMs);
-      const isStuck = waitedMs >= Math.min(ALONE_MS, Math.max(BESIDE_MS, commitsMs.get(row.topic) ?? Infinity));
-      return {...row, stuckMs: isStuck ? waitedMs : null};
-    });
+      return waitedMs >= Math.min(ALONE_MS, Math.max(BESIDE_MS, commitsMs.get(row.topic) ?? Infinity)) ? waitedMs : null;
+    };
+    const hasBacklog = row => row.lag > 1 && current.get(keyOf(row))?.backlogCommits > 0 && !stalledMs(row);
+    const isBusy = offsets.some(hasBacklog);
+    return offsets.map(row => ({...row, stuckMs: isBusy ? null : stalledMs(row)}));
   }
 }

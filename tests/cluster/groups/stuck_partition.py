@@ -18,19 +18,18 @@ from tests.harness.scenario import Need, Tier, scenario
 
 @contextlib.contextmanager
 def stuck_group(cluster: Cluster) -> Iterator[None]:
-    """The offset advances in partition 0, stays at 40 in partition 1, and has a lag of 1 in partition 2."""
+    """The offset keeps up in partition 0, stays at 40 in partition 1, and has a lag of 1 in partition 2."""
     cluster.create("orders", partitions=3, replicas=1)
     cluster.wait_for_leader("orders")
-    for partition, count in enumerate((5000, 1000, 41)):
+    for partition, count in enumerate((41, 1000, 41)):
         must(cluster, "produce", "orders", "--partition", str(partition), text="x\n" * count)
     commit_offset(cluster, "billing", "orders", 40)
     stop = threading.Event()
 
     def advance() -> None:
-        for offset in range(41, 5000):
-            if stop.wait(0.5):
-                return
-            cluster.run("group", "reset-offsets", "billing", "--topic", "orders:0", "--to-offset", str(offset))
+        while not stop.wait(0.5):
+            cluster.run("produce", "orders", "--partition", "0", text="x\n")
+            cluster.run("group", "reset-offsets", "billing", "--topic", "orders:0", "--to-latest")
 
     thread = threading.Thread(target=advance)
     thread.start()

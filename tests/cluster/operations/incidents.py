@@ -103,7 +103,7 @@ def a_consumer_lags(operator: Operator) -> None:
         with operator.running(CONSUMER, "billing-1"):
             wait_calmly(lambda: 1000 < operator.lag() < 3000, "the consumer has committed up to the record")
             lag, clients = operator.follow("A consumer lags", 0)
-        require(f"stuck in partition 1 at offset {POISON_OFFSET}" in lag, "the partition is named")
+        require(f"stuck in partition 1 at offset {POISON_OFFSET}" in lag.splitlines()[-1], "the partition is named")
         require(re.search(r"^produce +alice +shop .*^fetch +alice +billing-1 |^fetch +alice +billing-1 .*^produce +alice +shop ", clients, re.S | re.M) is not None,
                 "both clients are named")
         operator.follow("A consumer lags", 1)

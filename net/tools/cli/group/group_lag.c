@@ -170,12 +170,12 @@ static double lag_catch_up_seconds(const struct lag_row *row)
 }
 
 /* Null: the samples cannot tell. */
-static struct json *lag_json_stuck(const struct lag_trend *trend)
+static struct json *lag_json_stalled(const struct lag_trend *trend, bool are_listed)
 {
-    struct json *list = trend->has_rates || trend->stuck_count > 0 ? cli_json_array() : json_new_null();
+    struct json *list = trend->has_rates || trend->stalled_count > 0 ? cli_json_array() : json_new_null();
     for (int32_t i = 0; i < trend->partition_count; i++) {
         const struct lag_trend_partition *partition = &trend->partitions[i];
-        if (partition->is_stuck)
+        if (are_listed && partition->is_stalled)
             json_push(list, CLI_JSON_OBJECT({"partition", cli_json_int(partition->index)},
                                             {"offset", cli_json_int(partition->offset)},
                                             {"lag", cli_json_int(partition->lag)},
@@ -199,7 +199,8 @@ static struct json *lag_json_row(const struct lag_row *row)
         {"consumed_per_second", trend->has_rates ? cli_json_real(trend->consumed_rate) : json_new_null()},
         {"produced_per_second", trend->has_rates ? cli_json_real(trend->produced_rate) : json_new_null()},
         {"catch_up_seconds", seconds >= 0 ? cli_json_real(seconds) : json_new_null()},
-        {"stuck_partitions", lag_json_stuck(trend)});
+        {"stuck_partitions", lag_json_stalled(trend, trend->is_stuck)},
+        {"waiting_partitions", lag_json_stalled(trend, !trend->is_stuck)});
 }
 
 static const struct cli_table lag_table = {.gap = 1, .widths = {-24, -24, 7, 11, 11, 10, 10, 10}};
@@ -224,21 +225,21 @@ static const char *lag_stuck_remark(const struct lag_trend *trend, char *text, s
 {
     struct page page = {.text = text, .capacity = size};
     int named_count = 0;
-    if (trend->stuck_count == 0)
+    if (trend->stalled_count == 0)
         return NULL;
-    page_add(&page, " (stuck in partition%s", trend->stuck_count == 1 ? "" : "s");
+    page_add(&page, " (%s in partition%s", trend->is_stuck ? "stuck" : "waiting", trend->stalled_count == 1 ? "" : "s");
     for (int32_t i = 0; i < trend->partition_count && named_count < LAG_NAMED_PARTITIONS; i++) {
         const struct lag_trend_partition *partition = &trend->partitions[i];
-        if (!partition->is_stuck)
+        if (!partition->is_stalled)
             continue;
         page_add(&page, "%s %d", named_count++ == 0 ? "" : ",", partition->index);
-        if (trend->stuck_count == 1)
+        if (trend->stalled_count == 1)
             page_add(&page, " at offset %lld, for at least %lld s", (long long)partition->offset,
                      (long long)(partition->waited_ms / 1000));
     }
-    if (named_count < trend->stuck_count)
-        page_add(&page, " and %d more, which --json lists", trend->stuck_count - named_count);
-    page_add(&page, ")");
+    if (named_count < trend->stalled_count)
+        page_add(&page, " and %d more, which --json lists", trend->stalled_count - named_count);
+    page_add(&page, trend->is_stuck ? ")" : ", while it reads a backlog)");
     return text;
 }
 

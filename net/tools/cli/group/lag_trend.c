@@ -3,6 +3,7 @@
 #include <string.h>
 
 enum { TREND_WINDOW_MS = 60000, TREND_POINTS_LEAST = 3, TREND_POINT_MS = TREND_WINDOW_MS / (LAG_TREND_POINTS - 1) };
+enum { TREND_SMALL_LAG = 10 }; /* so many records may arrive by chance between two commits */
 
 static bool trend_has_lag(const struct lag_trend_partition *partition)
 {
@@ -18,6 +19,9 @@ static bool trend_follow(struct lag_trend_partition *partition, const struct lag
     partition->_commits_after_ms[0] = earlier_ms;
     memcpy(partition->_commits_after_ms + has_committed, earlier->_commits_after_ms,
            (size_t)(LAG_TREND_COMMITS - has_committed) * sizeof earlier_ms);
+    partition->_backlog_commits = earlier->_backlog_commits - (has_committed && earlier->_backlog_commits > 0);
+    if (has_committed && (partition->lag - TREND_SMALL_LAG) / 2 > partition->offset - earlier->offset)
+        partition->_backlog_commits = LAG_TREND_COMMITS;
     if (!has_committed && trend_has_lag(partition) && trend_has_lag(earlier))
         partition->waited_ms = earlier->waited_ms + now_ms - earlier_ms;
     return partition->offset >= earlier->offset && partition->offset + partition->lag >= earlier->offset + earlier->lag;
@@ -53,12 +57,15 @@ static int64_t trend_time_of_commits(const struct lag_trend *trend, int count)
 static void trend_find_stuck(struct lag_trend *trend)
 {
     int64_t commits_ms = trend_time_of_commits(trend, LAG_TREND_COMMITS);
+    bool has_backlog = false;
     for (int32_t i = 0; i < trend->partition_count; i++) {
         struct lag_trend_partition *partition = &trend->partitions[i];
-        partition->is_stuck = partition->waited_ms >= LAG_TREND_ALONE_MS ||
-                              (partition->waited_ms >= LAG_TREND_BESIDE_MS && partition->waited_ms >= commits_ms);
-        trend->stuck_count += partition->is_stuck;
+        partition->is_stalled = partition->waited_ms >= LAG_TREND_ALONE_MS ||
+                                (partition->waited_ms >= LAG_TREND_BESIDE_MS && partition->waited_ms >= commits_ms);
+        trend->stalled_count += partition->is_stalled;
+        has_backlog |= !partition->is_stalled && partition->_backlog_commits > 0 && trend_has_lag(partition);
     }
+    trend->is_stuck = trend->stalled_count > 0 && !has_backlog;
 }
 
 static struct lag_trend_point trend_point_of(const struct lag_trend *trend)
@@ -85,7 +92,7 @@ static void trend_keep_points(struct lag_trend *trend, const struct lag_trend *b
         trend->_points[trend->_point_count++] = trend_point_of(before);
 }
 
-/* Less evidence is needed to withhold an estimate than to call a partition stuck. */
+/* Less evidence is needed to withhold an estimate than to call a partition stalled. */
 static bool trend_advances_everywhere(const struct lag_trend *trend)
 {
     int64_t commits_ms = trend_time_of_commits(trend, LAG_TREND_COMMITS - 1);
@@ -93,7 +100,7 @@ static bool trend_advances_everywhere(const struct lag_trend *trend)
     for (int32_t i = 0; i < trend->partition_count; i++)
         if (trend->partitions[i].waited_ms >= commits_ms || trend->partitions[i].waited_ms >= window_ms)
             return false;
-    return trend->stuck_count == 0;
+    return trend->stalled_count == 0;
 }
 
 static void trend_estimate(struct lag_trend *trend)

@@ -3,10 +3,13 @@
  *
  * A partition waits while it has a lag and its offset stays the same. A lag of 1 does not count, because a consumer
  * that has read everything may stay before a transaction marker. The commit interval is not known, so a partition is
- * stuck when it has waited
+ * stalled when it has waited
  *
  *   - for LAG_TREND_BESIDE_MS, and another partition has committed LAG_TREND_COMMITS times meanwhile, or
  *   - for LAG_TREND_ALONE_MS, which exceeds the default commit intervals of consumers, Kafka Streams and Connect.
+ *
+ * A consumer may read one partition's backlog before the next. So the stalled partitions are stuck only if no other one
+ * has a backlog, which is a lag of more than two commits' worth after one of its last LAG_TREND_COMMITS commits.
  *
  * net/http/console/lag_history.js has the same rules. Pure. Memory: the caller's.
  */
@@ -23,8 +26,9 @@ struct lag_trend_partition {
     int64_t offset, lag;
     /* Set by lag_trend_update: */
     int64_t waited_ms;
-    bool is_stuck;
+    bool is_stalled;
     int _commit_count;
+    int _backlog_commits;                         /* until it no longer counts as having a backlog */
     int64_t _commits_after_ms[LAG_TREND_COMMITS]; /* the times of the samples before its commits, newest first */
 };
 
@@ -34,7 +38,8 @@ struct lag_trend {
     struct lag_trend_partition *partitions; /* those whose lag is known, by ascending index */
     int32_t partition_count;
     /* Set by lag_trend_update: */
-    int32_t stuck_count;
+    int32_t stalled_count;
+    bool is_stuck; /* in the stalled partitions */
     bool has_rates;
     double consumed_rate, produced_rate; /* records per second, over a minute or three intervals if that is longer */
     double catch_up_seconds;             /* negative: the lag is not shrinking, or a partition does not advance */

@@ -37,15 +37,52 @@ static const struct lag_trend *sample(struct watch *watch, int64_t now_ms)
     return &watch->trends[at];
 }
 
-static void a_stuck_partition_is_named_and_no_time_is_estimated(void **state)
+static void a_stalled_partition_is_named_and_no_time_is_estimated(void **state)
 {
     struct watch watch = {.readers = {{100000, 5, 50, 5000}, {100, 5, 0, 5000}, {0, 5, 50, 5000}}};
     for (int64_t ms = 0; ms < 300000; ms += 6000) {
         const struct lag_trend *trend = sample(&watch, ms);
         assert_true(trend->catch_up_seconds < 0);
-        assert_int_equal(trend->stuck_count, ms >= 18000);
-        assert_int_equal(trend->partitions[1].is_stuck, ms >= 18000);
+        assert_int_equal(trend->stalled_count, ms >= 18000);
+        assert_int_equal(trend->partitions[1].is_stalled, ms >= 18000);
         assert_int_equal(trend->partitions[1].waited_ms, ms);
+    }
+}
+
+static void a_partition_is_stuck_beside_others_that_keep_up(void **state)
+{
+    struct watch watch = {.readers = {{0, 1, 50, 5000}, {100, 5, 0, 5000}, {0, 500, 5000, 5000}}};
+    for (int64_t ms = 0; ms < 300000; ms += 3000)
+        assert_int_equal(sample(&watch, ms)->is_stuck, ms >= 15000);
+}
+
+/* The Java consumer returns all that it has fetched of one partition before any record of the next. */
+static void a_consumer_that_reads_one_backlog_after_the_other_is_not_stuck(void **state)
+{
+    enum { COMMIT_MS = 5000 };
+    for (uint64_t seed = 0; seed < 200; seed++) {
+        struct prng prng;
+        struct lag_trend_partition partitions[2][PARTITION_COUNT];
+        struct lag_trend trends[2];
+        int64_t offsets[PARTITION_COUNT] = {0}, committed[PARTITION_COUNT] = {0};
+        prng_seed(&prng, seed);
+        int64_t rate = prng_between(&prng, 1, 200), fetched = prng_between(&prng, 100, 30000),
+                end = 4 * fetched + 100 * rate;
+        int64_t interval_ms = 1000 * prng_between(&prng, 1, 10), count = 0;
+        for (int64_t ms = 0, read = 0; ms < 600000 && read < 9 * fetched; ms += 1000) {
+            for (int64_t i = 0; i < rate; i++, read++)
+                offsets[read / fetched % PARTITION_COUNT]++;
+            if (ms % COMMIT_MS == 0)
+                memcpy(committed, offsets, sizeof offsets);
+            if (ms % interval_ms != 0)
+                continue;
+            int at = (int)(count++ % 2);
+            for (int32_t i = 0; i < PARTITION_COUNT; i++)
+                partitions[at][i] = (struct lag_trend_partition){i, committed[i], .lag = end - committed[i]};
+            trends[at] = (struct lag_trend){ms, partitions[at], .partition_count = PARTITION_COUNT};
+            lag_trend_update(&trends[at], count > 1 ? &trends[1 - at] : NULL);
+            assert_false(trends[at].is_stuck);
+        }
     }
 }
 
@@ -56,7 +93,7 @@ static void the_estimate_ends_when_a_partition_stops_and_returns_with_it(void **
         assert_int_equal(sample(&watch, ms)->catch_up_seconds > 0, ms > 0 && ms < 40000);
     watch.readers[1].stops_ms = 0;
     const struct lag_trend *trend = sample(&watch, 65000);
-    assert_int_equal(trend->stuck_count, 0);
+    assert_int_equal(trend->stalled_count, 0);
     assert_true(trend->catch_up_seconds > 0);
 }
 
@@ -64,7 +101,7 @@ static void a_group_that_commits_nowhere_is_stuck_after_a_longer_time(void **sta
 {
     struct watch watch = {.readers = {{2, 0, 0, 5000}, {0, 0, 0, 5000}, {1, 0, 0, 5000}}};
     for (int64_t ms = 0; ms < 300000; ms += 5000)
-        assert_int_equal(sample(&watch, ms)->stuck_count, ms >= LAG_TREND_ALONE_MS);
+        assert_int_equal(sample(&watch, ms)->is_stuck, ms >= LAG_TREND_ALONE_MS);
 }
 
 static void a_lag_of_one_behind_a_marker_is_not_stuck(void **state)
@@ -72,7 +109,7 @@ static void a_lag_of_one_behind_a_marker_is_not_stuck(void **state)
     struct watch watch = {.readers = {{100000, 5, 50, 1000}, {1, 0, 0, 1000}, {0, 0, 0, 1000}}};
     for (int64_t ms = 0; ms < 300000; ms += 1000) {
         const struct lag_trend *trend = sample(&watch, ms);
-        assert_int_equal(trend->stuck_count, 0);
+        assert_int_equal(trend->stalled_count, 0);
         assert_int_equal(trend->catch_up_seconds > 0, ms > 0);
     }
 }
@@ -96,7 +133,7 @@ static void healthy_consumers_raise_no_alarm_at_any_interval(void **state)
         if (commit_ms == 5000) /* beside a consumer that commits after each poll */
             watch.readers[0].commit_ms = 100;
         for (int64_t ms = 0; ms < 400000; ms += interval_ms)
-            assert_int_equal(sample(&watch, ms)->stuck_count, 0);
+            assert_int_equal(sample(&watch, ms)->stalled_count, 0);
     }
 }
 
@@ -125,7 +162,9 @@ static void the_rates_begin_again_after_a_reset(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_stuck_partition_is_named_and_no_time_is_estimated),
+        cmocka_unit_test(a_stalled_partition_is_named_and_no_time_is_estimated),
+        cmocka_unit_test(a_partition_is_stuck_beside_others_that_keep_up),
+        cmocka_unit_test(a_consumer_that_reads_one_backlog_after_the_other_is_not_stuck),
         cmocka_unit_test(the_estimate_ends_when_a_partition_stops_and_returns_with_it),
         cmocka_unit_test(a_group_that_commits_nowhere_is_stuck_after_a_longer_time),
         cmocka_unit_test(a_lag_of_one_behind_a_marker_is_not_stuck),
