@@ -280,14 +280,15 @@ static bool records_needs_a_leader(const struct records_deletion *deletion)
     return false;
 }
 
-/* Without new metadata the leaders stay as they are. */
-static void records_find_leaders(struct group_view *view)
+/* Without new metadata the leaders stay as they are. False: the name belongs to another topic now. */
+static bool records_find_leaders(struct group_view *view)
 {
     struct metadata_response metadata;
     if (client_metadata(&view->cli->client, &view->items[0].topic, 1, false, &metadata, &view->cli->arena) != ERR_OK ||
-        metadata.topics.count != 1 ||
-        !uuid_equal(metadata.topics.items[0].topic_id, view->metadata.topics.items[0].topic_id))
-        return;
+        metadata.topics.count != 1)
+        return true;
+    if (!uuid_equal(metadata.topics.items[0].topic_id, view->metadata.topics.items[0].topic_id))
+        return cli_error("The topic %.*s has been deleted meanwhile.", SLICE_ARG(view->items[0].topic));
     view->metadata = metadata;
     for (int32_t p = 0; p < metadata.topics.items[0].partitions.count; p++) {
         const struct metadata_response_metadata_response_partition *partition =
@@ -296,6 +297,7 @@ static void records_find_leaders(struct group_view *view)
             if (view->items[i].partition == partition->partition_index)
                 view->items[i].leader = partition->leader_id;
     }
+    return true;
 }
 
 /* For the partitions whose error is NOT_LEADER_OR_FOLLOWER. It may come again, because a full broker hands over its
@@ -315,15 +317,22 @@ static bool records_delete_at_leaders(struct records_deletion *deletion)
         if (!records_needs_a_leader(deletion) || client_gives_up(client, until_ns))
             return true;
         client_retry(client, RECORDS_RETRY_MS, until_ns, KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER);
-        records_find_leaders(view);
+        if (!records_find_leaders(view))
+            return false;
+        /* A new leader's high watermark may be below that of the old one. */
+        for (int32_t i = 0; deletion->deletes_all && i < view->count; i++)
+            if (deletion->errors[i] == KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER)
+                view->items[i].chosen = RECORDS_LATEST;
     }
 }
 
-/* Waits for those that were not known. An end offset that stays unknown is -1. */
+/* An end offset that is still unknown at the timeout is -1. */
 static bool records_read_ends_again(struct group_view *view)
 {
     struct client *client = &view->cli->client;
     int64_t until_ns = io_now_ns(client->io) + client->timeout_ms * NS_PER_MS;
+    for (int32_t i = 0; i < view->count; i++)
+        view->items[i].end = -1;
     for (;;) {
         bool knows_all = true;
         if (!group_ask_offsets(view, RECORDS_LATEST, false))
@@ -333,7 +342,8 @@ static bool records_read_ends_again(struct group_view *view)
         if (knows_all || client_gives_up(client, until_ns))
             return true;
         client_retry(client, RECORDS_RETRY_MS, until_ns, KAFKA_ERROR_OFFSET_NOT_AVAILABLE);
-        records_find_leaders(view);
+        if (!records_find_leaders(view))
+            return false;
     }
 }
 
@@ -343,7 +353,7 @@ static bool records_delete_newer(struct records_deletion *deletion)
 {
     struct group_view *view = &deletion->view;
     for (int32_t i = 0; i < view->count; i++)
-        if (deletion->errors[i] != KAFKA_ERROR_NONE)
+        if (deletion->errors[i] != KAFKA_ERROR_NONE && deletion->errors[i] != KAFKA_ERROR_REQUEST_TIMED_OUT)
             return true;
     if (!records_read_ends_again(view))
         return false;
@@ -354,7 +364,7 @@ static bool records_delete_newer(struct records_deletion *deletion)
                       SLICE_ARG(one->topic), one->partition);
         if (one->end > one->chosen)
             deletion->errors[one - view->items] = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
-        one->chosen = one->end = MAX(one->chosen, one->end);
+        one->chosen = MAX(one->chosen, one->end);
     }
     return records_delete_at_leaders(deletion);
 }
@@ -396,8 +406,8 @@ static bool records_report(const struct records_deletion *deletion, bool is_dry_
                                 {"end", cli_json_known(one->end)},
                                 {"error", cli_json_word(has_failed ? kafka_error_name(deletion->errors[i]) : NULL)}));
         else if (!has_failed)
-            printf("  %9d  %12lld  %12lld  %12lld\n", one->partition, (long long)deletion->old_starts[i],
-                   (long long)one->chosen, (long long)one->end);
+            printf("  %9d  %12lld  %12lld  %12s\n", one->partition, (long long)deletion->old_starts[i],
+                   (long long)one->chosen, GROUP_KNOWN_CELL(one->end));
     }
     if (view->cli->json)
         cli_print_json(list);
