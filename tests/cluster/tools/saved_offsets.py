@@ -77,6 +77,7 @@ def check_bad_files(cluster: Cluster) -> None:
     wait_until(lambda: "AUTHORIZATION" in cluster.run(*preview, "locked", text="orders,0,0").stderr, "the group's ACL applies")
     for text, names, error in BAD_FILES:
         refused(cluster, f"{names} --from-file -", error, text)
+    refused(cluster, "a --from-file - --topic orders", "has no partition 11", "orders,0,9\norders,11,7\n")
     require_equal("the offsets after bad files", saved(cluster, "a", "b"), SAVED)
     require_equal("a confirmed name", reset(cluster, "a --from-file - --topic 7 --export", "orders,0,9\n7,0,0\n"), "7,0,0\n")
 

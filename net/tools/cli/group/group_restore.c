@@ -96,8 +96,10 @@ static bool group_restore_choose(struct group_restore *restore, struct group_vie
     view->coordinator = known.coordinator;
     for (const struct offsets_csv_row *row = rows; row < rows + count; row++) {
         const struct group_position *old = group_find_position(&known, row->topic, row->partition);
-        if (old == NULL && restore->options->topic_count > 0)
-            continue;
+        const listed_topic *topic = group_find_topic(view, row->topic, UUID_ZERO);
+        if (old == NULL && restore->options->topic_count > 0 &&
+            (topic == NULL || row->partition < topic->partitions.count))
+            continue; /* the way to restore a file that names a deleted topic */
         if (!group_restore_check_row(restore, view, row))
             return false;
         struct group_position *position = group_add_position(view, row->topic, UUID_ZERO, row->partition);

@@ -108,7 +108,8 @@ static bool scripts_consume(struct parser *parser)
     if (!scripts_uses(parser, "--topic"))
         return !scripts_uses(parser, "-C -t") || parser_has_any(parser, "--isolation --share") ||
                parser_set(parser, "--isolation", "committed");
-    cli->has_default_start = !parser_has_any(parser, "--beginning --end --offset --timestamp --last --share --exit");
+    cli->has_default_start =
+        !parser_has_any(parser, "--beginning --end --offset --timestamp --last --share --exit --until");
     return (!cli->has_default_start || parser_set(parser, "--end", NULL)) &&
            (parser_has_any(parser, "--format --json --formatter-property") ||
             parser_set(parser, "--formatter-property", "print.value=true"));
@@ -167,7 +168,7 @@ static const struct script {
 } scripts[] = {
     {"produce", scripts_produce, NULL},
     {"consume", scripts_consume,
-     "With --topic and without --exit, it starts at the end by default, as Kafka's script does.\n"
+     "With --topic and without --exit or --until, it starts at the end by default, as Kafka's script does.\n"
      "With -t or -C, the default is --isolation committed, as in kcat."},
     {"group", scripts_group, "As in Kafka, --reset-offsets changes nothing without --execute."},
     {"config", scripts_config, NULL},
