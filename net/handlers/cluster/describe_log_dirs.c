@@ -28,7 +28,7 @@ struct found {
     int dir;
     int64_t size_bytes, lag;
     int64_t bytes_in, bytes_out, bytes_in_rate; /* these and the next are 0 unless the request asks for them */
-    int32_t segment_count;
+    int32_t segment_count; /* older records in remote storage count as one more */
     bool is_future; /* a copy that moves here */
 };
 
@@ -111,7 +111,8 @@ static void listing_make(struct io_call *call)
             found->bytes_in = (int64_t)partition->counts.bytes_in;
             found->bytes_out = (int64_t)partition->counts.bytes_out;
             found->bytes_in_rate = partition_counts_rate(partition->counts, io_now_ns(call->io));
-            found->segment_count = log_segment_count(partition->log);
+            found->segment_count = log_segment_count(partition->log) +
+                                   (log_start_offset(partition->log) < log_local_start_offset(partition->log));
         }
         if (partition_copy_of(partition, &copy))
             listing->items[listing->count++] = (struct found){.topic = slice_of(name, topic.length),

@@ -7,6 +7,7 @@ import re
 import shlex
 import subprocess
 import threading
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -17,6 +18,7 @@ from tests.harness import frames
 from tests.harness.advice import advised
 from tests.harness.checks import difference, must, require, require_equal, wait_until
 from tests.harness.console_actions import ACTIONS, Dialog
+from tests.harness.drives import drives, use_of
 from tests.harness.monitoring import open_metrics_ports
 from tests.harness.named_client import Client, repeating
 from tests.harness.nodes import STABLE_LEADERS, Cluster
@@ -24,6 +26,7 @@ from tests.harness.scenario import Need, Tier, scenario
 from tests.harness.secure import secure
 
 PROMPT_RETENTION = {"log.retention.check.interval.ms": "100", "log.segment.delete.delay.ms": "0", "log.initial.task.delay.ms": "0"}
+TWO_IN_SYNC = {"min.insync.replicas": "2"}
 KILOBYTE = "x" * 999 + "\n"
 ONE_SEGMENT = "to have only one segment"
 
@@ -179,6 +182,31 @@ def deleting_all_records_frees_a_single_segment_that_is_being_written(cluster: C
         must(cluster, "topic", "delete-records", "busy", "--all")
         wait_until(lambda: not any(any(node.data.glob(f"busy-0/{0:020}.log*")) for node in cluster.brokers), "both replicas free the segment")
     return []
+
+
+def delete_all_from_full_disks(cluster: Cluster, megabytes: tuple[int, ...]) -> list[str]:
+    """Followers that are full leave their leaders with records above the high watermark."""
+    with drives(cluster, *([size] for size in megabytes)) as paths:
+        cluster.start()
+        cluster.assign("logs", [node.id for node in cluster.nodes])
+        batch, writers = frames.random_batch(200_000), [Client(node, "writer") for node in cluster.nodes]
+        with repeating(lambda: [writer.produce(batch, "logs") for writer in writers]):
+            wait_until(lambda: any("directory is full" in node.log() for node in cluster.nodes), "a disk is full")
+            time.sleep(3)  # The leader goes on if it has room.
+        done = cluster.run("topic", "delete-records", "logs", "--all", seconds=120)
+        require(done.returncode == 0 and "not committed" not in done.stderr, f"the deletion is complete: {done}")
+        wait_until(lambda: max(map(use_of, paths)) < 0.3, "every replica has freed its segment")
+    return []
+
+
+@scenario(Tier.PRODUCT, needs=[Need.NAMESPACES], nodes="Rbc,Rb", settings=PROMPT_RETENTION | TWO_IN_SYNC, start=False)
+def deleting_all_records_frees_the_leader_of_a_full_follower(cluster: Cluster) -> list[str]:
+    return delete_all_from_full_disks(cluster, (400, 120))
+
+
+@scenario(Tier.PRODUCT, needs=[Need.NAMESPACES], nodes="Rbc,Rb,Rb", settings=PROMPT_RETENTION | TWO_IN_SYNC, start=False)
+def deleting_all_records_frees_three_full_disks(cluster: Cluster) -> list[str]:
+    return delete_all_from_full_disks(cluster, (150, 150, 150))
 
 
 @scenario(Tier.PRODUCT, nodes="Abc,Ab", settings=PROMPT_RETENTION)

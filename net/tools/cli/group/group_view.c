@@ -347,8 +347,11 @@ static bool ask_leader(struct group_view *view, int32_t leader, int64_t timestam
         partitions[filled++].timestamp = timestamp;
         topics[topic_count - 1].partitions.count++;
     }
+    enum { CONSUMER_ID = -1, DEBUGGING_ID = -2 };
     struct list_offsets_request request = {
-        .replica_id = -1, .timeout_ms = view->cli->client.timeout_ms, .topics = {topics, topic_count}};
+        .replica_id = view->_end == GROUP_LOG_END_OFFSET ? DEBUGGING_ID : CONSUMER_ID,
+        .isolation_level = (int8_t)(view->_end == GROUP_LAST_STABLE_OFFSET),
+        .timeout_ms = view->cli->client.timeout_ms, .topics = {topics, topic_count}};
     if (!cli_call(view->cli, leader, API_LIST_OFFSETS, &request, &response))
         return false;
     take_offsets(view, &response, chosen);
@@ -366,6 +369,22 @@ bool group_ask_offsets(struct group_view *view, int64_t timestamp, bool chosen)
             return false;
     }
     return true;
+}
+
+const struct group_position *group_ask_ends(const struct group_view *view, enum group_end end)
+{
+    struct group_view copy = *view;
+    copy._end = end;
+    copy.items = ARENA_ARRAY(&view->cli->arena, struct group_position, (size_t)view->count + 1);
+    if (copy.items == NULL) {
+        cli_out_of_memory();
+        return NULL;
+    }
+    for (int32_t i = 0; i < view->count; i++) {
+        copy.items[i] = view->items[i];
+        copy.items[i].end = -1;
+    }
+    return group_ask_offsets(&copy, AT_END, false) ? copy.items : NULL;
 }
 
 bool group_read_lag(struct group_view *view, struct group_overview *overview)

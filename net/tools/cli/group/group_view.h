@@ -27,6 +27,8 @@ struct group_position {
     const group_described_member *member; /* NULL in a share group, whose partitions have several */
 };
 
+enum group_end { GROUP_HIGH_WATERMARK, GROUP_LAST_STABLE_OFFSET, GROUP_LOG_END_OFFSET };
+
 struct group_view {
     struct cli *cli;
     struct slice id;
@@ -35,6 +37,7 @@ struct group_view {
     struct metadata_response metadata; /* of all topics */
     struct group_position *items;      /* sorted by topic and partition */
     int32_t count;
+    enum group_end _end; /* what ListOffsets takes for the latest offset */
 };
 
 struct group_views {
@@ -62,6 +65,8 @@ bool group_read_assignments(struct group_view *view, const struct group_overview
 bool group_add_topic(struct group_view *view, const char *topic, int32_t partition);
 /* timestamp: milliseconds, -1 the end, -2 the beginning; the answers go to `end` or `chosen`. */
 bool group_ask_offsets(struct group_view *view, int64_t timestamp, bool chosen);
+/* A copy of the sorted positions whose `end` is of this kind, or -1. NULL: the reason has been printed. */
+const struct group_position *group_ask_ends(const struct group_view *view, enum group_end end);
 void group_sort(struct group_view *view);
 /* NULL: there is none. */
 const struct metadata_response_metadata_response_topic *group_find_topic(const struct group_view *view,

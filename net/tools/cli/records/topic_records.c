@@ -326,20 +326,27 @@ static bool records_delete_at_leaders(struct records_deletion *deletion)
     }
 }
 
-/* An end offset that is still unknown at the timeout is -1. */
-static bool records_read_ends_again(struct group_view *view)
+/* Waits until the records that the leaders have now are committed, which the first deletion has allowed if a follower
+ * was full. It sets each `end` to the high watermark or -1, and log_ends to what was awaited, or INT64_MAX. */
+static bool records_await_commit(struct group_view *view, int64_t *log_ends)
 {
     struct client *client = &view->cli->client;
     int64_t until_ns = io_now_ns(client->io) + client->timeout_ms * NS_PER_MS;
     for (int32_t i = 0; i < view->count; i++)
-        view->items[i].end = -1;
+        log_ends[i] = INT64_MAX;
     for (;;) {
-        bool knows_all = true;
-        if (!group_ask_offsets(view, RECORDS_LATEST, false))
+        const struct group_position *written = group_ask_ends(view, GROUP_LOG_END_OFFSET);
+        const struct group_position *committed = written == NULL ? NULL : group_ask_ends(view, GROUP_HIGH_WATERMARK);
+        bool is_committed = true;
+        if (committed == NULL)
             return false;
-        for (int32_t i = 0; i < view->count; i++)
-            knows_all &= view->items[i].end >= 0;
-        if (knows_all || client_gives_up(client, until_ns))
+        for (int32_t i = 0; i < view->count; i++) {
+            if (written[i].end >= 0 && committed[i].end >= 0) /* a former leader also tells its log end offset */
+                log_ends[i] = MIN(log_ends[i], written[i].end);
+            view->items[i].end = committed[i].end;
+            is_committed &= committed[i].end >= log_ends[i];
+        }
+        if (is_committed || client_gives_up(client, until_ns))
             return true;
         client_retry(client, RECORDS_RETRY_MS, until_ns, KAFKA_ERROR_OFFSET_NOT_AVAILABLE);
         if (!records_find_leaders(view))
@@ -352,18 +359,22 @@ static bool records_read_ends_again(struct group_view *view)
 static bool records_delete_newer(struct records_deletion *deletion)
 {
     struct group_view *view = &deletion->view;
+    int64_t *log_ends = ARENA_ARRAY(&view->cli->arena, int64_t, (size_t)view->count);
     for (int32_t i = 0; i < view->count; i++)
         if (deletion->errors[i] != KAFKA_ERROR_NONE && deletion->errors[i] != KAFKA_ERROR_REQUEST_TIMED_OUT)
             return true;
-    if (!records_read_ends_again(view))
+    if (log_ends == NULL)
+        return cli_out_of_memory();
+    if (!records_await_commit(view, log_ends))
         return false;
-    for (struct group_position *one = view->items; one < view->items + view->count; one++) {
-        if (one->end < 0)
+    for (int32_t i = 0; i < view->count; i++) {
+        struct group_position *one = &view->items[i];
+        if (one->end < log_ends[i])
             cli_error("Warning: %.*s-%d has records that are not committed yet. They keep their segment, so repeat "
                       "this command when its followers have caught up.",
                       SLICE_ARG(one->topic), one->partition);
         if (one->end > one->chosen)
-            deletion->errors[one - view->items] = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+            deletion->errors[i] = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
         one->chosen = MAX(one->chosen, one->end);
     }
     return records_delete_at_leaders(deletion);
