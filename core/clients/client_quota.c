@@ -17,11 +17,13 @@ static double client_quota_request_percentage(const struct client_load *load)
     return client_quota_cut(load->rates[CLIENT_REQUESTS] * percent_per_request, percent_per_request / 10);
 }
 
+/* Memory and unsent responses are no causes: a flood holds many, and they shrink with its rate. */
 static enum client_column client_quota_find_cause(const struct client_load *load)
 {
     int cause = CLIENT_SCORE; /* which has no weight */
     for (int i = 0; i < CLIENT_COLUMN_COUNT; i++)
-        if (client_columns[i].weight * load->rates[i] > client_columns[cause].weight * load->rates[cause])
+        if (i != CLIENT_MEMORY && i != CLIENT_UNSENT &&
+            client_columns[i].weight * load->rates[i] > client_columns[cause].weight * load->rates[cause])
             cause = i;
     return (enum client_column)cause;
 }

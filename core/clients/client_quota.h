@@ -1,6 +1,6 @@
 /* core/clients/client_quota.h -- the quota that would end what a client does most.
  *
- * It limits the largest part of the client's score to about a tenth. Each broker enforces quotas separately, so the
+ * It limits the largest rate in the client's score to about a tenth. Each broker enforces quotas separately, so the
  * rates are those of one broker.
  *
  * Threads: any. Memory: none.
@@ -17,7 +17,7 @@ struct client_quota {
         const char *key;
         double value;
     } items[CLIENT_QUOTA_KEYS_MAX];
-    int count; /* 0: no quota helps, as against idle connections and unread responses */
+    int count; /* 0: no quota helps, as against idle connections */
 };
 
 struct client_quota client_quota_for(const struct client_load *load);

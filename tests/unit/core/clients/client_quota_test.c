@@ -41,7 +41,19 @@ static void no_quota_is_offered_for_what_a_client_holds(void **state)
 {
     expect((struct client_load){0}, "");
     expect((struct client_load){.rates = {[CLIENT_CONNECTIONS] = 5000, [CLIENT_REQUESTS] = 10}}, "");
-    expect((struct client_load){.rates = {[CLIENT_UNSENT] = 6e7, [CLIENT_BYTES_OUT] = 6e6}}, "");
+    expect((struct client_load){.rates = {[CLIENT_UNSENT] = 6e7, [CLIENT_MEMORY] = 6e7}}, "");
+}
+
+static void a_flood_gets_its_quota_whatever_memory_it_holds(void **state)
+{
+    for (int shift = 0; shift < 32; shift++) {
+        double held = 1U << shift;
+        expect((struct client_load){.rates = {[CLIENT_BYTES_IN] = 2e7, [CLIENT_MEMORY] = held}, .produces = true},
+               "producer_byte_rate=2e+06");
+        expect(
+            (struct client_load){.rates = {[CLIENT_BYTES_OUT] = 2e7, [CLIENT_MEMORY] = held, [CLIENT_UNSENT] = held}},
+            "consumer_byte_rate=2e+06");
+    }
 }
 
 int main(void)
@@ -50,6 +62,7 @@ int main(void)
         cmocka_unit_test(the_quota_cuts_the_largest_part_of_the_score),
         cmocka_unit_test(byte_rates_are_not_offered_for_metadata_or_commits),
         cmocka_unit_test(no_quota_is_offered_for_what_a_client_holds),
+        cmocka_unit_test(a_flood_gets_its_quota_whatever_memory_it_holds),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
