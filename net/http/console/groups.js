@@ -39,7 +39,8 @@ function stuckNotice(stuck) {
   const names = stuck.slice(0, NAMED_PARTITIONS).map(row => `${row.topic}-${row.partition}`).join(", ");
   const more = stuck.length > NAMED_PARTITIONS ? ` and ${stuck.length - NAMED_PARTITIONS} more` : "";
   const ms = stuck.reduce((least, row) => Math.min(least, row.stuckMs), Infinity);
-  return notice("bad", `The group is stuck in ${names}${more}.`, `Records are waiting, and the offset has not moved for at least ${format.duration(ms)}.`);
+  return notice("bad", `The group is stuck in ${names}${more}.`, `Records are waiting, and the offset has not moved for at least ${format.duration(ms)}. ` +
+    "If it reads only committed records, it may be waiting for an open transaction.");
 }
 
 // Nothing is unread in an empty partition, also without an offset.

@@ -15,6 +15,8 @@ from tests.harness.monitoring import commit_offset, open_metrics_ports, url_of
 from tests.harness.nodes import Cluster
 from tests.harness.scenario import Need, Tier, scenario
 
+ONE_TRANSACTION_REPLICA = {"transaction.state.log.replication.factor": "1", "transaction.state.log.min.isr": "1"}
+
 
 @contextlib.contextmanager
 def stuck_group(cluster: Cluster) -> Iterator[None]:
@@ -54,6 +56,19 @@ def group_lag_names_a_stuck_partition_and_estimates_no_time(cluster: Cluster) ->
         documents.terminate()
     require(bool(re.search(r" -  \(stuck in partition 1 at offset 40, for at least \d+ s\)$", rows[-1])), rows[-1])
     return difference("rows with a time", [row for row in rows if row.endswith(" s\n")], []) + difference("the JSON", named, '"partition": 1,')
+
+
+@scenario(Tier.PRODUCT, nodes="Rbc", settings=SETTINGS | ONE_TRANSACTION_REPLICA)
+def a_group_behind_an_open_transaction_is_not_stuck(cluster: Cluster) -> list[str]:
+    with stuck_group(cluster):
+        must(cluster, "group", "reset-offsets", "billing", "--topic", "orders:1", "--to-latest")
+        words = [cluster.binary, "produce", "orders", "--partition", "1", "--transactional-id", "job", "--bootstrap", cluster.bootstrap]
+        with subprocess.Popen(words, stdin=subprocess.PIPE, text=True) as job:
+            print("x\n" * 10, end="", file=job.stdin, flush=True)
+            wait_until(lambda: cluster.partition("orders", 1)["end_offset"] == 1010, "the transaction has its records")
+            shown = must(cluster, "group", "lag", "billing", "--interval", "1000", "--count", "12")
+    require("stuck" not in shown and re.search(r"waiting in partition 1 at offset 1000, .* behind an open transaction", shown) is not None, shown)
+    return []
 
 
 @scenario(Tier.PRODUCT, needs=[Need.CHROMIUM], nodes="Rbc", settings=SETTINGS, start=False)

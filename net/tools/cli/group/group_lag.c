@@ -25,6 +25,7 @@ struct lag_row {
 struct lag_sample {
     struct arena arena;
     struct lag_row *first, **end; /* sorted by group and topic */
+    bool is_watched;              /* it is compared with others */
 };
 
 static bool lag_list_groups_at(struct cli *cli, int32_t node, struct slice **names, int32_t *count)
@@ -56,7 +57,8 @@ static bool lag_select_groups(struct cli *cli, const struct metadata_response *m
     return true;
 }
 
-static void lag_add_partition(struct arena *arena, struct lag_row *row, const struct group_position *position)
+static void lag_add_partition(struct arena *arena, struct lag_row *row, const struct group_position *position,
+                              int64_t stable_offset)
 {
     row->partitions++;
     bool is_beyond_end = position->end >= 0 && position->committed > position->end && position->share_lag < 0;
@@ -70,10 +72,12 @@ static void lag_add_partition(struct arena *arena, struct lag_row *row, const st
         return;
     }
     int64_t lag = group_position_lag(position);
-    const struct lag_trend_partition partition = {.index = position->partition,
-                                                  .offset = position->share_lag >= 0 ? position->end - lag
-                                                                                     : position->committed,
-                                                  .lag = lag};
+    const struct lag_trend_partition partition = {
+        .index = position->partition,
+        .offset = position->share_lag >= 0 ? position->end - lag : position->committed,
+        .lag = lag,
+        .is_behind_transaction = stable_offset >= 0 && stable_offset < position->end &&
+                                 position->committed + 1 >= stable_offset && position->committed <= stable_offset};
     ARRAY_APPEND(arena, row->trend.partitions, row->trend.partition_count, &partition);
     row->lag += lag;
     row->max_lag = MAX(lag, row->max_lag);
@@ -86,6 +90,10 @@ static bool lag_read_group(struct cli *cli, const struct metadata_response *meta
     struct group_overview overview;
     if (!cli_find_coordinator(cli, CLIENT_COORDINATOR_GROUP, name, &view.coordinator) ||
         !group_read_lag(&view, &overview))
+        return false;
+    const struct group_position *stable =
+        sample->is_watched ? group_ask_ends(&view, GROUP_LAST_STABLE_OFFSET) : view.items;
+    if (stable == NULL && view.count > 0)
         return false;
     struct lag_row *row = NULL;
     for (int32_t i = 0; i < view.count; i++) {
@@ -101,7 +109,7 @@ static bool lag_read_group(struct cli *cli, const struct metadata_response *meta
             *sample->end = row;
             sample->end = &row->next;
         }
-        lag_add_partition(&cli->arena, row, &view.items[i]);
+        lag_add_partition(&cli->arena, row, &view.items[i], stable[i].end);
     }
     return !cli->arena.failed || cli_out_of_memory();
 }
@@ -170,12 +178,12 @@ static double lag_catch_up_seconds(const struct lag_row *row)
 }
 
 /* Null: the samples cannot tell. */
-static struct json *lag_json_stalled(const struct lag_trend *trend, bool are_listed)
+static struct json *lag_json_stalled(const struct lag_trend *trend, bool are_stuck)
 {
     struct json *list = trend->has_rates || trend->stalled_count > 0 ? cli_json_array() : json_new_null();
     for (int32_t i = 0; i < trend->partition_count; i++) {
         const struct lag_trend_partition *partition = &trend->partitions[i];
-        if (are_listed && partition->is_stalled)
+        if (partition->is_stalled && partition->is_stuck == are_stuck)
             json_push(list, CLI_JSON_OBJECT({"partition", cli_json_int(partition->index)},
                                             {"offset", cli_json_int(partition->offset)},
                                             {"lag", cli_json_int(partition->lag)},
@@ -199,8 +207,7 @@ static struct json *lag_json_row(const struct lag_row *row)
         {"consumed_per_second", trend->has_rates ? cli_json_real(trend->consumed_rate) : json_new_null()},
         {"produced_per_second", trend->has_rates ? cli_json_real(trend->produced_rate) : json_new_null()},
         {"catch_up_seconds", seconds >= 0 ? cli_json_real(seconds) : json_new_null()},
-        {"stuck_partitions", lag_json_stalled(trend, trend->is_stuck)},
-        {"waiting_partitions", lag_json_stalled(trend, !trend->is_stuck)});
+        {"stuck_partitions", lag_json_stalled(trend, true)}, {"waiting_partitions", lag_json_stalled(trend, false)});
 }
 
 static const struct cli_table lag_table = {.gap = 1, .widths = {-24, -24, 7, 11, 11, 10, 10, 10}};
@@ -224,22 +231,25 @@ static const char *lag_remark(const struct lag_row *row, char *text, size_t size
 static const char *lag_stuck_remark(const struct lag_trend *trend, char *text, size_t size)
 {
     struct page page = {.text = text, .capacity = size};
-    int named_count = 0;
-    if (trend->stalled_count == 0)
+    bool is_stuck = trend->stuck_count > 0;
+    int named_count = 0, count = is_stuck ? trend->stuck_count : trend->stalled_count;
+    if (count == 0)
         return NULL;
-    page_add(&page, " (%s in partition%s", trend->is_stuck ? "stuck" : "waiting", trend->stalled_count == 1 ? "" : "s");
+    page_add(&page, " (%s in partition%s", is_stuck ? "stuck" : "waiting", count == 1 ? "" : "s");
     for (int32_t i = 0; i < trend->partition_count && named_count < LAG_NAMED_PARTITIONS; i++) {
         const struct lag_trend_partition *partition = &trend->partitions[i];
-        if (!partition->is_stalled)
+        if (!partition->is_stalled || partition->is_stuck != is_stuck)
             continue;
         page_add(&page, "%s %d", named_count++ == 0 ? "" : ",", partition->index);
-        if (trend->stalled_count == 1)
+        if (count == 1)
             page_add(&page, " at offset %lld, for at least %lld s", (long long)partition->offset,
                      (long long)(partition->waited_ms / 1000));
     }
-    if (named_count < trend->stalled_count)
-        page_add(&page, " and %d more, which --json lists", trend->stalled_count - named_count);
-    page_add(&page, trend->is_stuck ? ")" : ", while it reads a backlog)");
+    if (named_count < count)
+        page_add(&page, " and %d more, which --json lists", count - named_count);
+    if (!is_stuck)
+        page_add(&page, ", %s", trend->has_backlog ? "while it reads a backlog" : "behind an open transaction");
+    page_add(&page, ")");
     return text;
 }
 
@@ -299,8 +309,10 @@ static bool lag_watch(struct cli *cli, struct lag_sample samples[2], int interva
 bool group_lag(struct cli *cli, const struct group_lag_options *options)
 {
     struct lag_sample samples[2] = {0};
-    for (size_t i = 0; i < COUNT_OF(samples); i++)
+    for (size_t i = 0; i < COUNT_OF(samples); i++) {
         arena_init(&samples[i].arena, cli->arena.mem, cli->arena.limit);
+        samples[i].is_watched = options->count != 1;
+    }
     bool ok = lag_watch(cli, samples, (int)options->interval_ms, options->count);
     for (size_t i = 0; i < COUNT_OF(samples); i++)
         arena_fini(&samples[i].arena);

@@ -57,15 +57,18 @@ static int64_t trend_time_of_commits(const struct lag_trend *trend, int count)
 static void trend_find_stuck(struct lag_trend *trend)
 {
     int64_t commits_ms = trend_time_of_commits(trend, LAG_TREND_COMMITS);
-    bool has_backlog = false;
     for (int32_t i = 0; i < trend->partition_count; i++) {
         struct lag_trend_partition *partition = &trend->partitions[i];
         partition->is_stalled = partition->waited_ms >= LAG_TREND_ALONE_MS ||
                                 (partition->waited_ms >= LAG_TREND_BESIDE_MS && partition->waited_ms >= commits_ms);
         trend->stalled_count += partition->is_stalled;
-        has_backlog |= !partition->is_stalled && partition->_backlog_commits > 0 && trend_has_lag(partition);
+        trend->has_backlog |= !partition->is_stalled && partition->_backlog_commits > 0 && trend_has_lag(partition);
     }
-    trend->is_stuck = trend->stalled_count > 0 && !has_backlog;
+    for (int32_t i = 0; i < trend->partition_count; i++) {
+        struct lag_trend_partition *partition = &trend->partitions[i];
+        partition->is_stuck = partition->is_stalled && !partition->is_behind_transaction && !trend->has_backlog;
+        trend->stuck_count += partition->is_stuck;
+    }
 }
 
 static struct lag_trend_point trend_point_of(const struct lag_trend *trend)

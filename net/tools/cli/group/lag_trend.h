@@ -9,9 +9,10 @@
  *   - for LAG_TREND_ALONE_MS, which exceeds the default commit intervals of consumers, Kafka Streams and Connect.
  *
  * A consumer may read one partition's backlog before the next. So the stalled partitions are stuck only if no other one
- * has a backlog, which is a lag of more than two commits' worth after one of its last LAG_TREND_COMMITS commits.
+ * has a backlog, which is a lag of more than two commits' worth after one of its last LAG_TREND_COMMITS commits. A
+ * partition that waits for an open transaction is not stuck either.
  *
- * net/http/console/lag_history.js has the same rules. Pure. Memory: the caller's.
+ * net/http/console/lag_history.js has the same rules, but knows no transactions. Pure. Memory: the caller's.
  */
 #ifndef RINGMAIN_NET_TOOLS_CLI_GROUP_LAG_TREND_H
 #define RINGMAIN_NET_TOOLS_CLI_GROUP_LAG_TREND_H
@@ -24,9 +25,10 @@ enum { LAG_TREND_BESIDE_MS = 6000, LAG_TREND_ALONE_MS = 65000, LAG_TREND_COMMITS
 struct lag_trend_partition {
     int32_t index;
     int64_t offset, lag;
+    bool is_behind_transaction; /* the offset is at the last stable offset, which is below the end */
     /* Set by lag_trend_update: */
     int64_t waited_ms;
-    bool is_stalled;
+    bool is_stalled, is_stuck;
     int _commit_count;
     int _backlog_commits;                         /* until it no longer counts as having a backlog */
     int64_t _commits_after_ms[LAG_TREND_COMMITS]; /* the times of the samples before its commits, newest first */
@@ -38,8 +40,8 @@ struct lag_trend {
     struct lag_trend_partition *partitions; /* those whose lag is known, by ascending index */
     int32_t partition_count;
     /* Set by lag_trend_update: */
-    int32_t stalled_count;
-    bool is_stuck; /* in the stalled partitions */
+    int32_t stalled_count, stuck_count;
+    bool has_backlog;
     bool has_rates;
     double consumed_rate, produced_rate; /* records per second, over a minute or three intervals if that is longer */
     double catch_up_seconds;             /* negative: the lag is not shrinking, or a partition does not advance */

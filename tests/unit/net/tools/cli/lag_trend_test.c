@@ -53,7 +53,7 @@ static void a_partition_is_stuck_beside_others_that_keep_up(void **state)
 {
     struct watch watch = {.readers = {{0, 1, 50, 5000}, {100, 5, 0, 5000}, {0, 500, 5000, 5000}}};
     for (int64_t ms = 0; ms < 300000; ms += 3000)
-        assert_int_equal(sample(&watch, ms)->is_stuck, ms >= 15000);
+        assert_int_equal(sample(&watch, ms)->stuck_count, ms >= 15000);
 }
 
 /* The Java consumer returns all that it has fetched of one partition before any record of the next. */
@@ -81,7 +81,7 @@ static void a_consumer_that_reads_one_backlog_after_the_other_is_not_stuck(void 
                 partitions[at][i] = (struct lag_trend_partition){i, committed[i], .lag = end - committed[i]};
             trends[at] = (struct lag_trend){ms, partitions[at], .partition_count = PARTITION_COUNT};
             lag_trend_update(&trends[at], count > 1 ? &trends[1 - at] : NULL);
-            assert_false(trends[at].is_stuck);
+            assert_int_equal(trends[at].stuck_count, 0);
         }
     }
 }
@@ -101,7 +101,7 @@ static void a_group_that_commits_nowhere_is_stuck_after_a_longer_time(void **sta
 {
     struct watch watch = {.readers = {{2, 0, 0, 5000}, {0, 0, 0, 5000}, {1, 0, 0, 5000}}};
     for (int64_t ms = 0; ms < 300000; ms += 5000)
-        assert_int_equal(sample(&watch, ms)->is_stuck, ms >= LAG_TREND_ALONE_MS);
+        assert_int_equal(sample(&watch, ms)->stuck_count, ms >= LAG_TREND_ALONE_MS);
 }
 
 static void a_lag_of_one_behind_a_marker_is_not_stuck(void **state)
