@@ -54,12 +54,15 @@ static struct traffic_slot *traffic_series_make_room(struct traffic_series *seri
     return lightest;
 }
 
-/* NULL: the pair gets no series now. */
+/* NULL: the pair gets no series now. Light pairs cannot use up the second half of the reserve. */
 static struct traffic_slot *traffic_series_admit(struct traffic_series *series, const struct traffic_row *row,
                                                  int64_t now_ns)
 {
+    enum { HEAVY_SHARE = 100, HEAVY_BYTES = 10000 };
+    double rate = row->numbers.values[TRAFFIC_MINUTE_BYTES];
+    bool is_heavy = rate >= HEAVY_BYTES && rate * HEAVY_SHARE >= series->_rate;
     int64_t repaid_ns = MAX(series->_repaid_ns, now_ns) + SERIES_INTERVAL_NS;
-    if (repaid_ns > now_ns + TRAFFIC_SERIES_MAX * SERIES_INTERVAL_NS)
+    if (repaid_ns > now_ns + (is_heavy ? TRAFFIC_SERIES_MAX : TRAFFIC_SERIES_MAX / 2) * SERIES_INTERVAL_NS)
         return NULL;
     struct traffic_slot *slot = traffic_series_make_room(series, traffic_series_weight(&row->numbers));
     if (slot == NULL)
@@ -123,6 +126,9 @@ static void traffic_series_share_id(const struct traffic_series *series, struct 
 void traffic_series_update(struct traffic_series *series, struct traffic_summary *summary, int64_t now_ns)
 {
     traffic_series_begin(series, now_ns);
+    series->_rate = 0;
+    for (int i = 0; i < summary->count; i++)
+        series->_rate += summary->rows[i].numbers.values[TRAFFIC_MINUTE_BYTES];
     traffic_series_take_known(series, summary, now_ns);
     for (int i = 0; i < summary->count; i++)
         traffic_series_share_id(series, &summary->rows[i]);

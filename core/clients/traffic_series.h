@@ -26,6 +26,7 @@ struct traffic_series {
     } _slots[TRAFFIC_SERIES_MAX];
     int _count;
     int64_t _repaid_ns; /* each new pair moves this a minute further into the future */
+    double _rate;       /* of the bytes of all pairs */
     struct traffic_numbers _other[TRAFFIC_API_COUNT];
 };
 

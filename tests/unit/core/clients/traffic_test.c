@@ -305,6 +305,23 @@ static void ever_changing_clients_get_few_series_and_do_not_hide_a_flood(void **
                     MINUTES + TRAFFIC_SERIES_MAX + TRAFFIC_API_COUNT);
 }
 
+static void light_pairs_leave_series_for_several_short_floods(void **state)
+{
+    uint64_t hashes[TRAFFIC_SERIES_MAX + TRAFFIC_API_COUNT];
+    for (unsigned i = 0; i < 400; i++, now_ns += 15 * NS_PER_SECOND) {
+        for (unsigned k = i * 20; k < (i + 1) * 20; k++)
+            visit(1, "quiet", 0, 1 + k % 400, 100);
+        for (unsigned k = 0; i % 50 == 49 && k < 3; k++)
+            visit(2 + k, "flood-%u", i * 3 + k, 500 + i, 50000000);
+        scrape(hashes);
+        for (unsigned k = 0; i % 50 == 49 && k < 3; k++) {
+            char label[32];
+            snprintf(label, sizeof label, "client_id=\"flood-%u\"", i * 3 + k);
+            assert_non_null(strstr(text, label));
+        }
+    }
+}
+
 static void the_random_ids_of_one_host_share_a_series(void **state)
 {
     uint64_t hashes[TRAFFIC_SERIES_MAX + TRAFFIC_API_COUNT];
@@ -341,6 +358,7 @@ int main(void)
         TABLE_TEST(many_ids_on_many_topics_fit_into_4_5_mib_and_do_not_hide_a_flood),
         TABLE_TEST(the_sums_are_right_with_any_number_of_clients_and_topics),
         TABLE_TEST(ever_changing_clients_get_few_series_and_do_not_hide_a_flood),
+        TABLE_TEST(light_pairs_leave_series_for_several_short_floods),
         TABLE_TEST(the_random_ids_of_one_host_share_a_series),
         TABLE_TEST(client_ids_stay_text_in_labels),
     };
