@@ -80,7 +80,7 @@ def client_list_names_who_produces_and_fetches(cluster: Cluster) -> list[str]:
         text = must(cluster, *words)
         require(re.search(r"produce +ANONYMOUS +app +127.0.9.1 +tool/1.2 ", text) is not None and "\x1b" not in text, f"the table: {text}")
     require("UNKNOWN_TOPIC" in cluster.run("client", "list", "--topic", "missing").stderr, "an unknown topic is an error")
-    for misuse in (["--topic", ""], ["--topics", "--sort", "memory"], ["--sort", "total"]):
+    for misuse in (["--topic", ""], ["--topic", "logs", "--topic", "orders"], ["--topics", "--sort", "memory"], ["--sort", "total"]):
         require_equal(f"the exit status with {misuse}", cluster.run("client", "list", *misuse).returncode, 2)
 
     lines = "".join(line + "\n" for line in get(cluster.node(1), "/metrics")[1].splitlines() if "ringmain_client_topic" in line)

@@ -84,6 +84,8 @@ def consume_ends_before_the_first_record_at_the_end_time(cluster: Cluster) -> li
     wait_until(lambda: len(printed(cluster, "t --partition 1 --exit --isolation committed")) == 2, "the last marker is written")
     before = ["t/0:10", "t/0:20", "t/1:11", "t/1:12"]
     require_equal("--until", printed(cluster, "t --until 30"), before)
+    require_equal("a start that a marker has", printed(cluster, "t --timestamp 12 --until 30"), ["t/0:20", "t/1:12"])
+    require_equal("a start that only markers have", printed(cluster, "t --partition 1 --timestamp 13 --exit"), [])
     require_equal("in Kafka's form", printed(cluster, "--topic t --until 30"), before)
     require_equal("with committed records", printed(cluster, "t --until 30 --isolation committed"), before)
     require_equal("a later record before the start", printed(cluster, "t --partition 0 --offset 3 --until 30"), ["t/0:15"])

@@ -78,6 +78,8 @@ static bool parser_is_selector(const struct parser *parser, const char *name)
 {
     if (strcmp(name, "--group") == 0)
         return parser->use_count > 0; /* as in Kafka's console consumer */
+    if (strcmp(name, "--topic") == 0)
+        return strcmp(parser->command, "client") == 0;
     return !parser->cli->local &&
            parser_is_listed("--partition --broker --user --client-id --ip --pattern --id --start-offset "
                             "--resource-pattern-type --rack --controllers",

@@ -81,6 +81,8 @@ static bool find_offsets(struct consumer *consumer)
         position->next = consumer->offset >= 0 ? consumer->offset : query.items[i].offset;
         if (consumer->last_count > 0)
             position->next = MAX(position->next, position->stop - consumer->last_count);
+        position->seeks_start = consumer->offset < 0 && consumer->timestamp > 0 && position->next >= 0;
+        consumer->seeking_count += position->seeks_start;
         if (position->next < 0) /* no record is that young */
             position->next = position->stop;
         position->stop = MIN(position->stop, consumer->end_offset);
@@ -257,6 +259,21 @@ bool consumer_round_is_long(const struct consumer *consumer)
     return passed_ms >= LONG_ROUND_MS || passed_ms < 0;
 }
 
+/* ListOffsets also finds transaction markers, whose time may be much later than that of the records after them. */
+static bool consumer_is_before_start(struct consumer *consumer, const struct reader_record *record)
+{
+    if (consumer->seeking_count == 0)
+        return false;
+    while (consumer->positions[consumer->last_position].range != record->range)
+        consumer->last_position = (consumer->last_position + 1) % consumer->position_count;
+    struct position *position = &consumer->positions[consumer->last_position];
+    if (position->seeks_start && record->data.timestamp >= consumer->timestamp) {
+        position->seeks_start = false;
+        consumer->seeking_count--;
+    }
+    return position->seeks_start;
+}
+
 /* Prints what is buffered, or else what the next response brings. */
 static bool print_fetched(struct consumer *consumer)
 {
@@ -266,7 +283,8 @@ static bool print_fetched(struct consumer *consumer)
     while (!consumer_finished(consumer) && client->interrupts == 0) {
         struct reader_record record;
         enum reader_result result = reader_next(reader, &record);
-        if (result == READER_RECORD && consume_until_ends_partition(consumer, &record))
+        if (result == READER_RECORD &&
+            (consumer_is_before_start(consumer, &record) || consume_until_ends_partition(consumer, &record)))
             continue;
         if (result == READER_RECORD &&
             !consumer_print(consumer, record.range->topic, record.range->partition, &record.data)) {

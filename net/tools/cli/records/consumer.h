@@ -22,6 +22,7 @@ struct position { /* of one partition */
     int64_t committed;  /* in a group: what the others would begin with; -1: nothing yet */
     struct uuid topic_id; /* of the topic that the offsets are in; zero: not known */
     struct reader_range *range; /* consumer_round sets it; NULL in a new position */
+    bool seeks_start;           /* it has had no record at or after --timestamp yet */
     bool has_reached_until;     /* `stop` is the offset of a record at or after --until */
 };
 
@@ -49,6 +50,8 @@ struct consumer {
     const char *group; /* NULL: none */
     int64_t only, offset, timestamp, count; /* -1: all partitions; -1: not given; special or milliseconds; -1: all */
     int64_t end_offset; /* of --offset N:M; otherwise INT64_MAX */
+    int32_t seeking_count;  /* of positions with seeks_start */
+    int32_t last_position;  /* the index of the last record's, while there are any */
     bool has_until;
     struct cli_time until; /* gives until_ms once there is a clock */
     int64_t until_ms;

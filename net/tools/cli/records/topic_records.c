@@ -506,7 +506,8 @@ int topic_delete_records(struct cli *cli, const struct delete_records_options *o
               (deletion.timestamp < 0 || records_keep_tails(&deletion));
     if (!ok)
         return CLI_FAILED;
-    struct records_unfreed unfreed = records_count_unfreed(&deletion);
+    /* A dry run does not learn whether the topic allows the advised deletion. */
+    struct records_unfreed unfreed = is_dry_run ? (struct records_unfreed){0} : records_count_unfreed(&deletion);
     ok = is_dry_run || records_delete(&deletion);
     if (!records_report(&deletion, is_dry_run) || !ok)
         return CLI_FAILED;
