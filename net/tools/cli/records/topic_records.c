@@ -326,58 +326,85 @@ static bool records_delete_at_leaders(struct records_deletion *deletion)
     }
 }
 
-/* Waits until the records that the leaders have now are committed, which the first deletion has allowed if a follower
- * was full. It sets each `end` to the high watermark or -1, and log_ends to what was awaited, or INT64_MAX. */
-static bool records_await_commit(struct group_view *view, int64_t *log_ends)
+/* Sets each `end` to the high watermark or -1, and lowers log_ends to the leaders' log end offsets. */
+static bool records_read_ends(struct group_view *view, int64_t *log_ends)
 {
+    const struct group_position *written = group_ask_ends(view, GROUP_LOG_END_OFFSET);
+    const struct group_position *committed = written == NULL ? NULL : group_ask_ends(view, GROUP_HIGH_WATERMARK);
+    for (int32_t i = 0; committed != NULL && i < view->count; i++) {
+        view->items[i].end = committed[i].end;
+        if (written[i].end >= 0 && committed[i].end >= 0) /* a former leader also tells its log end offset */
+            log_ends[i] = MIN(log_ends[i], written[i].end);
+    }
+    return committed != NULL;
+}
+
+/* A full disk may have no room to save the new start, although the records are deleted. */
+static bool records_may_go_on(const struct records_deletion *deletion)
+{
+    for (int32_t i = 0; i < deletion->view.count; i++)
+        if (deletion->errors[i] != KAFKA_ERROR_NONE && deletion->errors[i] != KAFKA_ERROR_REQUEST_TIMED_OUT)
+            return false;
+    return true;
+}
+
+/* Chooses the high watermark of each partition that has not reached its log end. False: none has advanced. */
+static bool records_choose_newer(struct records_deletion *deletion, const int64_t *log_ends)
+{
+    bool has_advanced = false;
+    for (int32_t i = 0; i < deletion->view.count; i++) {
+        struct group_position *one = &deletion->view.items[i];
+        if (one->end <= one->chosen || one->chosen >= log_ends[i])
+            continue;
+        one->chosen = one->end;
+        deletion->errors[i] = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
+        has_advanced = true;
+    }
+    return has_advanced;
+}
+
+static void records_warn_of_uncommitted(const struct group_view *view, const int64_t *log_ends)
+{
+    for (int32_t i = 0; i < view->count; i++)
+        if (view->items[i].chosen < log_ends[i])
+            cli_error("Warning: %.*s-%d has records that are not committed yet. They keep their segment, so repeat "
+                      "this command when its followers have caught up.",
+                      SLICE_ARG(view->items[i].topic), view->items[i].partition);
+}
+
+/* A record that was appended or not yet committed during the first deletion would keep its whole segment. The replicas
+ * have now ended that segment, so it is enough to delete what the leaders have now. A full follower may need several
+ * deletions to copy that. */
+static bool records_delete_newer(struct records_deletion *deletion)
+{
+    struct group_view *view = &deletion->view;
     struct client *client = &view->cli->client;
+    int64_t *log_ends = ARENA_ARRAY(&view->cli->arena, int64_t, (size_t)view->count);
     int64_t until_ns = io_now_ns(client->io) + client->timeout_ms * NS_PER_MS;
+    if (log_ends == NULL)
+        return cli_out_of_memory();
     for (int32_t i = 0; i < view->count; i++)
         log_ends[i] = INT64_MAX;
-    for (;;) {
-        const struct group_position *written = group_ask_ends(view, GROUP_LOG_END_OFFSET);
-        const struct group_position *committed = written == NULL ? NULL : group_ask_ends(view, GROUP_HIGH_WATERMARK);
-        bool is_committed = true;
-        if (committed == NULL)
+    while (records_may_go_on(deletion)) {
+        if (!records_read_ends(view, log_ends))
             return false;
-        for (int32_t i = 0; i < view->count; i++) {
-            if (written[i].end >= 0 && committed[i].end >= 0) /* a former leader also tells its log end offset */
-                log_ends[i] = MIN(log_ends[i], written[i].end);
-            view->items[i].end = committed[i].end;
-            is_committed &= committed[i].end >= log_ends[i];
+        if (records_choose_newer(deletion, log_ends)) {
+            if (!records_delete_at_leaders(deletion))
+                return false;
+            until_ns = io_now_ns(client->io) + client->timeout_ms * NS_PER_MS;
         }
-        if (is_committed || client_gives_up(client, until_ns))
+        bool is_done = true;
+        for (int32_t i = 0; i < view->count; i++)
+            is_done &= view->items[i].chosen >= log_ends[i];
+        if (is_done || client_gives_up(client, until_ns)) {
+            records_warn_of_uncommitted(view, log_ends);
             return true;
+        }
         client_retry(client, RECORDS_RETRY_MS, until_ns, KAFKA_ERROR_OFFSET_NOT_AVAILABLE);
         if (!records_find_leaders(view))
             return false;
     }
-}
-
-/* A record that was appended or not yet committed during the deletion would keep its whole segment. The replicas have
- * now ended that segment, so one more deletion is enough. */
-static bool records_delete_newer(struct records_deletion *deletion)
-{
-    struct group_view *view = &deletion->view;
-    int64_t *log_ends = ARENA_ARRAY(&view->cli->arena, int64_t, (size_t)view->count);
-    for (int32_t i = 0; i < view->count; i++)
-        if (deletion->errors[i] != KAFKA_ERROR_NONE && deletion->errors[i] != KAFKA_ERROR_REQUEST_TIMED_OUT)
-            return true;
-    if (log_ends == NULL)
-        return cli_out_of_memory();
-    if (!records_await_commit(view, log_ends))
-        return false;
-    for (int32_t i = 0; i < view->count; i++) {
-        struct group_position *one = &view->items[i];
-        if (one->end < log_ends[i])
-            cli_error("Warning: %.*s-%d has records that are not committed yet. They keep their segment, so repeat "
-                      "this command when its followers have caught up.",
-                      SLICE_ARG(one->topic), one->partition);
-        if (one->end > one->chosen)
-            deletion->errors[i] = KAFKA_ERROR_NOT_LEADER_OR_FOLLOWER;
-        one->chosen = MAX(one->chosen, one->end);
-    }
-    return records_delete_at_leaders(deletion);
+    return true;
 }
 
 static bool records_delete(struct records_deletion *deletion)
