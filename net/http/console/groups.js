@@ -160,9 +160,10 @@ export function groupPage(id) {
         detail = await get("api/group", {name: id, node: group.node});
         for (const member of detail.members) member.assigned = partitionsOf(member, detail);
         const owners = ownersOf(detail.members), offsets = detail.type === "share" ? starts : committed;
-        const rows = stuckPartitions.add(detail.offsets, performance.now());
+        const ownerOf = row => [...owners.get(`${row.topic}-${row.partition}`) ?? ["–"]].join(", ");
+        const rows = stuckPartitions.add(detail.offsets.map(row => ({...row, owner: ownerOf(row)})), performance.now());
         stuck = rows.filter(row => row.stuckMs);
-        offsets.setRows(rows.map(row => ({...row, owner: [...owners.get(`${row.topic}-${row.partition}`) ?? ["–"]].join(", ")})));
+        offsets.setRows(rows);
         for (const table of [committed, starts]) table.element.hidden = table !== offsets;
         members.setRows(detail.members);
         patch(notices);

@@ -76,6 +76,7 @@ static void lag_add_partition(struct arena *arena, struct lag_row *row, const st
         .index = position->partition,
         .offset = position->share_lag >= 0 ? position->end - lag : position->committed,
         .lag = lag,
+        .member = (uintptr_t)position->member,
         .is_behind_transaction = stable_offset >= 0 && stable_offset < position->end &&
                                  position->committed + 1 >= stable_offset && position->committed <= stable_offset};
     ARRAY_APPEND(arena, row->trend.partitions, row->trend.partition_count, &partition);
@@ -150,6 +151,16 @@ static int lag_compare_rows(const struct lag_row *a, const struct lag_row *b)
     return order != 0 ? order : slice_compare(a->topic, b->topic);
 }
 
+/* `first` is the group's first row. */
+static void lag_excuse_backlogs(struct lag_row *first, const struct lag_trend *trend)
+{
+    for (const struct lag_trend_partition *at = trend->partitions; at < trend->partitions + trend->partition_count;
+         at++)
+        for (struct lag_row *row = first; at->has_backlog && row != NULL && slice_equal(row->group, first->group);
+             row = row->next)
+            lag_trend_excuse(&row->trend, at->member);
+}
+
 static void lag_compare_samples(struct lag_sample *sample, const struct lag_sample *earlier)
 {
     const struct lag_row *before = earlier->first;
@@ -157,6 +168,10 @@ static void lag_compare_samples(struct lag_sample *sample, const struct lag_samp
         while (before != NULL && lag_compare_rows(before, row) < 0)
             before = before->next;
         lag_trend_update(&row->trend, before != NULL && lag_compare_rows(before, row) == 0 ? &before->trend : NULL);
+    }
+    for (struct lag_row *row = sample->first, *first = row; row != NULL; row = row->next) {
+        first = slice_equal(row->group, first->group) ? first : row;
+        lag_excuse_backlogs(first, &row->trend);
     }
 }
 
@@ -231,7 +246,7 @@ static const char *lag_remark(const struct lag_row *row, char *text, size_t size
 static const char *lag_stuck_remark(const struct lag_trend *trend, char *text, size_t size)
 {
     struct page page = {.text = text, .capacity = size};
-    bool is_stuck = trend->stuck_count > 0;
+    bool is_stuck = trend->stuck_count > 0, has_transaction = false;
     int named_count = 0, count = is_stuck ? trend->stuck_count : trend->stalled_count;
     if (count == 0)
         return NULL;
@@ -240,6 +255,7 @@ static const char *lag_stuck_remark(const struct lag_trend *trend, char *text, s
         const struct lag_trend_partition *partition = &trend->partitions[i];
         if (!partition->is_stalled || partition->is_stuck != is_stuck)
             continue;
+        has_transaction |= partition->is_behind_transaction;
         page_add(&page, "%s %d", named_count++ == 0 ? "" : ",", partition->index);
         if (count == 1)
             page_add(&page, " at offset %lld, for at least %lld s", (long long)partition->offset,
@@ -248,7 +264,7 @@ static const char *lag_stuck_remark(const struct lag_trend *trend, char *text, s
     if (named_count < count)
         page_add(&page, " and %d more, which --json lists", count - named_count);
     if (!is_stuck)
-        page_add(&page, ", %s", trend->has_backlog ? "while it reads a backlog" : "behind an open transaction");
+        page_add(&page, ", %s", has_transaction ? "behind an open transaction" : "while it reads a backlog");
     page_add(&page, ")");
     return text;
 }

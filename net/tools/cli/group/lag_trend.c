@@ -62,11 +62,8 @@ static void trend_find_stuck(struct lag_trend *trend)
         partition->is_stalled = partition->waited_ms >= LAG_TREND_ALONE_MS ||
                                 (partition->waited_ms >= LAG_TREND_BESIDE_MS && partition->waited_ms >= commits_ms);
         trend->stalled_count += partition->is_stalled;
-        trend->has_backlog |= !partition->is_stalled && partition->_backlog_commits > 0 && trend_has_lag(partition);
-    }
-    for (int32_t i = 0; i < trend->partition_count; i++) {
-        struct lag_trend_partition *partition = &trend->partitions[i];
-        partition->is_stuck = partition->is_stalled && !partition->is_behind_transaction && !trend->has_backlog;
+        partition->has_backlog = !partition->is_stalled && partition->_backlog_commits > 0 && trend_has_lag(partition);
+        partition->is_stuck = partition->is_stalled && !partition->is_behind_transaction;
         trend->stuck_count += partition->is_stuck;
     }
 }
@@ -132,4 +129,13 @@ void lag_trend_update(struct lag_trend *trend, const struct lag_trend *before)
         return;
     trend_keep_points(trend, before);
     trend_estimate(trend);
+}
+
+void lag_trend_excuse(struct lag_trend *trend, uint64_t member)
+{
+    for (int32_t i = 0; i < trend->partition_count && trend->stuck_count > 0; i++)
+        if (trend->partitions[i].is_stuck && trend->partitions[i].member == member) {
+            trend->partitions[i].is_stuck = false;
+            trend->stuck_count--;
+        }
 }

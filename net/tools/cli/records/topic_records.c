@@ -333,8 +333,8 @@ static bool records_read_ends(struct group_view *view, int64_t *log_ends)
     const struct group_position *committed = written == NULL ? NULL : group_ask_ends(view, GROUP_HIGH_WATERMARK);
     for (int32_t i = 0; committed != NULL && i < view->count; i++) {
         view->items[i].end = committed[i].end;
-        if (written[i].end >= 0 && committed[i].end >= 0) /* a former leader also tells its log end offset */
-            log_ends[i] = MIN(log_ends[i], written[i].end);
+        if (committed[i].end >= 0) /* a former leader also tells its log end offset */
+            log_ends[i] = MIN(log_ends[i], written[i].end >= 0 ? written[i].end : committed[i].end);
     }
     return committed != NULL;
 }

@@ -56,6 +56,20 @@ static void a_partition_is_stuck_beside_others_that_keep_up(void **state)
         assert_int_equal(sample(&watch, ms)->stuck_count, ms >= 15000);
 }
 
+static void another_members_backlog_excuses_no_partition(void **state)
+{
+    struct watch watch = {.readers = {{100000, 5, 50, 5000}, {100, 5, 0, 5000}, {0, 0, 0, 5000}}};
+    for (int64_t ms = 0; ms < 30000; ms += 5000)
+        sample(&watch, ms);
+    struct lag_trend *trend = &watch.trends[(watch.count - 1) % 2];
+    trend->partitions[1].member = 7;
+    assert_true(trend->partitions[0].has_backlog);
+    lag_trend_excuse(trend, 8);
+    assert_int_equal(trend->stuck_count, 1);
+    lag_trend_excuse(trend, 7);
+    assert_int_equal(trend->stuck_count, 0);
+}
+
 /* The Java consumer returns all that it has fetched of one partition before any record of the next. */
 static void a_consumer_that_reads_one_backlog_after_the_other_is_not_stuck(void **state)
 {
@@ -81,6 +95,9 @@ static void a_consumer_that_reads_one_backlog_after_the_other_is_not_stuck(void 
                 partitions[at][i] = (struct lag_trend_partition){i, committed[i], .lag = end - committed[i]};
             trends[at] = (struct lag_trend){ms, partitions[at], .partition_count = PARTITION_COUNT};
             lag_trend_update(&trends[at], count > 1 ? &trends[1 - at] : NULL);
+            for (int i = 0; i < PARTITION_COUNT; i++)
+                if (partitions[at][i].has_backlog)
+                    lag_trend_excuse(&trends[at], partitions[at][i].member);
             assert_int_equal(trends[at].stuck_count, 0);
         }
     }
@@ -164,6 +181,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_stalled_partition_is_named_and_no_time_is_estimated),
         cmocka_unit_test(a_partition_is_stuck_beside_others_that_keep_up),
+        cmocka_unit_test(another_members_backlog_excuses_no_partition),
         cmocka_unit_test(a_consumer_that_reads_one_backlog_after_the_other_is_not_stuck),
         cmocka_unit_test(the_estimate_ends_when_a_partition_stops_and_returns_with_it),
         cmocka_unit_test(a_group_that_commits_nowhere_is_stuck_after_a_longer_time),
