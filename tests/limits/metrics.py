@@ -53,7 +53,7 @@ def parse_all(text):
 
 status, kind, text = ask()
 check("a scrape is answered as Prometheus wants it", status == 200 and kind.startswith("text/plain; version=0.0.4"), kind)
-sample = re.compile(r'^[a-zA-Z_:][a-zA-Z0-9_:]*(\{([a-z]+="[^"\\]*",?)+\})? -?[0-9.e+-]+$')
+sample = re.compile(r'^[a-zA-Z_:][a-zA-Z0-9_:]*(\{([a-z_]+="[^"\\]*",?)+\})? -?[0-9.e+-]+$')
 wrong = [l for l in text.splitlines() if not l.startswith("# ") and not sample.match(l)]
 check("every line is a sample", not wrong, wrong[:3])
 families = [l.split()[2] for l in text.splitlines() if l.startswith("# TYPE ")]

@@ -6,7 +6,7 @@
 #include <math.h>
 #include <stdio.h>
 
-enum { PATH_COLUMNS = 42 };
+enum { PATH_COLUMNS = 29 }; /* of 80 */
 
 static const char busy_name[] = "ringmain_directory_busy_fraction";
 static const char bypass_name[] = "ringmain_directory_journal_bypass";

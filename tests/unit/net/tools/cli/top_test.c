@@ -144,12 +144,12 @@ static void a_drive_shows_the_state_of_its_journal_whatever_the_kernel_counts(vo
     close(ends[1]);
     assert_true(read(ends[0], text, sizeof text - 1) > 0);
     close(ends[0]);
-    assert_string_equal(text, "DRIVE OF                                   BUSY% WRITTEN/BYTE SATURATED  JOURNAL   FREE FREE%\n"
-                              "/zfs                                           -            -         -    trial      -     -\n"
-                              "/a                                          80.0         1.10        no bypassed 250 GB  12.5\n"
-                              "/b                                         100.0            -       yes     used      -     -\n"
-                              "/old                                         0.0            -        no        -      -     -\n"
-"/full                                          -            -         -        -    0 B   0.0\n\n");
+    assert_string_equal(text, "DRIVE OF                      BUSY% WRITTEN/BYTE SATURATED  JOURNAL   FREE FREE%\n"
+                              "/zfs                              -            -         -    trial      -     -\n"
+                              "/a                             80.0         1.10        no bypassed 250 GB  12.5\n"
+                              "/b                            100.0            -       yes     used      -     -\n"
+                              "/old                            0.0            -        no        -      -     -\n"
+                              "/full                             -            -         -        -    0 B   0.0\n\n");
     top_sample_fini(&sample);
 }
 
