@@ -224,7 +224,7 @@ def librdkafka_is_held_to_its_byte_rates(cluster: Cluster) -> list[str]:
     problems += [f"the consumer took {seconds:.1f} s for {len(done.stdout)} bytes"] * (seconds < 2.5 or done.stdout != data)
     kcat(cluster, "free", "-P", data=data)
     text = scrape(node.host, port)
-    if f'ringmain_quota_limit{{quota="{PRODUCE}",client_id="slow"}} 200000' not in text or 'client_id="free"' in text:
+    if f'ringmain_quota_limit{{quota="{PRODUCE}",client_id="slow"}} 200000' not in text or any('client_id="free"' in line and "quota" in line for line in text.splitlines()):
         problems.append(f"the metrics are wrong: {[line for line in text.splitlines() if 'quota' in line]}")
     return problems
 

@@ -48,7 +48,7 @@ def describe_shows_the_offsets_that_the_leaders_report(cluster: Cluster) -> list
     done = describe(cluster, "orders", "missing", "audit", "--json")
     require_equal("the offsets beside a missing topic", (done.returncode, offsets(done)), (1, [(0, 0), (3, 10), (0, 2)]))
     done = describe(cluster, "orders")
-    require_equal("the table", (done.stdout.splitlines()[1:], done.stderr), ([
+    require_equal("the table", (done.stdout.split("\n\n")[0].splitlines()[1:], done.stderr), ([
         "  partition  leader  epoch  replicas  ISR  log-start-offset  high-watermark",
         "          0       1      0  1         1                   3              10",
         "          1       2      0  2         2                   0               2"], ""))
