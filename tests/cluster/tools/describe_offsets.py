@@ -65,5 +65,5 @@ def describe_shows_the_offsets_that_the_leaders_report(cluster: Cluster) -> list
     second.kill()
     wait_until(lambda: cluster.partition("orders", 1)["leader"] == -1, "the partition has no leader")
     require_unknown(cluster, "1 partition has no leader")
-    require_equal("the table's unknown offsets", describe(cluster, "orders").stdout.split()[-2:], ["-", "-"])
+    require_equal("the table's unknown offsets", describe(cluster, "orders").stdout.split("\n\n")[0].split()[-2:], ["-", "-"])
     return []
