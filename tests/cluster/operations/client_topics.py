@@ -168,7 +168,8 @@ def many_client_ids_on_many_topics_take_bounded_memory(cluster: Cluster) -> list
     open_metrics_ports(cluster)
     cluster.start()
     node, topics, batch = cluster.node(1), [f"t{number}" for number in range(1000)], frames.batch()
-    must(cluster, "topic", "create", *topics)
+    for first in range(0, len(topics), 250):
+        must(cluster, "topic", "create", *topics[first:first + 250])
     clients = [Client(node, "first", f"127.0.{9 + number // 250}.{1 + number % 250}") for number in range(500)]
     for topic in topics:
         wait_until(lambda topic=topic: frames.produce(clients[0].socket, topic, [0], batch) == [0], "the topic has its log")  # type: ignore[misc]
