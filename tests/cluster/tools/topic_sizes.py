@@ -27,6 +27,7 @@ from tests.harness.secure import secure
 
 PROMPT_RETENTION = {"log.retention.check.interval.ms": "100", "log.segment.delete.delay.ms": "0", "log.initial.task.delay.ms": "0"}
 TWO_IN_SYNC = {"min.insync.replicas": "2"}
+SLOW_FOLLOWER = {"replica.fetch.max.bytes": "1", "replica.fetch.min.bytes": "100000000", "replica.fetch.wait.max.ms": "200"}
 KILOBYTE = "x" * 999 + "\n"
 ONE_SEGMENT = "to have only one segment"
 
@@ -181,6 +182,28 @@ def deleting_all_records_frees_a_single_segment_that_is_being_written(cluster: C
         wait_until(lambda: counts[0] > 0, "the writer has begun")
         must(cluster, "topic", "delete-records", "busy", "--all")
         wait_until(lambda: not any(any(node.data.glob(f"busy-0/{0:020}.log*")) for node in cluster.brokers), "both replicas free the segment")
+    return []
+
+
+@scenario(Tier.PRODUCT, nodes="Rbc,Rb", settings=STABLE_LEADERS | PROMPT_RETENTION | TWO_IN_SYNC | SLOW_FOLLOWER, timed=True)
+def deleting_all_records_frees_a_segment_that_grows_while_its_follower_catches_up(cluster: Cluster) -> list[str]:
+    """The leader ends its segment only when the deletion has passed half of it, which is after several steps here."""
+    cluster.assign("busy", [1, 2])
+    leader = cluster.wait_for_leader("busy")
+    batch, writer = frames.random_batch(50_000), Client(leader, "writer")
+
+    def write() -> None:
+        for _ in range(40):
+            writer.produce(batch, "busy", acks=1)
+
+    write()
+    words = [cluster.binary, "topic", "delete-records", "busy", "--all", "--timeout", "30000", "--bootstrap", cluster.bootstrap]
+    with subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as command:
+        wait_until(lambda: leader.log().count("records were deleted on request") > 1, "the command has read the log end offset")
+        write()
+        require(command.poll() is None, "the follower is still behind")
+        require_equal("the warnings and the exit code", (command.communicate(timeout=120)[1], command.returncode), ("", 0))
+    wait_until(lambda: not any(leader.data.glob(f"busy-0/{0:020}.log*")), "the leader frees the segment")
     return []
 
 

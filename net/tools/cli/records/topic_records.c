@@ -372,17 +372,21 @@ static void records_warn_of_uncommitted(const struct group_view *view, const int
                       SLICE_ARG(view->items[i].topic), view->items[i].partition);
 }
 
-/* A record that was appended or not yet committed during the first deletion would keep its whole segment. The replicas
- * have now ended that segment, so it is enough to delete what the leaders have now. A full follower may need several
- * deletions to copy that. */
-static bool records_delete_newer(struct records_deletion *deletion)
+static bool records_have_reached(const struct group_view *view, const int64_t *log_ends)
+{
+    for (int32_t i = 0; i < view->count; i++)
+        if (view->items[i].chosen < log_ends[i])
+            return false;
+    return true;
+}
+
+/* Deletes up to the leaders' present log end offsets, which it stores in log_ends. That takes several steps if a full
+ * follower can copy only a part each time. It gives up if no high watermark advances within the timeout. */
+static bool records_delete_to_log_ends(struct records_deletion *deletion, int64_t *log_ends)
 {
     struct group_view *view = &deletion->view;
     struct client *client = &view->cli->client;
-    int64_t *log_ends = ARENA_ARRAY(&view->cli->arena, int64_t, (size_t)view->count);
     int64_t until_ns = io_now_ns(client->io) + client->timeout_ms * NS_PER_MS;
-    if (log_ends == NULL)
-        return cli_out_of_memory();
     for (int32_t i = 0; i < view->count; i++)
         log_ends[i] = INT64_MAX;
     while (records_may_go_on(deletion)) {
@@ -393,10 +397,7 @@ static bool records_delete_newer(struct records_deletion *deletion)
                 return false;
             until_ns = io_now_ns(client->io) + client->timeout_ms * NS_PER_MS;
         }
-        bool is_done = true;
-        for (int32_t i = 0; i < view->count; i++)
-            is_done &= view->items[i].chosen >= log_ends[i];
-        if (is_done || client_gives_up(client, until_ns)) {
+        if (records_have_reached(view, log_ends) || client_gives_up(client, until_ns)) {
             records_warn_of_uncommitted(view, log_ends);
             return true;
         }
@@ -405,6 +406,19 @@ static bool records_delete_newer(struct records_deletion *deletion)
             return false;
     }
     return true;
+}
+
+/* A record that was appended or not yet committed during the first deletion would keep its whole segment. A replica
+ * rolls that segment once half of it is deleted, which may take the whole first pass if much was uncommitted. The
+ * second pass deletes what was appended until then. */
+static bool records_delete_newer(struct records_deletion *deletion)
+{
+    int64_t *log_ends = ARENA_ARRAY(&deletion->view.cli->arena, int64_t, (size_t)deletion->view.count);
+    if (log_ends == NULL)
+        return cli_out_of_memory();
+    if (!records_delete_to_log_ends(deletion, log_ends))
+        return false;
+    return !records_have_reached(&deletion->view, log_ends) || records_delete_to_log_ends(deletion, log_ends);
 }
 
 static bool records_delete(struct records_deletion *deletion)
