@@ -126,9 +126,16 @@ function offsetTable(offsetTitle, emptyText) {
 function ownersOf(members) {
   const owners = new Map();
   for (const member of members) {
-    for (const partition of member.assigned) owners.set(partition, (owners.get(partition) ?? new Set()).add(member.client_id));
+    for (const partition of member.assigned) owners.set(partition, (owners.get(partition) ?? new Set()).add(member));
   }
   return owners;
+}
+
+// Members often share a client id, so only memberIds tells them apart.
+function withOwners(row, owners) {
+  const members = [...owners.get(`${row.topic}-${row.partition}`) ?? []];
+  const owner = members.length ? [...new Set(members.map(member => member.client_id))].join(", ") : "–";
+  return {...row, owner, memberIds: members.map(member => member.id).join(" ")};
 }
 
 export function groupPage(id) {
@@ -160,8 +167,7 @@ export function groupPage(id) {
         detail = await get("api/group", {name: id, node: group.node});
         for (const member of detail.members) member.assigned = partitionsOf(member, detail);
         const owners = ownersOf(detail.members), offsets = detail.type === "share" ? starts : committed;
-        const ownerOf = row => [...owners.get(`${row.topic}-${row.partition}`) ?? ["–"]].join(", ");
-        const rows = stuckPartitions.add(detail.offsets.map(row => ({...row, owner: ownerOf(row)})), performance.now());
+        const rows = stuckPartitions.add(detail.offsets.map(row => withOwners(row, owners)), performance.now());
         stuck = rows.filter(row => row.stuckMs);
         offsets.setRows(rows);
         for (const table of [committed, starts]) table.element.hidden = table !== offsets;

@@ -12,10 +12,23 @@ from tests.harness.browser import Browser
 from tests.harness.checks import difference, must, require, wait_until
 from tests.harness.groups import SETTINGS
 from tests.harness.monitoring import commit_offset, open_metrics_ports, url_of
-from tests.harness.nodes import Cluster
+from tests.harness.nodes import Cluster, end_with_parent
+from tests.harness.programs import librdkafka_python
 from tests.harness.scenario import Need, Tier, scenario
 
 ONE_TRANSACTION_REPLICA = {"transaction.state.log.replication.factor": "1", "transaction.state.log.min.isr": "1"}
+# It has librdkafka's default client id. It reads partition 0 slowly, and stops at offset 40 of partition 1.
+CONSUMER = """
+import sys, time, confluent_kafka
+consumer = confluent_kafka.Consumer({"bootstrap.servers": sys.argv[1], "group.id": "billing", "auto.offset.reset": "earliest",
+                                     "enable.auto.offset.store": False, "auto.commit.interval.ms": 500, "heartbeat.interval.ms": 500})
+consumer.subscribe(["orders"])
+while True:
+    record = consumer.poll(0.2)
+    if record is not None and not record.error() and (record.partition() == 0 or record.offset() < 40):
+        consumer.store_offsets(record)
+        time.sleep(0.05)
+"""
 
 
 @contextlib.contextmanager
@@ -83,3 +96,19 @@ def the_console_shows_a_stuck_partition(cluster: Cluster) -> list[str]:
         must(cluster, "group", "reset-offsets", "billing", "--topic", "orders:1", "--to-latest")
         wait_until(lambda: "stuck" not in browser.text().lower(), "the notice ends")
         return difference("the state", badges, ["Stuck"]) + browser.errors
+
+
+@scenario(Tier.PRODUCT, needs=[Need.CHROMIUM], nodes="Rbc", settings=SETTINGS, start=False, prepare=librdkafka_python)
+def the_backlog_of_a_member_with_the_same_client_id_excuses_no_partition(cluster: Cluster) -> list[str]:
+    open_metrics_ports(cluster)
+    cluster.start()
+    cluster.create("orders", partitions=2, replicas=1)
+    for partition, count in enumerate((100_000, 100)):
+        must(cluster, "produce", "orders", "--partition", str(partition), text="x\n" * count)
+    cluster.loads += [subprocess.Popen([librdkafka_python(), "-c", CONSUMER, cluster.bootstrap], preexec_fn=end_with_parent) for _ in range(2)]
+    command = ("group", "lag", "billing", "--interval", "1000", "--count", "10")
+    wait_until(lambda: "stuck in partition 1 at offset 40" in cluster.run(*command).stdout, "the command names the partition")
+    with Browser() as browser:
+        browser.open(f"{url_of(cluster.node(1))}#/groups/billing")
+        wait_until(lambda: "The group is stuck in orders-1." in browser.text(), "the page names the partition")
+        return browser.errors
