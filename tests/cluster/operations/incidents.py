@@ -10,8 +10,9 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
-from tests.harness import balancer
+from tests.harness import balancer, sql
 from tests.harness.advice import wait_until_healthy
 from tests.harness.checks import PATIENCE, must, require, require_equal
 from tests.harness.drives import drives, use_of
@@ -34,7 +35,7 @@ while True:
     producer.poll(0)
     time.sleep(1 / float(sys.argv[4]))
 """
-# It tries a record that it cannot process again and again, and reads the other partitions meanwhile.
+# It does not get past a record that it cannot process. Meanwhile it reads the other partitions, unless an argument is "blocks".
 CONSUMER = """
 import json, signal, sys, confluent_kafka
 stopped = []
@@ -44,7 +45,7 @@ consumer.subscribe(["orders"])
 while not stopped:
     record = consumer.poll(0.2)
     if record is not None and not record.error() and record.value() == b"poison":
-        consumer.pause([confluent_kafka.TopicPartition("orders", record.partition())])
+        consumer.pause(consumer.assignment() if "blocks" in sys.argv else [confluent_kafka.TopicPartition("orders", record.partition())])
     elif record is not None and not record.error():
         consumer.store_offsets(record)
 consumer.close()
@@ -55,13 +56,13 @@ class Operator:
     def __init__(self, cluster: Cluster, security: Security) -> None:
         self.cluster, self.security = cluster, security
 
-    def follow(self, heading: str, block: int) -> list[str]:
-        """Runs each line of a block in a shell. Returns their outputs."""
+    def follow(self, heading: str, block: int, fill_in: Callable[[str], str] = str) -> list[str]:
+        """Runs each line of a block in a shell, after `fill_in` has replaced its example values. Returns their outputs."""
         section = (TOP / "docs/troubleshooting.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
         environment = os.environ | {"PATH": f"{Path(self.cluster.binary).resolve().parent}:{os.environ['PATH']}", "RINGMAIN_PROFILE": "none",
                                     "RINGMAIN_BOOTSTRAP": self.cluster.bootstrap, "RINGMAIN_COMMAND_CONFIG": self.cluster.client_options[1]}
         outputs = []
-        for line in re.findall(r"^```sh\n(.*?)^```", section, re.S | re.M)[block].splitlines():
+        for line in map(fill_in, re.findall(r"^```sh\n(.*?)^```", section, re.S | re.M)[block].splitlines()):
             done = subprocess.run(["bash", "-c", line], cwd=self.cluster.folder, env=environment, capture_output=True, text=True, timeout=120)
             print(f"$ {line}\n{done.stdout}{done.stderr}")
             require(done.returncode == 0, f"`{line}` succeeds: {done}")
@@ -158,4 +159,33 @@ def three_incidents_end_by_the_printed_commands(cluster: Cluster) -> list[str]:
         with operator.running(PRODUCER, "checkout", "payments", 100, 50):
             a_client_floods(operator)
             a_disk_fills(operator, paths)
+    return []
+
+
+@scenario(Tier.PRODUCT, nodes="Rbc", settings=sql.ONE_BROKER | {"group.initial.rebalance.delay.ms": "0"}, start=False, prepare=librdkafka_python)
+def a_blocked_consumer_of_transactions_is_named_and_skips_its_record(cluster: Cluster) -> list[str]:
+    """No partition advances beside the stuck one, and the committed offset is that of a transaction marker."""
+    operator = Operator(cluster, secure(cluster, brokers="SASL_PLAINTEXT/SCRAM-SHA-256", controllers="SASL_PLAINTEXT/PLAIN"))
+    cluster.start()
+    cluster.create("orders", partitions=3, replicas=1)
+    must(cluster, "acl", "add", "--allow-principal", "User:alice", "--operation", "Read", "--topic", "orders", "--group", "billing")
+    for text in ("order\n" * POISON_OFFSET, "poison\n", "order\n" * 1000):
+        must(cluster, "produce", "orders", "--partition", "1", "--transactional-id", "shop", text=text)
+    must(cluster, "group", "reset-offsets", "billing", "--topic", "orders", "--to-earliest")
+
+    def saved_record() -> dict[str, Any]:
+        return dict(json.loads((cluster.folder / "skipped.jsonl").read_text()))
+
+    def fill_in(line: str) -> str:
+        example = f"--to-offset {POISON_OFFSET + 1}"
+        return line.replace(example, f"--to-offset {saved_record()['offset'] + 1}") if example in line else line
+
+    with operator.running(CONSUMER, "billing-1", "blocks"):
+        wait_calmly(lambda: operator.lag() < 2000, "the consumer has committed up to the marker")
+        lag, _ = operator.follow("A consumer lags", 0)
+    require(f"stuck in partition 1 at offset {POISON_OFFSET}" in lag.splitlines()[-1], "the partition is named")
+    operator.follow("A consumer lags", 1, fill_in)
+    require_equal("the saved record", [saved_record()["offset"], saved_record()["value"]], [POISON_OFFSET + 1, "poison"])
+    with operator.running(CONSUMER, "billing-1", "blocks"):
+        wait_calmly(lambda: operator.lag() <= 1, "the group has caught up, except for the last marker")
     return []

@@ -59,7 +59,8 @@ def the_metrics_follow_an_outage_a_read_and_a_deletion(cluster: Cluster) -> list
         problems += differences({"records": (list(range(5)), numbers_of(cluster, "orders"))})
         problems += compare_metric(node, "fetch_bytes_total", 4 * SEGMENT_BYTES, 0)
 
-        must(cluster, "topic", "delete-records", "orders", "--before-offset", "3")
+        done = cluster.run("topic", "delete-records", "orders", "--before-offset", "3")
+        problems += differences({"a deletion of remote segments succeeds without a warning": ((0, ""), (done.returncode, done.stderr))})
         problems += compare_metric(node, "log_size_bytes", SEGMENT_BYTES, 2 * SEGMENT_BYTES) + compare_metric(node, "delete_requests_total", 3, 0)
         problems += compare_metric(node, "delete_lag_segments", 0, 0)  # A deletion is counted when it begins.
         proxy.refusal = lambda method, target: "AccessDenied" if method == "DELETE" else ""

@@ -15,6 +15,7 @@ from tests.harness import sql
 from tests.harness.checks import PATIENCE, must, require, require_equal
 from tests.harness.nodes import TOP, Cluster
 from tests.harness.scenario import Mode, Tier, scenario
+from tests.harness.secure import secure, write_properties
 
 SCRIPT = TOP / "net/tools/cli/completion.bash"
 SETTINGS = sql.ONE_BROKER | {"group.initial.rebalance.delay.ms": "0"}
@@ -147,6 +148,20 @@ def completion_offers_names_where_a_command_takes_them(cluster: Cluster) -> list
     expect(cluster, TOPICS, "topic delete origins --yes --timeout $(touch ran) or")
     expect(cluster, TOPICS, "consume or")
     require(not (cluster.folder / "ran").exists(), "nothing was executed")
+    return []
+
+
+@scenario(Tier.PRODUCT, nodes="Rbc", settings=SETTINGS, start=False)
+def completion_logs_in_and_offers_what_the_user_may_describe(cluster: Cluster) -> list[str]:
+    security = secure(cluster, brokers="SASL_SSL/SCRAM-SHA-512", controllers="SSL")
+    cluster.start()
+    prepare(cluster, {"org", "order-service"})
+    must(cluster, "acl", "add", "--allow-principal", "User:alice", "--operation", "Describe", "--topic", "orders", "--group", "org")
+    alice = write_properties(cluster.folder / "alice.properties", security.client("alice"))
+    expect(cluster, TOPICS, "consume or", RINGMAIN_COMMAND_CONFIG=cluster.client_options[1])
+    expect(cluster, {"orders"}, f"consume --command-config {alice} or")
+    expect(cluster, {"org"}, f"group lag --command-config {alice} or")
+    require_equal("the names without a login", offered(cluster, "consume or"), set())
     return []
 
 
