@@ -131,11 +131,11 @@ function ownersOf(members) {
   return owners;
 }
 
-// Members often share a client id, so only memberIds tells them apart.
-function withOwners(row, owners) {
+// Members often share a client id, so only memberId tells them apart. As in `group lag`, a share group counts as one member.
+function withOwners(row, owners, type) {
   const members = [...owners.get(`${row.topic}-${row.partition}`) ?? []];
   const owner = members.length ? [...new Set(members.map(member => member.client_id))].join(", ") : "–";
-  return {...row, owner, memberIds: members.map(member => member.id).join(" ")};
+  return {...row, owner, memberId: type === "share" ? undefined : members[0]?.id};
 }
 
 export function groupPage(id) {
@@ -167,7 +167,7 @@ export function groupPage(id) {
         detail = await get("api/group", {name: id, node: group.node});
         for (const member of detail.members) member.assigned = partitionsOf(member, detail);
         const owners = ownersOf(detail.members), offsets = detail.type === "share" ? starts : committed;
-        const rows = stuckPartitions.add(detail.offsets.map(row => withOwners(row, owners)), performance.now());
+        const rows = stuckPartitions.add(detail.offsets.map(row => withOwners(row, owners, detail.type)), performance.now());
         stuck = rows.filter(row => row.stuckMs);
         offsets.setRows(rows);
         for (const table of [committed, starts]) table.element.hidden = table !== offsets;

@@ -27,7 +27,7 @@ export class StuckPartitions {
   static SMALL_LAG = 10;
   previous = new Map(); // by topic and partition
 
-  // offsets: the rows of api/group, with their memberIds. Returns them with stuckMs, which is null unless the partition is stuck.
+  // offsets: the rows of api/group, each with its memberId. Returns them with stuckMs, which is null unless the partition is stuck.
   add(offsets, nowMs) {
     const {BESIDE_MS, ALONE_MS, COMMITS, SMALL_LAG} = StuckPartitions, current = new Map(), commitsMs = new Map();
     const keyOf = row => `${row.topic} ${row.partition}`;
@@ -47,7 +47,7 @@ export class StuckPartitions {
       return waitedMs >= Math.min(ALONE_MS, Math.max(BESIDE_MS, commitsMs.get(row.topic) ?? Infinity)) ? waitedMs : null;
     };
     const hasBacklog = row => row.lag > 1 && current.get(keyOf(row))?.backlogCommits > 0 && !stalledMs(row);
-    const busyMembers = new Set(offsets.filter(hasBacklog).map(row => row.memberIds));
-    return offsets.map(row => ({...row, stuckMs: busyMembers.has(row.memberIds) ? null : stalledMs(row)}));
+    const busyMembers = new Set(offsets.filter(hasBacklog).map(row => row.memberId));
+    return offsets.map(row => ({...row, stuckMs: busyMembers.has(row.memberId) ? null : stalledMs(row)}));
   }
 }
