@@ -358,6 +358,7 @@ def one_of_two_voters_gets_a_new_metadata_drive(cluster: Cluster) -> list[str]:
     shutil.rmtree(node.settings["metadata.log.dir"])
     discard_as_printed(node)
     expect_start(node)
+    state = Path(node.settings["metadata.log.dir"], "__cluster_metadata-0/quorum-state")
     for corrupt in (corrupt_metadata, raise_last_epoch):
         corrupt(node)
         cluster.node(1).stop()  # so that it needs the other one's vote
@@ -365,11 +366,14 @@ def one_of_two_voters_gets_a_new_metadata_drive(cluster: Cluster) -> list[str]:
             launch([node])
             expect_logged([node], "does not vote until")
             node.kill()
+            launch([node])
+            wait_until(lambda: state.exists() and "ringmainCatchingUp" in state.read_text(), "the node has stored that it is catching up")
+            node.kill()
         start(cluster.nodes)
         expect_logged([node], "the metadata log on this node is repaired")
         expect_healthy(cluster)
         node.stop()
-    Path(node.settings["metadata.log.dir"], "__cluster_metadata-0/quorum-state").write_text("?")
+    state.write_text("?")
     discard_as_printed(node)
     expect_start(node)
     return []

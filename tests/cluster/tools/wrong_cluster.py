@@ -191,9 +191,12 @@ def a_refused_certificate_ends_a_command_at_once(cluster: Cluster) -> list[str]:
         }
     cluster.start()
     must(cluster, "topic", "create", "orders", "--replica-assignment", "1,2")
+    # A command has doubts only about a voter that is not the active controller.
+    wait_until(lambda: cluster.node(1).known_controller() > 0, "a controller is active")
+    trusted = cluster.node(1).known_controller()
     properties = cluster.folder / "tls.properties"
     properties.write_text(
-        f"security.protocol=SSL\nssl.truststore.location={cluster.folder / 'own1.crt'}\n"
+        f"security.protocol=SSL\nssl.truststore.location={cluster.folder / f'own{trusted}.crt'}\n"
     )
     problems = []
     for words, code in ((["topic", "describe", "orders"], 0), (["cluster", "wait"], 1)):
@@ -202,7 +205,7 @@ def a_refused_certificate_ends_a_command_at_once(cluster: Cluster) -> list[str]:
             "--timeout",
             "40000",
             "--bootstrap",
-            addresses[1],
+            addresses[trusted],
             "--command-config",
             str(properties),
         ]
