@@ -18,6 +18,10 @@ from tests.harness.programs import build_release
 from tests.harness.scenario import Need, Tier, scenario
 
 RELEASE_0_7 = "129ee32"
+ADDED_SINCE_0_7: dict[tuple[str, ...], set[str]] = {  # options that it knew by name, and refused for these subcommands
+    ("client", "list"): {"--user", "--client-id", "--ip"},
+    ("group", "reset-offsets"): {"--export", "--from-file", "--shift-by", "--to-current"},
+}
 USAGE_ERRORS = (2, 64)
 COMMON = ("--bootstrap", "--command-config", "--profile", "--timeout", "--json")
 SAMPLES = {  # by option, or by what the help calls a value; any other is 1
@@ -154,6 +158,8 @@ def command_lines_of_release_0_7_keep_their_exit_codes(cluster: Cluster) -> list
         for words in command_lines(new, syntax, command):
             before = old.try_out(syntax, *words)
             if "is an unknown option" in before.stderr:  # A new one, such as --watch, may never end.
+                continue
+            if before.returncode in USAGE_ERRORS and ADDED_SINCE_0_7.get(syntax.words, set()) & set(words):
                 continue
             now = new.try_out(syntax, *words)
             if before.returncode != now.returncode:
