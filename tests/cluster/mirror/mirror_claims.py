@@ -208,6 +208,7 @@ def failover_names_no_time_in_the_first_copy_of_a_topic_that_was_hidden(source: 
     allow = ("acl", "add", "--topic", "invoices", "--operation", "All", "--allow-principal")
     must(source, *allow, "User:billing")
     mirror = start_service(source, settings=THROTTLED)
+    time.sleep(3)  # for the next status, because the first one knows no copies
     must(source, *allow, "User:ANONYMOUS")
     return fail_over_in_a_first_copy(mirror)
 
