@@ -105,7 +105,7 @@ def the_backlog_of_a_member_with_the_same_client_id_excuses_no_partition(cluster
     cluster.create("orders", partitions=2, replicas=1)
     for partition, count in enumerate((100_000, 100)):
         must(cluster, "produce", "orders", "--partition", str(partition), text="x\n" * count)
-    cluster.loads += [subprocess.Popen([librdkafka_python(), "-c", CONSUMER, cluster.bootstrap], preexec_fn=end_with_parent) for _ in range(2)]
+    cluster.loads += [subprocess.Popen([librdkafka_python(), "-c", CONSUMER, cluster.bootstrap], text=True, preexec_fn=end_with_parent) for _ in range(2)]
     command = ("group", "lag", "billing", "--interval", "1000", "--count", "10")
     wait_until(lambda: "stuck in partition 1 at offset 40" in cluster.run(*command).stdout, "the command names the partition")
     with Browser() as browser:
