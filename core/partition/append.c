@@ -242,29 +242,15 @@ struct partition_write {
     struct write_copy copy;
 };
 
-static bool admit_new_producer(struct partition *partition, struct partition_append *append,
-                               struct producer_entry *entry)
+static bool admit_first_batch(struct partition *partition, struct partition_append *append,
+                              struct producer_entry *entry)
 {
-    int16_t error = producer_budget_admit(partition, append, entry);
+    int16_t error = producer_order_check_first(partition, append, entry);
+    if (error == KAFKA_ERROR_NONE && producer_is_new(entry))
+        error = producer_budget_admit(partition, append, entry);
     if (error != KAFKA_ERROR_NONE)
         refuse_producer(partition, append, error);
     return error == KAFKA_ERROR_NONE;
-}
-
-/* Every client retries NOT_ENOUGH_REPLICAS at the same leader. After OUT_OF_ORDER_SEQUENCE_NUMBER librdkafka would bump
- * its epoch, which can duplicate the batches of its other partitions. */
-static int16_t append_check_previous(struct partition *partition, struct partition_append *append, int16_t error)
-{
-    struct producer_state *producers = &partition->producers;
-    bool is_early =
-        append->has_previous && producer_misses_batch(producers, &append->header, append->previous_sequence);
-    if (!is_early && error != KAFKA_ERROR_NONE && partition->replicas != NULL)
-        is_early = producer_defer_gap(producers, &append->header, partition->replicas->epoch_start);
-    if (LIKELY(!is_early))
-        return error;
-    append->follows_refusal = true;
-    append->error_message = "An earlier batch of this producer was not appended, and has to be sent again first.";
-    return KAFKA_ERROR_NOT_ENOUGH_REPLICAS;
 }
 
 /* Producer checks, in the order of the batches; what is accepted is remembered at once, so that the next batch of the
@@ -292,7 +278,7 @@ static bool admit_producer(struct partition *partition, struct append_group *gro
     if (UNLIKELY(error == KAFKA_ERROR_NOT_ENOUGH_REPLICAS))
         append->error_message = "The producer's transaction has changed its state, so the batch must be sent again.";
     if (error == KAFKA_ERROR_NONE || error == KAFKA_ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER)
-        error = append_check_previous(partition, append, error);
+        error = producer_order_check(partition, append, error);
     if (error != KAFKA_ERROR_NONE) {
         refuse_producer(partition, append, error);
         return false;
@@ -312,7 +298,7 @@ static bool admit_producer(struct partition *partition, struct append_group *gro
         answer(append, KAFKA_ERROR_KAFKA_STORAGE_ERROR);
         return false;
     }
-    if (UNLIKELY(producer_is_new(entry)) && !admit_new_producer(partition, append, entry))
+    if (UNLIKELY(entry->count == 0) && !admit_first_batch(partition, append, entry))
         return false;
     group->before[group->count] = *entry;
     piece->ends_aborted = producer_txn_update(&partition->producers, entry, header, &terms, group->next_offset,

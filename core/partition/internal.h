@@ -35,6 +35,13 @@ void partition_time_out_write(struct partition *partition); /* responds to the c
 void partition_log_moved(struct log_listener *listener);
 void partition_log_corrupt(struct log_listener *listener, const struct log_damage *corruption);
 
+/* producer_order.c */
+/* `error` is NONE or OUT_OF_ORDER_SEQUENCE_NUMBER. Returns it, or NOT_ENOUGH_REPLICAS to ask for a retry in order. */
+int16_t producer_order_check(struct partition *partition, struct partition_append *append, int16_t error);
+/* `entry` has no batch yet. NONE, or NOT_ENOUGH_REPLICAS; an entry that was only prepared is then removed. */
+int16_t producer_order_check_first(struct partition *partition, struct partition_append *append,
+                                   struct producer_entry *entry) MUST_CHECK;
+
 /* write.c */
 /* log_append(), on the event loop. */
 enum err partition_write_inline(struct partition *partition, struct log_piece *pieces, int count, int32_t leader_epoch,

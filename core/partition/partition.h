@@ -122,6 +122,8 @@ struct partition_append {
     bool by_coordinator;         /* made by the broker itself: neither sequences nor verification are looked at */
     bool has_previous;           /* its connection has an earlier batch of this producer that is not acknowledged, */
     int32_t previous_sequence;   /* and that ends here */
+    bool may_be_deferred;        /* its connection will remember a deferral, and another broker may have led */
+    int32_t deferred_epoch;      /* the leader epoch of the deferral that it remembers; 0: none */
     uint64_t guard;              /* of partition_begin_verification, when the coordinator has agreed; 0: none */
     int16_t transaction_version; /* of markers: of the transaction that they end */
     bool ends_interrupted;       /* as in struct producer_terms */
@@ -136,6 +138,7 @@ struct partition_append {
     bool waited_for_replicas;                 /* with waits_ns: a follower came last, not the leader's disk */
     bool is_stranded;                         /* its client had better ask another node (lead.h) */
     bool follows_refusal;                     /* the cause of NOT_ENOUGH_REPLICAS is that earlier batch */
+    bool is_deferred;                         /* an earlier batch may have gone to an earlier leader */
     bool is_of_flood;                         /* its client creates too many producer ids, and is to be throttled */
     bool lacks_memory;                        /* the cause of KAFKA_STORAGE_ERROR is not the disk */
     int64_t base_offset;                      /* -1 on error */

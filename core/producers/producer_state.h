@@ -5,7 +5,7 @@
  *
  * Rules, as Kafka's ProducerAppendInfo: a lower epoch is INVALID_PRODUCER_EPOCH; a new epoch begins at sequence 0; the
  * next sequence is last + 1 (from 2^31 - 1 to 0), anything else OUT_OF_ORDER_SEQUENCE_NUMBER; a producer of which
- * the partition has no batch may begin anywhere (but see producer_misses_batch).
+ * the partition has no batch may begin anywhere (but see core/partition/producer_order.c).
  *
  * Transactions (producer_txn.c; KIP-98, KIP-890): the first transactional batch opens one, a marker ends it. Before a
  * client may open one, its partition is verified with the coordinator: producer_txn_guard gives a number, the

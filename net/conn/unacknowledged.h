@@ -3,7 +3,8 @@
  * A batch must not be appended before an earlier one that its producer still has to retry. A partition cannot see that
  * if it does not know the producer (KAFKA-15591). So a connection remembers where the last batch of each producer and
  * partition ends, from its arrival until it has a final result, and the next batch carries that sequence number to the
- * partition. docs/decisions/producer-ids.md gives the reasons.
+ * partition. If the earlier batch went to another broker, no connection has seen it, so a new leader defers the first
+ * batch that it gets. The connection remembers that too. docs/decisions/producer-ids.md gives the reasons.
  *
  * Threads: the connection's shard. A request without a connection remembers nothing.
  * Memory:  a slot of 16 bytes for each producer and partition, until the connection ends.
@@ -19,17 +20,22 @@
 enum { UNACKNOWLEDGED_MAX = 16384 };
 
 struct unacknowledged_batch {
-    uint64_t _key; /* 0: it is not remembered */
+    int32_t previous_sequence; /* the end of the unacknowledged batch before it; -1: none, or this is a retry */
+    int32_t deferred_epoch;    /* the leader epoch in which a batch of this producer was deferred; 0: none */
+    bool may_be_deferred;      /* the connection will remember it */
     int32_t _last_sequence;
+    uint64_t _key; /* 0: it is not remembered */
 };
 
 /* Whether a client sends the records again after this error. The Java client splits a batch that is too large. */
 bool unacknowledged_is_retried(int16_t error);
-/* A batch has arrived. partition_hash names its partition as the request does. *previous_sequence is where the
- * unacknowledged batch before it ends, or -1 if there is none or this is a retry. False: no memory. */
+/* A batch has arrived, and `batch` is zeroed. partition_hash names its partition as the request does. False: no
+ * memory. */
 bool unacknowledged_add(struct request *request, struct unacknowledged_batch *batch, uint64_t partition_hash,
-                        const struct batch_header *header, int32_t *previous_sequence) MUST_CHECK;
+                        const struct batch_header *header) MUST_CHECK;
 /* The batch gets this result. It stays remembered if it will be retried. */
 void unacknowledged_finish(struct request *request, const struct unacknowledged_batch *batch, int16_t error);
+/* The partition has deferred the batch. Call this before unacknowledged_finish. */
+void unacknowledged_defer(struct request *request, const struct unacknowledged_batch *batch, int32_t leader_epoch);
 
 #endif

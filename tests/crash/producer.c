@@ -3,6 +3,7 @@
  * at any moment. usage: producer BOOTSTRAP TOPIC PARTITIONS ACKED [KEY VALUE]... */
 #include <librdkafka/rdkafka.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +13,7 @@
 static FILE *acked;
 static long acknowledged, refused;
 static volatile sig_atomic_t stopping;
+static _Atomic enum { RACE_AWAITED, RACE_PREEMPTED, RACE_OVERTAKEN } race;
 
 static void on_signal(int number)
 {
@@ -28,6 +30,20 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
     }
     acknowledged++;
     fprintf(acked, "%d %.*s %lld\n", m->partition, (int)m->key_len, (const char *)m->key, (long long)m->offset);
+}
+
+/* librdkafka logs a batch's error after it has counted the batch as no longer in flight, and before it queues it again.
+ * The old leader's thread stops there, as if the kernel had preempted it, until the new leader's has made a request. */
+static void preempt_old_leader(const rd_kafka_t *rk, int level, const char *facility, const char *message)
+{
+    if (race == RACE_AWAITED && strstr(message, "encountered error") && strstr(message, "[NOT LEADER]")) {
+        race = RACE_PREEMPTED;
+        for (int ms = 0; ms < 10000 && race == RACE_PREEMPTED; ms++)
+            usleep(1000);
+    } else if (race == RACE_PREEMPTED && strstr(message, "Produce MessageSet")) {
+        race = RACE_OVERTAKEN;
+        sleep(1); /* the failed batch is queued before the response to this one arrives */
+    }
 }
 
 static void set(rd_kafka_conf_t *conf, const char *key, const char *value)
@@ -54,6 +70,14 @@ int main(int argc, char **argv)
         set(conf, "socket.timeout.ms", "5000");
     }
     set(conf, "log_level", "0");
+    bool is_preemptible = getenv("PRODUCER_PREEMPTED") != NULL;
+    if (is_preemptible) {
+        set(conf, "debug", "msg");
+        set(conf, "linger.ms", "200"); /* behind a batch of five or more records, no other is sent */
+        set(conf, "enable.sparse.connections", "false");
+        set(conf, "topic.metadata.refresh.interval.ms", "100");
+        rd_kafka_conf_set_log_cb(conf, preempt_old_leader);
+    }
     for (int i = 5; i < argc; i += 2)
         set(conf, argv[i], argv[i + 1]);
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
@@ -86,7 +110,10 @@ int main(int argc, char **argv)
     rd_kafka_resp_err_t flushed = rd_kafka_flush(rk, 60000);
     if (rd_kafka_fatal_error(rk, why, sizeof why) != RD_KAFKA_RESP_ERR_NO_ERROR)
         fprintf(stderr, "fatal: %s\n", why);
+    bool has_missed_race = is_preemptible && race != RACE_OVERTAKEN;
+    if (has_missed_race)
+        fprintf(stderr, "no batch has overtaken one that failed at an old leader\n");
     fclose(acked);
     printf("acknowledged=%ld refused=%ld flushed=%s\n", acknowledged, refused, rd_kafka_err2name(flushed));
-    return refused != 0 || flushed != 0 || acknowledged == 0;
+    return refused != 0 || flushed != 0 || acknowledged == 0 || has_missed_race;
 }

@@ -445,10 +445,13 @@ static bool produce_remember(struct request *request, struct produce_part *part)
          batch_read_header(append->records, append->length, &append->header) != ERR_OK ||
          append->header.magic != BATCH_MAGIC))
         return true;
-    if (!unacknowledged_add(request, &part->unacknowledged, part->topic_hash + (uint64_t)part->index, &append->header,
-                            &append->previous_sequence))
+    struct unacknowledged_batch *batch = &part->unacknowledged;
+    if (!unacknowledged_add(request, batch, part->topic_hash + (uint64_t)part->index, &append->header))
         return false;
-    append->has_previous = append->previous_sequence >= 0;
+    append->has_previous = batch->previous_sequence >= 0;
+    append->previous_sequence = batch->previous_sequence;
+    append->may_be_deferred = batch->may_be_deferred && append->acks == -1 && request->shard->image->broker_count > 1;
+    append->deferred_epoch = batch->deferred_epoch;
     return true;
 }
 
@@ -692,8 +695,11 @@ static void produce_finish(struct io_scatter *scatter)
     if (UNLIKELY(produce_throttle(produce)))
         return;
     produce_count(produce);
-    for (int32_t i = 0; i < produce->part_count; i++)
-        unacknowledged_finish(produce->request, &produce->parts[i].unacknowledged, produce->parts[i].append.error);
+    for (struct produce_part *part = produce->parts; part < produce->parts + produce->part_count; part++) {
+        if (UNLIKELY(part->append.is_deferred))
+            unacknowledged_defer(produce->request, &part->unacknowledged, part->append.leader_epoch);
+        unacknowledged_finish(produce->request, &part->unacknowledged, part->append.error);
+    }
     if (produce->message.acks != 0) {
         produce_answer(produce);
         return;

@@ -215,6 +215,16 @@ static void batches_fail(struct client_producer *producer, const struct sent_bat
         application_fail(producer, "Produce", error);
 }
 
+/* librdkafka has a thread for each broker. The old leader's thread counts a failed batch as no longer in flight before
+ * it queues the batch again, and the new leader's thread can run in between. */
+static void batches_draw_preemption(const struct produce_exchange *produce, const struct sent_batch *sent)
+{
+    struct client_producer *producer = produce->producer;
+    struct batch_queue *queue = &producer->queues[sent->topic];
+    if (producer->habits->races_with_old_leader && sent->topic != RECREATED_TOPIC)
+        queue->preempted_for = clients_between(producer->clients, 0, 1) * produce->node;
+}
+
 static void batches_complete(struct produce_exchange *produce, const struct sent_batch *sent,
                              const batch_response *response)
 {
@@ -238,6 +248,7 @@ static void batches_complete(struct produce_exchange *produce, const struct sent
         return;
     if (response->error_code != KAFKA_ERROR_NONE) {
         batches_fail(producer, sent, response);
+        batches_draw_preemption(produce, sent);
         return;
     }
     struct batch_outcome *outcome = &producer->clients->outcomes.batches[sent->number];
@@ -276,10 +287,9 @@ static bool batches_may_pipeline(const struct client_producer *producer, int top
     if (habits->drains)
         return !queue->must_drain && is_same_leader &&
                (!habits->pipelines_after_ack || queue->acked_by == queue->leader);
-    /* The Java client retries one batch at a time, but sends new ones to a new leader at once. That can reorder a
-     * producer's first batches on any broker (docs/guarantees.md), so this one waits until the partition knows it. */
-    bool is_known = topic != RECREATED_TOPIC && queue->batches[0].sequence > 0;
-    return batch == queue->batches || (batch->sequence < 0 && (is_same_leader || is_known));
+    /* The Java client retries one batch at a time, but sends new ones to a new leader at once. That can reorder the
+     * batches in a recreated topic on any broker (docs/guarantees.md), so this one does not do it there. */
+    return batch == queue->batches || (batch->sequence < 0 && (is_same_leader || topic != RECREATED_TOPIC));
 }
 
 static struct queued_batch *batches_next(struct client_producer *producer, int topic, int32_t node)
@@ -290,6 +300,11 @@ static struct queued_batch *batches_next(struct client_producer *producer, int t
         return NULL;
     bool has_in_flight = batches_has_in_flight(queue);
     queue->must_drain &= has_in_flight;
+    if (!has_in_flight && queue->preempted_for > 0 && queue->preempted_for != node && queue->count > 1 &&
+        queue->batches[0].sequence >= 0) {
+        queue->must_drain = true;
+        return &queue->batches[1];
+    }
     for (int i = 0; i < MIN(queue->count, producer->habits->max_in_flight); i++) {
         struct queued_batch *batch = &queue->batches[i];
         if (!batch->is_in_flight && !batch->is_done)
@@ -340,6 +355,7 @@ static void batches_add(struct produce_exchange *produce, int topic, struct queu
     batch->is_in_flight = true;
     batch->sent_id = queue->topic_id;
     queue->sent_to = produce->node;
+    queue->preempted_for = 0;
     struct sent_batch *sent = &produce->batches[produce->request.topic_data.count];
     sent->topic = topic;
     sent->number = batch->number;

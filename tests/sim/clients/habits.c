@@ -9,6 +9,7 @@ static const struct habits librdkafka = {
     .max_in_flight = 5,
     .later_response = LATER_IMPLIES_EARLIER,
     .drains = true,
+    .races_with_old_leader = true,
     .expires_batches = true,
     .purges_retries = true,
     .repeats_on_connection = true,

@@ -25,6 +25,7 @@ struct habits {
     enum later_response later_response;
     bool merges_partitions;     /* into one request */
     bool drains;                /* after an error or a change of the leader, it waits for all batches in flight */
+    bool races_with_old_leader; /* the next batch can go to the new leader before the one that has failed at the old */
     bool pipelines_after_ack;   /* only once this leader has acknowledged a batch */
     bool repeats_on_connection; /* an EndTxn that has timed out, before it reconnects (socket.max.fails=2) */
     bool expires_batches;       /* also those that it has sent; then it bumps its epoch */

@@ -33,6 +33,7 @@ struct batch_queue {
     struct uuid topic_id;
     int32_t leader, leader_epoch; /* 0: no leader is known */
     int32_t sent_to, acked_by;    /* the last batch; 0: none */
+    int32_t preempted_for;        /* the node whose thread has not yet queued the failed first batch again; 0: none */
     int64_t retry_ns;
     enum { PARTITION_UNUSED, PARTITION_TO_ADD, PARTITION_ADDED } in_transaction;
     bool must_drain;

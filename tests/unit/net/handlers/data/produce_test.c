@@ -1,5 +1,6 @@
 /* Produce, from its frame to its answer: what a producer is told of a batch that is taken, and of each that is not. */
 #include "core/wire/batch_convert.h"
+#include "net/broker/control.h"
 #include "net/conn/unacknowledged.h"
 #include "tests/support/handler_test.h"
 
@@ -177,6 +178,56 @@ static void a_flood_of_refusals_displaces_none_and_ends_its_connection(void **st
     produce_refusals(&topic, UNACKNOWLEDGED_MAX);
     client_pause(&handler.client, 100);
     assert_int_equal(sim_node_open_sockets(handler.host.node), socket_count - 1);
+}
+
+static void register_other_broker(void)
+{
+    struct meta_record record;
+    meta_record_init(&record, META_REGISTER_BROKER);
+    record.register_broker.broker_id = 2;
+    record.register_broker.broker_epoch =
+        metadata_latest(broker_control(handler.host.broker)->control->metadata)->offset + 1;
+    handler_commit(&record);
+}
+
+static void a_new_leader_defers_an_unknown_producer_once_in_each_epoch(void **state)
+{
+    struct topic topic = handler_topic("t", 1, NULL);
+    register_other_broker();
+    assert_int_equal(produce_sequence(&topic, 4, 41), KAFKA_ERROR_NONE); /* no other broker has led */
+    for (int i = 0; i < 2; i++) {
+        produce_without_leader(&topic, 5, 1); /* this refusal is no deferral */
+        assert_int_equal(produce_sequence(&topic, 5, 1), KAFKA_ERROR_NOT_ENOUGH_REPLICAS);
+    }
+    for (int32_t sequence = 0; sequence < 2; sequence++) {
+        assert_int_equal(produce_sequence(&topic, 5, sequence), KAFKA_ERROR_NONE);
+        assert_int_equal(produce_sequence(&topic, 6, sequence), KAFKA_ERROR_NONE);
+    }
+    assert_int_equal(produce_sequence(&topic, 4, 42), KAFKA_ERROR_NONE);
+}
+
+static void an_expired_producer_continues_at_a_new_leader_with_one_retry(void **state)
+{
+    struct topic topic = handler_topic("t", 1, NULL);
+    register_other_broker();
+    produce_without_leader(&topic, 4, 0);
+    for (int32_t sequence = 41; sequence < 44; sequence++)
+        assert_int_equal(produce_sequence(&topic, 5, sequence), KAFKA_ERROR_NOT_ENOUGH_REPLICAS);
+    for (int32_t sequence = 41; sequence < 44; sequence++)
+        assert_int_equal(produce_sequence(&topic, 5, sequence), KAFKA_ERROR_NONE);
+    const struct batch_header unretried = {.producer_id = 6, .base_sequence = 41};
+    struct slice batch = handler_batch(SLICE_NULL, SLICE_LITERAL("v"), &unretried);
+    assert_int_equal(handler_produce(&topic, 0, batch, 1)->base_offset, 3);
+}
+
+/* The deferral would end the connection, and the retry on the next one would be deferred again. */
+static void a_connection_that_is_full_of_refusals_gets_no_deferral(void **state)
+{
+    struct topic topic = handler_topic("t", 1, NULL);
+    register_other_broker();
+    produce_without_leader(&topic, 4, 0);
+    produce_refusals(&topic, UNACKNOWLEDGED_MAX - 1);
+    assert_int_equal(produce_sequence(&topic, 5, 41), KAFKA_ERROR_NONE);
 }
 
 static void a_producer_that_leaves_out_a_sequence_is_refused(void **state)
@@ -408,6 +459,9 @@ int main(void)
         HANDLER_TEST(a_refusal_holds_where_the_sequence_wraps),
         HANDLER_TEST(a_batch_does_not_pass_one_that_its_client_has_to_split),
         HANDLER_TEST(a_flood_of_refusals_displaces_none_and_ends_its_connection),
+        HANDLER_TEST(a_new_leader_defers_an_unknown_producer_once_in_each_epoch),
+        HANDLER_TEST(an_expired_producer_continues_at_a_new_leader_with_one_retry),
+        HANDLER_TEST(a_connection_that_is_full_of_refusals_gets_no_deferral),
         HANDLER_TEST(a_producer_that_leaves_out_a_sequence_is_refused),
         HANDLER_TEST(a_batch_is_accepted_found_and_compacted_whatever_its_compression_ratio),
         HANDLER_TEST(a_batch_that_is_too_large_to_decompress_is_found_by_its_first_offset),
