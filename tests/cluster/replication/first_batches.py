@@ -14,7 +14,7 @@ from tests.harness.scenario import Need, Tier, scenario
 NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS = 6, 19
 
 
-@scenario(Tier.CI, needs=[Need.LIBRDKAFKA], nodes="Rb,Rbc,Rb", settings=SHORT_TIMERS, timed=True)
+@scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA], nodes="Rb,Rbc,Rb", settings=SHORT_TIMERS, timed=True)
 def librdkafka_loses_no_first_batch_that_its_second_has_overtaken(cluster: Cluster) -> list[str]:
     old, _, absent = cluster.brokers
     cluster.assign("t", [1, 2, 3], "--config", "min.insync.replicas=3")
