@@ -122,7 +122,7 @@ struct partition_append {
     bool by_coordinator;         /* made by the broker itself: neither sequences nor verification are looked at */
     bool has_previous;           /* its connection has an earlier batch of this producer that is not acknowledged, */
     int32_t previous_sequence;   /* and that ends here */
-    bool may_be_deferred;        /* its connection will remember a deferral, and another broker may have led */
+    bool may_be_deferred;        /* its connection allows that, and another broker may have led */
     int32_t deferred_epoch;      /* the leader epoch of the deferral that it remembers; 0: none */
     uint64_t guard;              /* of partition_begin_verification, when the coordinator has agreed; 0: none */
     int16_t transaction_version; /* of markers: of the transaction that they end */

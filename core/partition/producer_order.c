@@ -4,7 +4,9 @@
  * OUT_OF_ORDER_SEQUENCE_NUMBER librdkafka would bump its epoch, which can duplicate the batches of its other
  * partitions. */
 #include "core/partition/internal.h"
+#include "core/producers/producer_trim.h"
 #include "core/wire/error.h"
+#include "io/base/duration.h"
 #include "core/partition/leader/replicas.h"
 
 int16_t producer_order_check(struct partition *partition, struct partition_append *append, int16_t error)
@@ -21,12 +23,19 @@ int16_t producer_order_check(struct partition *partition, struct partition_appen
     return KAFKA_ERROR_NOT_ENOUGH_REPLICAS;
 }
 
+/* Clients may still retry batches that they have sent to an earlier leader. */
+static bool producer_order_is_new_leader(const struct partition *partition)
+{
+    int64_t led_ns = io_now_ns(partition->_context->io) - partition->_role.elected_ns;
+    return partition->leader_epoch > 0 && led_ns < 60 * NS_PER_SECOND * PRODUCER_RETRY_MINUTES;
+}
+
 /* The producer may have expired, or its first batch may have been lost with an earlier leader. The retry shows which.
  * */
 int16_t producer_order_check_first(struct partition *partition, struct partition_append *append,
                                    struct producer_entry *entry)
 {
-    if (!append->may_be_deferred || append->header.base_sequence == 0 || partition->leader_epoch == 0 ||
+    if (!append->may_be_deferred || append->header.base_sequence == 0 || !producer_order_is_new_leader(partition) ||
         append->deferred_epoch == partition->leader_epoch)
         return KAFKA_ERROR_NONE;
     if (producer_is_new(entry))

@@ -548,6 +548,7 @@ void shard_update_partition(struct shard_data *data, struct partition *partition
     partition->partition_epoch = is_outrun ? partition->partition_epoch : now->partition_epoch;
     bool leads = now->leader == data->context.broker_id && !has_stepped_down;
     bool is_elected = leads && (moved || !partition->leads);
+    partition->_role.elected_ns = is_elected ? io_now_ns(data->context.io) : partition->_role.elected_ns;
     if (is_elected)
         tiered_note_election(partition);
     partition->leads = leads;

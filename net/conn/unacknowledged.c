@@ -23,7 +23,6 @@ static bool unacknowledged_matches(const void *value, const void *last_sequence)
     return last_sequence == NULL || unacknowledged_last_sequence(value) == *(const int32_t *)last_sequence;
 }
 
-/* The connection then ends after its next refusal. */
 static bool unacknowledged_is_full(const struct map *map)
 {
     return UNLIKELY(map->capacity > UNACKNOWLEDGED_FEW_SLOTS) &&
@@ -53,7 +52,8 @@ bool unacknowledged_add(struct request *request, struct unacknowledged_batch *ba
     if (!map_put(&conn->unacknowledged, batch->_key,
                  unacknowledged_value(batch->_last_sequence, batch->deferred_epoch)))
         return false;
-    batch->may_be_deferred = !unacknowledged_is_full(&conn->unacknowledged);
+    /* KafkaJS names no software. It can lose records if only some partitions of a send are refused. */
+    batch->may_be_deferred = conn->client.software.name[0] != '\0' && !unacknowledged_is_full(&conn->unacknowledged);
     return true;
 }
 

@@ -22,7 +22,7 @@ enum { UNACKNOWLEDGED_MAX = 16384 };
 struct unacknowledged_batch {
     int32_t previous_sequence; /* the end of the unacknowledged batch before it; -1: none, or this is a retry */
     int32_t deferred_epoch;    /* the leader epoch in which a batch of this producer was deferred; 0: none */
-    bool may_be_deferred;      /* the connection will remember it */
+    bool may_be_deferred;      /* its client retries safely, and the connection has room to remember it */
     int32_t _last_sequence;
     uint64_t _key; /* 0: it is not remembered */
 };
@@ -35,7 +35,7 @@ bool unacknowledged_add(struct request *request, struct unacknowledged_batch *ba
                         const struct batch_header *header) MUST_CHECK;
 /* The batch gets this result. It stays remembered if it will be retried. */
 void unacknowledged_finish(struct request *request, const struct unacknowledged_batch *batch, int16_t error);
-/* The partition has deferred the batch. Call this before unacknowledged_finish. */
+/* In place of that, if the partition has deferred the batch. The connection stays open, because the retry needs it. */
 void unacknowledged_defer(struct request *request, const struct unacknowledged_batch *batch, int32_t leader_epoch);
 
 #endif

@@ -1,6 +1,7 @@
 /* An idempotent librdkafka producer under fire: produces numbered records to PARTITIONS partitions until it is told to stop
  * (SIGTERM) and appends every acknowledged "partition id offset" to ACKED; retries for ever, so the broker may die and come back
  * at any moment. usage: producer BOOTSTRAP TOPIC PARTITIONS ACKED [KEY VALUE]... */
+#include <fcntl.h>
 #include <librdkafka/rdkafka.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 static FILE *acked;
+static int leaders_file = -1; /* PRODUCER_PREEMPTED names it; it gets a line for each leader that the client turns to */
 static long acknowledged, refused;
 static volatile sig_atomic_t stopping;
 static _Atomic enum { RACE_AWAITED, RACE_PREEMPTED, RACE_OVERTAKEN } race;
@@ -36,7 +38,9 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
  * The old leader's thread stops there, as if the kernel had preempted it, until the new leader's has made a request. */
 static void preempt_old_leader(const rd_kafka_t *rk, int level, const char *facility, const char *message)
 {
-    if (race == RACE_AWAITED && strstr(message, "encountered error") && strstr(message, "[NOT LEADER]")) {
+    if (strstr(message, "joining broker")) {
+        dprintf(leaders_file, "%s\n", message);
+    } else if (race == RACE_AWAITED && strstr(message, "encountered error") && strstr(message, "[NOT LEADER]")) {
         race = RACE_PREEMPTED;
         for (int ms = 0; ms < 10000 && race == RACE_PREEMPTED; ms++)
             usleep(1000);
@@ -72,7 +76,9 @@ int main(int argc, char **argv)
     set(conf, "log_level", "0");
     bool is_preemptible = getenv("PRODUCER_PREEMPTED") != NULL;
     if (is_preemptible) {
-        set(conf, "debug", "msg");
+        leaders_file = creat(getenv("PRODUCER_PREEMPTED"), 0644);
+        set(conf, "debug", "msg,topic");
+        set(conf, "metadata.max.age.ms", "600000");
         set(conf, "linger.ms", "200"); /* behind a batch of five or more records, no other is sent */
         set(conf, "enable.sparse.connections", "false");
         set(conf, "topic.metadata.refresh.interval.ms", "100");

@@ -698,7 +698,8 @@ static void produce_finish(struct io_scatter *scatter)
     for (struct produce_part *part = produce->parts; part < produce->parts + produce->part_count; part++) {
         if (UNLIKELY(part->append.is_deferred))
             unacknowledged_defer(produce->request, &part->unacknowledged, part->append.leader_epoch);
-        unacknowledged_finish(produce->request, &part->unacknowledged, part->append.error);
+        else
+            unacknowledged_finish(produce->request, &part->unacknowledged, part->append.error);
     }
     if (produce->message.acks != 0) {
         produce_answer(produce);

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import socket
-import time
 
 from tests.harness import frames
 from tests.harness.checks import PATIENCE, difference, wait_until
@@ -11,29 +10,34 @@ from tests.harness.load import Load
 from tests.harness.nodes import SHORT_TIMERS, STABLE_LEADERS, Cluster, Node
 from tests.harness.scenario import Need, Tier, scenario
 
+API_VERSIONS = 18
 NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS = 6, 19
 
 
 @scenario(Tier.PRODUCT, needs=[Need.LIBRDKAFKA], nodes="Rb,Rbc,Rb", settings=SHORT_TIMERS, timed=True)
 def librdkafka_loses_no_first_batch_that_its_second_has_overtaken(cluster: Cluster) -> list[str]:
-    old, _, absent = cluster.brokers
+    old, new, absent = cluster.brokers
+    leaders = cluster.folder / "leaders"
     cluster.assign("t", [1, 2, 3], "--config", "min.insync.replicas=3")
     absent.stop()
     cluster.wait_for_isr("t", 2)
-    load = Load(cluster, "t", default_timeouts=True, environment={"PRODUCER_PREEMPTED": "1", "PRODUCER_PAUSE_MS": "1"})
+    load = Load(cluster, "t", default_timeouts=True, environment={"PRODUCER_PREEMPTED": str(leaders), "PRODUCER_PAUSE_MS": "1"})
     wait_until(lambda: "NOT_ENOUGH_REPLICAS" in old.log(), "the first batch is refused")
     old.pause()  # the batch's next retry stays in flight
     cluster.excluded = [old]
     cluster.wait_for_leader("t", other_than=old)
     cluster.query("config", "alter", "topic", "t", "--set", "min.insync.replicas=1")
-    time.sleep(2)  # the producer refreshes its metadata
+    wait_until(lambda: f"{new.address}/{new.id}" in leaders.read_text(), "the producer knows the new leader")
     old.kill()
     load.wait_for_records(100)
     return load.stop()
 
 
 def connect(node: Node) -> socket.socket:
-    return socket.create_connection((node.host, node.port), PATIENCE)
+    """As a client that names its software."""
+    connection = socket.create_connection((node.host, node.port), PATIENCE)
+    frames.call(connection, API_VERSIONS, 3, b"\0" + b"\x05name" + b"\x041.0" + b"\0")
+    return connection
 
 
 def write(connection: socket.socket, producer: int, *sequences: int) -> list[int]:
@@ -54,4 +58,6 @@ def a_new_leader_asks_an_unknown_producer_for_one_retry(cluster: Cluster) -> lis
         problems += difference("that batch at the new leader, and both retries", write(second, 3, 1, 0, 1), [NOT_ENOUGH_REPLICAS, 0, 0])
         problems += difference("a new producer", write(second, 4, 0, 1), [0, 0])
         problems += difference("an expired producer", write(second, 5, 41, 41), [NOT_ENOUGH_REPLICAS, 0])
-        return problems + difference("the log end offset", frames.latest(second, "t", [0]), {0: (0, 8)})
+    with socket.create_connection((new.host, new.port), PATIENCE) as unnamed:
+        problems += difference("an expired producer of KafkaJS, which names no software", write(unnamed, 6, 41), [0])
+        return problems + difference("the log end offset", frames.latest(unnamed, "t", [0]), {0: (0, 9)})

@@ -1,4 +1,5 @@
 /* Produce, from its frame to its answer: what a producer is told of a batch that is taken, and of each that is not. */
+#include "core/producers/producer_trim.h"
 #include "core/wire/batch_convert.h"
 #include "net/broker/control.h"
 #include "net/conn/unacknowledged.h"
@@ -220,7 +221,19 @@ static void an_expired_producer_continues_at_a_new_leader_with_one_retry(void **
     assert_int_equal(handler_produce(&topic, 0, batch, 1)->base_offset, 3);
 }
 
-/* The deferral would end the connection, and the retry on the next one would be deferred again. */
+static void a_leader_defers_no_producer_once_the_retries_are_over(void **state)
+{
+    struct topic topic = handler_topic("t", 1, NULL);
+    register_other_broker();
+    produce_without_leader(&topic, 4, 0);
+    for (int minute = 0; minute < PRODUCER_RETRY_MINUTES; minute++) {
+        assert_int_equal(produce_sequence(&topic, 10 + minute, 41), KAFKA_ERROR_NOT_ENOUGH_REPLICAS);
+        client_pause(&handler.client, 60000);
+    }
+    assert_int_equal(produce_sequence(&topic, 5, 41), KAFKA_ERROR_NONE);
+}
+
+/* Deferrals end no connection, so nothing else limits their number. */
 static void a_connection_that_is_full_of_refusals_gets_no_deferral(void **state)
 {
     struct topic topic = handler_topic("t", 1, NULL);
@@ -461,6 +474,7 @@ int main(void)
         HANDLER_TEST(a_flood_of_refusals_displaces_none_and_ends_its_connection),
         HANDLER_TEST(a_new_leader_defers_an_unknown_producer_once_in_each_epoch),
         HANDLER_TEST(an_expired_producer_continues_at_a_new_leader_with_one_retry),
+        HANDLER_TEST(a_leader_defers_no_producer_once_the_retries_are_over),
         HANDLER_TEST(a_connection_that_is_full_of_refusals_gets_no_deferral),
         HANDLER_TEST(a_producer_that_leaves_out_a_sequence_is_refused),
         HANDLER_TEST(a_batch_is_accepted_found_and_compacted_whatever_its_compression_ratio),
