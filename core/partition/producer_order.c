@@ -1,6 +1,6 @@
 /* Refuses a batch that may have overtaken an earlier one of its producer (docs/decisions/producer-ids.md).
  *
- * Every client retries NOT_ENOUGH_REPLICAS at the same leader, from its oldest unacknowledged batch. After
+ * Every client retries NOT_ENOUGH_REPLICAS at the same leader. After
  * OUT_OF_ORDER_SEQUENCE_NUMBER librdkafka would bump its epoch, which can duplicate the batches of its other
  * partitions. */
 #include "core/partition/internal.h"

@@ -70,7 +70,7 @@ struct partition_flush_state { /* flush.c */
 
 struct partition_role { /* lead.c */
     int32_t epoch;      /* the leader epoch that `replicas` belongs to */
-    int64_t elected_ns; /* when this broker last became the leader */
+    int64_t elected_ns; /* when this broker began to lead in this leader epoch */
     bool is_announced;  /* through the listener's role_changed */
     bool is_leaderless, is_leader_throttled;
 };

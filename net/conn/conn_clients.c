@@ -3,6 +3,7 @@
 #include "core/clients/client_table.h"
 #include "net/conn/authentication.h"
 #include "net/conn/conn.h"
+#include "net/conn/unacknowledged.h"
 
 /* NULL: no memory. */
 static struct client_table *conn_clients_table(struct conn_server *server)
@@ -134,6 +135,7 @@ void conn_clients_note_software(const struct request *request, struct slice name
     struct client_software *software = &request->_conn->client.software;
     client_text_set(software->name, sizeof software->name, name);
     client_text_set(software->version, sizeof software->version, version);
+    request->_conn->client.may_overtake = unacknowledged_may_overtake(name, version);
 }
 
 void conn_clients_count_refusal(struct conn_server *server, const struct io_address *peer)

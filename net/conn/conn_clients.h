@@ -19,6 +19,7 @@ struct conn_client {
     bool is_counted;            /* as a new connection */
     bool has_produced;
     bool lacks_leader_hint;   /* it has used a version of Produce whose response cannot name the new leader */
+    bool may_overtake;        /* by its software (unacknowledged_may_overtake) */
     int64_t producer_id;      /* of the last batch that began a sequence */
     uint64_t unused_id_count; /* InitProducerId requests that no such batch has followed */
     struct client_software software;

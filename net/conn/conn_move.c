@@ -15,6 +15,7 @@ static void conn_move_copy(struct conn *conn, const struct conn *old)
     conn->move.not_before_ns = old->move.not_before_ns;
     /* No client id has this length, so the next request finds its entry in this shard's table. */
     conn->client = (struct conn_client){.id_length = UINT32_MAX, .is_counted = true, .software = old->client.software};
+    conn->client.may_overtake = old->client.may_overtake;
 }
 
 static bool conn_move_adopt(struct conn_server *server, const struct conn *old)

@@ -2,6 +2,7 @@
 
 #include "core/producers/producer_state.h"
 #include "core/wire/error.h"
+#include "io/base/prefix.h"
 #include "net/conn/conn.h"
 
 enum { UNACKNOWLEDGED_FEW_SLOTS = 2048 }; /* every connection may keep so many */
@@ -29,6 +30,19 @@ static bool unacknowledged_is_full(const struct map *map)
            (map->count > UNACKNOWLEDGED_MAX || mem_available(map->mem) < map->mem->limit / 2);
 }
 
+static bool unacknowledged_mentions_rdkafka(struct slice text)
+{
+    return text.length > 0 && memmem(text.data, text.length, "rdkafka", strlen("rdkafka")) != NULL;
+}
+
+/* A wrapper of librdkafka has a name of its own, and most add the library to their version. */
+bool unacknowledged_may_overtake(struct slice software_name, struct slice software_version)
+{
+    return slice_equal(software_name, SLICE_LITERAL("apache-kafka-java")) ||
+           slice_starts_with(software_name, SLICE_LITERAL("confluent-kafka-")) ||
+           unacknowledged_mentions_rdkafka(software_name) || unacknowledged_mentions_rdkafka(software_version);
+}
+
 bool unacknowledged_is_retried(int16_t error)
 {
     return kafka_error_retriable(error) || error == KAFKA_ERROR_MESSAGE_TOO_LARGE;
@@ -52,8 +66,7 @@ bool unacknowledged_add(struct request *request, struct unacknowledged_batch *ba
     if (!map_put(&conn->unacknowledged, batch->_key,
                  unacknowledged_value(batch->_last_sequence, batch->deferred_epoch)))
         return false;
-    /* KafkaJS names no software. It can lose records if only some partitions of a send are refused. */
-    batch->may_be_deferred = conn->client.software.name[0] != '\0' && !unacknowledged_is_full(&conn->unacknowledged);
+    batch->may_be_deferred = conn->client.may_overtake && !unacknowledged_is_full(&conn->unacknowledged);
     return true;
 }
 

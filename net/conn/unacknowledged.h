@@ -22,11 +22,14 @@ enum { UNACKNOWLEDGED_MAX = 16384 };
 struct unacknowledged_batch {
     int32_t previous_sequence; /* the end of the unacknowledged batch before it; -1: none, or this is a retry */
     int32_t deferred_epoch;    /* the leader epoch in which a batch of this producer was deferred; 0: none */
-    bool may_be_deferred;      /* its client retries safely, and the connection has room to remember it */
+    bool may_be_deferred;      /* its client may overtake, and the connection has room to remember it */
     int32_t _last_sequence;
     uint64_t _key; /* 0: it is not remembered */
 };
 
+/* Whether a client can send a batch to a new leader before it retries an earlier one: Java's and librdkafka. Only they
+ * are deferred, because some others lose or repeat records at any retry. */
+bool unacknowledged_may_overtake(struct slice software_name, struct slice software_version);
 /* Whether a client sends the records again after this error. The Java client splits a batch that is too large. */
 bool unacknowledged_is_retried(int16_t error);
 /* A batch has arrived, and `batch` is zeroed. partition_hash names its partition as the request does. False: no

@@ -34,9 +34,9 @@ def librdkafka_loses_no_first_batch_that_its_second_has_overtaken(cluster: Clust
 
 
 def connect(node: Node) -> socket.socket:
-    """As a client that names its software."""
+    """As librdkafka, which names its software."""
     connection = socket.create_connection((node.host, node.port), PATIENCE)
-    frames.call(connection, API_VERSIONS, 3, b"\0" + b"\x05name" + b"\x041.0" + b"\0")
+    frames.call(connection, API_VERSIONS, 3, b"\0" + b"\x0blibrdkafka" + b"\x041.0" + b"\0")
     return connection
 
 

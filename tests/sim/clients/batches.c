@@ -399,6 +399,7 @@ static struct produce_exchange *batches_new_request(struct client_producer *prod
     produce->exchange = (struct exchange){.done = batches_send_done,
                                           .may_arrive_late = batches_may_arrive_late,
                                           .request = &produce->request,
+                                          .software = producer->habits->software,
                                           .api_key = API_PRODUCE,
                                           .version = producer->habits->produce_version};
     produce->request = (struct produce_request){.transactional_id = producer->transactional_id,

@@ -10,7 +10,7 @@ struct connection {
     struct connection **slot; /* NULL: the client has given up */
     struct list link, exchanges;
     int64_t close_ns; /* once the client has given up */
-    bool loses_responses;
+    bool loses_responses, has_named_software;
 };
 
 static int64_t connection_now_ns(const struct connection *connection)
@@ -65,6 +65,16 @@ static void exchange_done(struct peer_call *call)
     }
 }
 
+static void connection_name_software(struct connection *connection, const char *software)
+{
+    if (software == NULL || connection->has_named_software)
+        return;
+    const struct api_versions_request request = {.client_software_name = slice_from_string(software),
+                                                 .client_software_version = SLICE_LITERAL("1")};
+    link_call(&connection->peer, NULL, 0, API_VERSIONS, 3, &request);
+    connection->has_named_software = true;
+}
+
 static void connection_flush(struct peer *peer)
 {
     struct connection *connection = CONTAINER_OF(peer, struct connection, peer);
@@ -78,6 +88,7 @@ static void connection_flush(struct peer *peer)
         if (is_late)
             cluster_say(connection->owner->cluster, "a request of API %d arrives late", exchange->api_key);
         connection->owner->late_count += is_late;
+        connection_name_software(connection, exchange->software);
         exchange->_state = EXCHANGE_SENT;
         exchange->_call = (struct peer_call){.done = exchange_done, .arena = &exchange->_arena};
         enum err err = peer_send(peer, &exchange->_call, exchange->api_key, exchange->version, exchange->request);

@@ -31,6 +31,7 @@ struct exchange {
     void (*done)(struct exchange *exchange, enum exchange_result result); /* once, and never inside connection_send */
     bool (*may_arrive_late)(const struct exchange *exchange);             /* NULL: always */
     const void *request;
+    const char *software; /* the connection names it before this request; NULL: none */
     int16_t api_key, version;
     bool is_repeated; /* if it arrives late, it does so twice */
     struct connection *_connection;

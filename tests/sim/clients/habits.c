@@ -4,6 +4,7 @@
 
 static const struct habits librdkafka = {
     .name = "librdkafka",
+    .software = "librdkafka",
     .produce_version = 10,
     .transaction_version = 1,
     .max_in_flight = 5,
@@ -17,18 +18,21 @@ static const struct habits librdkafka = {
 
 static const struct habits others[] = {
     {.name = "Java",
+     .software = "apache-kafka-java",
      .produce_version = 13,
      .transaction_version = 2,
      .max_in_flight = 5,
      .merges_partitions = true,
      .expires_batches = true},
     {.name = "Java with transaction.version 1",
+     .software = "apache-kafka-java",
      .produce_version = 11,
      .transaction_version = 1,
      .max_in_flight = 5,
      .merges_partitions = true,
      .expires_batches = true},
     {.name = "franz-go",
+     .software = "kgo",
      .produce_version = 13,
      .transaction_version = 2,
      .max_in_flight = 5,

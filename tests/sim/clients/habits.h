@@ -19,6 +19,7 @@ enum later_response {
 
 struct habits {
     const char *name;
+    const char *software; /* its name in ApiVersions; NULL: it sends none */
     int16_t produce_version;
     int transaction_version; /* with 1 it adds partitions itself, and keeps its epoch across transactions */
     int max_in_flight;       /* batches of one partition */

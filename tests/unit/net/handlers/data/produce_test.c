@@ -181,8 +181,21 @@ static void a_flood_of_refusals_displaces_none_and_ends_its_connection(void **st
     assert_int_equal(sim_node_open_sockets(handler.host.node), socket_count - 1);
 }
 
-static void register_other_broker(void)
+static void name_software(const char *name, const char *version)
 {
+    struct api_versions_request request;
+    struct api_versions_response response;
+    WIRE_DEFAULTS(api_versions_request_schema, &request);
+    request.client_software_name = slice_from_string(name);
+    request.client_software_version = slice_from_string(version);
+    handler_ask(API_VERSIONS, &request, &response);
+    assert_int_equal(response.error_code, KAFKA_ERROR_NONE);
+}
+
+/* A deferral needs another broker, and a client that may overtake. */
+static void allow_deferrals(void)
+{
+    name_software("librdkafka", "2.0.2");
     struct meta_record record;
     meta_record_init(&record, META_REGISTER_BROKER);
     record.register_broker.broker_id = 2;
@@ -194,7 +207,7 @@ static void register_other_broker(void)
 static void a_new_leader_defers_an_unknown_producer_once_in_each_epoch(void **state)
 {
     struct topic topic = handler_topic("t", 1, NULL);
-    register_other_broker();
+    allow_deferrals();
     assert_int_equal(produce_sequence(&topic, 4, 41), KAFKA_ERROR_NONE); /* no other broker has led */
     for (int i = 0; i < 2; i++) {
         produce_without_leader(&topic, 5, 1); /* this refusal is no deferral */
@@ -210,7 +223,7 @@ static void a_new_leader_defers_an_unknown_producer_once_in_each_epoch(void **st
 static void an_expired_producer_continues_at_a_new_leader_with_one_retry(void **state)
 {
     struct topic topic = handler_topic("t", 1, NULL);
-    register_other_broker();
+    allow_deferrals();
     produce_without_leader(&topic, 4, 0);
     for (int32_t sequence = 41; sequence < 44; sequence++)
         assert_int_equal(produce_sequence(&topic, 5, sequence), KAFKA_ERROR_NOT_ENOUGH_REPLICAS);
@@ -221,10 +234,30 @@ static void an_expired_producer_continues_at_a_new_leader_with_one_retry(void **
     assert_int_equal(handler_produce(&topic, 0, batch, 1)->base_offset, 3);
 }
 
+static void only_java_and_librdkafka_are_deferred(void **state)
+{
+    static const struct {
+        const char *name, *version;
+        bool is_deferred;
+    } clients[] = {{"apache-kafka-java", "4.4.0", true},
+                   {"confluent-kafka-go", "2.16.0", true},
+                   {"karafka", "v2.5.0-rdkafka-ruby-v0.22.0-librdkafka-v2.11.0", true},
+                   {"platformatic-kafka", "2.20.0", false},
+                   {"sarama", "1.63.0", false}};
+    struct topic topic = handler_topic("t", 1, NULL);
+    allow_deferrals();
+    produce_without_leader(&topic, 99, 0);
+    for (int i = 0; i < (int)COUNT_OF(clients); i++) {
+        name_software(clients[i].name, clients[i].version);
+        assert_int_equal(produce_sequence(&topic, i, 41),
+                         clients[i].is_deferred ? KAFKA_ERROR_NOT_ENOUGH_REPLICAS : KAFKA_ERROR_NONE);
+    }
+}
+
 static void a_leader_defers_no_producer_once_the_retries_are_over(void **state)
 {
     struct topic topic = handler_topic("t", 1, NULL);
-    register_other_broker();
+    allow_deferrals();
     produce_without_leader(&topic, 4, 0);
     for (int minute = 0; minute < PRODUCER_RETRY_MINUTES; minute++) {
         assert_int_equal(produce_sequence(&topic, 10 + minute, 41), KAFKA_ERROR_NOT_ENOUGH_REPLICAS);
@@ -237,7 +270,7 @@ static void a_leader_defers_no_producer_once_the_retries_are_over(void **state)
 static void a_connection_that_is_full_of_refusals_gets_no_deferral(void **state)
 {
     struct topic topic = handler_topic("t", 1, NULL);
-    register_other_broker();
+    allow_deferrals();
     produce_without_leader(&topic, 4, 0);
     produce_refusals(&topic, UNACKNOWLEDGED_MAX - 1);
     assert_int_equal(produce_sequence(&topic, 5, 41), KAFKA_ERROR_NONE);
@@ -474,6 +507,7 @@ int main(void)
         HANDLER_TEST(a_flood_of_refusals_displaces_none_and_ends_its_connection),
         HANDLER_TEST(a_new_leader_defers_an_unknown_producer_once_in_each_epoch),
         HANDLER_TEST(an_expired_producer_continues_at_a_new_leader_with_one_retry),
+        HANDLER_TEST(only_java_and_librdkafka_are_deferred),
         HANDLER_TEST(a_leader_defers_no_producer_once_the_retries_are_over),
         HANDLER_TEST(a_connection_that_is_full_of_refusals_gets_no_deferral),
         HANDLER_TEST(a_producer_that_leaves_out_a_sequence_is_refused),
