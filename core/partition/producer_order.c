@@ -1,13 +1,12 @@
 /* Refuses a batch that may have overtaken an earlier one of its producer (docs/decisions/producer-ids.md).
  *
- * Every client retries NOT_ENOUGH_REPLICAS at the same leader. After
- * OUT_OF_ORDER_SEQUENCE_NUMBER librdkafka would bump its epoch, which can duplicate the batches of its other
- * partitions. */
+ * Every client retries NOT_ENOUGH_REPLICAS at the same leader. After OUT_OF_ORDER_SEQUENCE_NUMBER librdkafka would bump
+ * its epoch, which can duplicate the batches of its other partitions. */
 #include "core/partition/internal.h"
+#include "core/partition/leader/replicas.h"
 #include "core/producers/producer_trim.h"
 #include "core/wire/error.h"
 #include "io/base/duration.h"
-#include "core/partition/leader/replicas.h"
 
 int16_t producer_order_check(struct partition *partition, struct partition_append *append, int16_t error)
 {
@@ -30,8 +29,7 @@ static bool producer_order_is_new_leader(const struct partition *partition)
     return partition->leader_epoch > 0 && led_ns < 60 * NS_PER_SECOND * PRODUCER_RETRY_MINUTES;
 }
 
-/* The producer may have expired, or its first batch may have been lost with an earlier leader. The retry shows which.
- * */
+/* Either the producer has expired, or its first batch was lost with an earlier leader. The retry shows which. */
 int16_t producer_order_check_first(struct partition *partition, struct partition_append *append,
                                    struct producer_entry *entry)
 {

@@ -35,7 +35,7 @@ static bool unacknowledged_mentions_rdkafka(struct slice text)
     return text.length > 0 && memmem(text.data, text.length, "rdkafka", strlen("rdkafka")) != NULL;
 }
 
-/* A wrapper of librdkafka has a name of its own, and most add the library to their version. */
+/* A wrapper of librdkafka has a name of its own, and may add the library to its version. */
 bool unacknowledged_may_overtake(struct slice software_name, struct slice software_version)
 {
     return slice_equal(software_name, SLICE_LITERAL("apache-kafka-java")) ||
