@@ -42,6 +42,14 @@ static bool replica_dirs_is_elsewhere(const struct cluster_node *node, const str
     return !uuid_equal(recorded, log_dirs_id(node->dirs, dir));
 }
 
+static int replica_dirs_count_online(const struct log_dirs *dirs)
+{
+    int count = 0;
+    for (int i = 0; i < log_dirs_count(dirs); i++)
+        count += !log_dirs_is_offline(dirs, i);
+    return count;
+}
+
 /* The replica cannot serve, although its log directory is online: it has withdrawn for a repair, its log cannot be
  * used, or its own directory is missing. The last must be recorded, because the next start will find no trace of it. */
 static bool replica_dirs_is_lost(const struct cluster_node *node, const struct image_partition *known,
@@ -56,6 +64,9 @@ static bool replica_dirs_is_lost(const struct cluster_node *node, const struct i
         return repair_is_withdrawn(partition);
     if (partition->_dir >= 0)
         return !log_dirs_is_offline(node->dirs, partition->_dir);
+    /* The broker is about to be fenced, and its next start would not create the log of a lost replica. */
+    if (!partition->_shard.is_missing && replica_dirs_count_online(node->dirs) == 0)
+        return false;
     /* It may be in a directory that is offline. Even so, an only replica must not remain the leader without a log. */
     return !log_dirs_lack_some(node->dirs) || (known->replica_count == 1 && known->leader == node->id);
 }
@@ -88,13 +99,12 @@ static int replica_dirs_to_report_alone(const struct cluster_node *node, const s
 {
     const struct log_dirs *dirs = node->dirs;
     struct uuid recorded = controller_directory_of(known, node->id);
-    int lost = log_dirs_count(dirs), online_count = 0;
+    int lost = log_dirs_count(dirs), online_count = replica_dirs_count_online(dirs);
     if (known->leader != node->id || partition->_dir < 0)
         return -1;
     bool is_affected = false; /* the record can be out of date, from a time with a controller listener */
     for (int i = 0; i < log_dirs_count(dirs); i++) {
         bool is_recorded = !uuid_is_zero(recorded) && uuid_equal(recorded, log_dirs_id(dirs, i));
-        online_count += !log_dirs_is_offline(dirs, i);
         is_affected |= log_dirs_is_offline(dirs, i) && (i == partition->_dir || is_recorded);
     }
     if (is_affected && online_count > 0) /* the metadata cannot record the failure of the last directory */

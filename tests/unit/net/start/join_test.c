@@ -571,6 +571,26 @@ static void a_replica_that_was_reported_missing_without_a_leader_rejoins_once_th
     assert_mark_reached(missing_replica_reported_again_to_leave_elr);
 }
 
+/* The topic arrives before the broker is fenced. */
+static void an_only_replica_that_was_created_on_a_failed_drive_is_led_after_a_restart(void **state)
+{
+    int32_t id = 2;
+    struct create_topics_request_creatable_replica_assignment assignment = {.broker_ids = {&id, 1}};
+    struct create_topics_request_creatable_topic topic = {
+        .name = SLICE_LITERAL("t"), .num_partitions = -1, .replication_factor = -1, .assignments = {&assignment, 1}};
+    struct create_topics_request request = {.topics = {&topic, 1}, .timeout_ms = ANSWER_MS};
+    struct create_topics_response response;
+    log_dirs_fail(nodes[id - 1].broker->dirs, 0);
+    assert_int_equal(client_call(&client, CLIENT_ANY_BROKER, API_CREATE_TOPICS, &request, &response, &arena), ERR_OK);
+    assert_int_equal(response.topics.items[0].error_code, KAFKA_ERROR_NONE);
+    wait_ms(3 * SECOND_MS);
+    assert_int_equal(partition_at(0)->leader, -1);
+
+    stop(&nodes[id - 1]);
+    restart(&nodes[id - 1]);
+    assert_int_equal(partition_at(0)->leader, id);
+}
+
 int main(void)
 {
     /* With the others an image comes in the middle of a stop. */
@@ -606,6 +626,7 @@ int main(void)
         TEST_ON(a_follower_with_slow_fsyncs_stays_in_the_isr, open_three_voters),
         TEST_ON(a_fenced_broker_whose_metadata_log_is_stalled_disconnects_a_waiting_producer, open_three_voters),
         TEST_ON(a_replica_that_was_reported_missing_without_a_leader_rejoins_once_there_is_one, open_three_brokers),
+        TEST_ON(an_only_replica_that_was_created_on_a_failed_drive_is_led_after_a_restart, open_three_brokers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
